@@ -118,7 +118,7 @@ export class Gatekeeper implements Gate {
    * Identifies the caller of a forwarded call. The forwarding SuperNode verified the proof, but its accounts may be outdated.
    * @throws QdfsError ACCESS_DENIED, SUPERSEDED
    */
-  async callerBehind(proved: Proved, address: string): Promise<Caller> {
+  async authenticateCaller(proved: Proved, address: string): Promise<Caller> {
     // A cluster in transition has one SuperNode and admits unauthenticated callers, who must not be able to pose as a key holder.
     if (this.isMixed) throw new QdfsError("ACCESS_DENIED", "no calls are passed on while a cluster becomes secure or open");
     await this.#catchUpFor(proved);

@@ -19,7 +19,7 @@ export function compareUtf8(a: string, b: string): number {
 }
 
 /** The first text that sorts after all texts that begin with `prefix`. Undefined if there is none. */
-export function behindPrefix(prefix: string): string | undefined {
+export function prefixUpperBound(prefix: string): string | undefined {
   const characters = [...prefix];
   for (let last = characters.pop(); last !== undefined; last = characters.pop()) {
     const next = (last.codePointAt(0) ?? 0) + 1;

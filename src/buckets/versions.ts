@@ -50,12 +50,16 @@ export function hasBegun(periods: Periods, atMs: number): boolean {
 const PAGE_MIN = 10;
 const PAGE_MAX = 1_000;
 
-export interface Store {
+export interface WithClient {
   readonly client: Client;
 }
 
 /** The stored versions, newest first, with deletions. */
-export async function keptVersions({ client }: Store, path: Path, options: VersionsOptions): Promise<readonly FileVersion[]> {
+export async function keptVersions(
+  { client }: WithClient,
+  path: Path,
+  options: VersionsOptions,
+): Promise<readonly FileVersion[]> {
   try {
     return await client.versions(path, options);
   } catch (error) {
@@ -65,18 +69,18 @@ export async function keptVersions({ client }: Store, path: Path, options: Versi
 }
 
 /** The newest versions. If an earlier attempt of a request has made one, it is among them. */
-export async function recentVersions(store: Store, path: Path): Promise<readonly FileVersion[]> {
+export async function recentVersions(store: WithClient, path: Path): Promise<readonly FileVersion[]> {
   return await keptVersions(store, path, { limit: PAGE_MIN });
 }
 
 /** Undefined if the file does not exist or is deleted. */
-export async function currentVersion(store: Store, path: Path): Promise<FileVersion | undefined> {
+export async function currentVersion(store: WithClient, path: Path): Promise<FileVersion | undefined> {
   const [current] = await keptVersions(store, path, { limit: 1 });
   return current?.tombstone ? undefined : current;
 }
 
 /** All stored versions, newest first, with deletions. `below`: only those with a lower number. */
-export async function* storedVersions(store: Store, path: Path, below?: number): AsyncGenerator<FileVersion, undefined> {
+export async function* storedVersions(store: WithClient, path: Path, below?: number): AsyncGenerator<FileVersion, undefined> {
   let from = below;
   for (let limit = PAGE_MIN; ; limit = Math.min(10 * limit, PAGE_MAX)) {
     const page = await keptVersions(store, path, { below: from, limit });

@@ -63,13 +63,13 @@ export function partitionsOf(map: ClusterMap, number: NodeNumber): readonly numb
 }
 
 /** The map with a new standing for one DataNode. In a secure cluster, the key of a dead node is no longer valid. */
-export function regarded(map: ClusterMap, number: NodeNumber, standing: Standing): ClusterMap {
+export function withStanding(map: ClusterMap, number: NodeNumber, standing: Standing): ClusterMap {
   const nodes = map.nodes.map((node) => (node.number === number ? { ...node, standing } : node));
   return { ...(standing === Standing.DEAD ? withoutAccount(map, nodeName(number)) : map), nodes };
 }
 
 /** Returns the map with this DataNode and its key permanently removed. The node must not be a replica of any partition. */
-export function dismissed(map: ClusterMap, { number, diskId }: Node): ClusterMap {
+export function withNodeRemoved(map: ClusterMap, { number, diskId }: Node): ClusterMap {
   assert(partitionsOf(map, number).length === 0, "a DataNode that holds partitions is not removed");
   const nodes = map.nodes.filter((node) => node.number !== number);
   return { ...withoutAccount(map, nodeName(number)), nodes, gone: [...(map.gone ?? []), { number, diskId }] };
@@ -78,7 +78,7 @@ export function dismissed(map: ClusterMap, { number, diskId }: Node): ClusterMap
 /** The map without the dead nodes that no partition names any more. */
 export function withoutEmptyDead(map: ClusterMap): ClusterMap {
   const dead = map.nodes.filter((node) => standingOf(node) === Standing.DEAD);
-  return dead.filter(({ number }) => partitionsOf(map, number).length === 0).reduce(dismissed, map);
+  return dead.filter(({ number }) => partitionsOf(map, number).length === 0).reduce(withNodeRemoved, map);
 }
 
 function drainPlan(map: ClusterMap, node: Node): LeavePlan {
@@ -86,9 +86,9 @@ function drainPlan(map: ClusterMap, node: Node): LeavePlan {
   if (standingOf(node) !== Standing.DRAINING) requireEnough(map, node);
   // Members that are down take no shards, and may never return.
   const down = placeable(map).filter(({ number, state }) => state === NodeState.DOWN && number !== node.number);
-  const up = down.reduce((next, { number }) => regarded(next, number, Standing.REPLACED), map);
+  const up = down.reduce((next, { number }) => withStanding(next, number, Standing.REPLACED), map);
   const absent = [nodeName(node.number), ...down.map(({ number }) => `${nodeName(number)} (down)`)];
-  requireCodeFits(up, regarded(up, node.number, Standing.DRAINING), `without ${andList(absent)}`);
+  requireCodeFits(up, withStanding(up, node.number, Standing.DRAINING), `without ${andList(absent)}`);
   return planned(map, node, Standing.DRAINING);
 }
 
@@ -138,7 +138,7 @@ function deadPlan(map: ClusterMap, node: Node): LeavePlan {
 }
 
 function planned(map: ClusterMap, node: Node, standing: Standing): LeavePlan {
-  const after = regarded(map, node.number, standing);
+  const after = withStanding(map, node.number, standing);
   const dead = deadOf(after);
   const begins = movesOf(after).flatMap(({ partition, to }) => {
     const configuration = after.partitions[partition];

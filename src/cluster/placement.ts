@@ -55,7 +55,7 @@ const zoneOf = ({ zone }: PlacementNode): unknown => zone;
 export const hostOf = ({ number, zone, hostId = "" }: PlacementNode): unknown => (hostId === "" ? number : `${zone}\n${hostId}`);
 
 /** Interleaves the groups round-robin: the first node of every group, then the second, and so on, otherwise in order. */
-function inTurns(nodes: readonly Scored[], groupOf: (node: PlacementNode) => unknown): readonly Scored[] {
+function roundRobin(nodes: readonly Scored[], groupOf: (node: PlacementNode) => unknown): readonly Scored[] {
   const sizes = new Map<unknown, number>();
   const turns: Scored[][] = [];
   for (const entry of nodes) {
@@ -103,7 +103,7 @@ export function replicasFor(nodes: readonly PlacementNode[], partition: number, 
   const known = replicas.get(partition);
   if (known !== undefined) return [...known];
   const scored = nodes.map((node) => ({ node, score: scoreOf(node, partition) })).sort(byScore);
-  const taken = inTurns(inTurns(scored, hostOf), zoneOf).slice(0, n);
+  const taken = roundRobin(roundRobin(scored, hostOf), zoneOf).slice(0, n);
   const numbers = taken.toSorted(byScore).map((entry) => entry.node.number);
   replicas.set(partition, numbers);
   return [...numbers];

@@ -33,9 +33,10 @@ export function checkOrigin(request: Request): void {
   const origin = request.headers.get("origin");
   const isReading = methodOf(request) === "GET";
   // Compare only the hosts, not the schemes, because a reverse proxy may terminate TLS.
-  const isOwn = origin === null ? isReading || site === "same-origin" : URL.parse(origin)?.host === new URL(request.url).host;
+  const isSameOrigin =
+    origin === null ? isReading || site === "same-origin" : URL.parse(origin)?.host === new URL(request.url).host;
   // Sec-Fetch-Site is "none" if the user typed the address.
-  if (isOwn && (site === null || site === "same-origin" || (isReading && site === "none"))) return;
+  if (isSameOrigin && (site === null || site === "same-origin" || (isReading && site === "none"))) return;
   throw new QdfsError(
     "ACCESS_DENIED",
     "only the page of this server may do this, and no other web site. In scripts, use the qdfs command",

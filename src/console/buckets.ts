@@ -2,31 +2,31 @@
 import { QdfsError } from "../base/errors.ts";
 import { applyOptions, optionsOf, parseOptions } from "../buckets/bucket-options.ts";
 import type { Bucket as StoredBucket } from "../buckets/buckets.ts";
-import type { Asked } from "./call.ts";
+import type { ConsoleRequest } from "./call.ts";
 import type { Bucket, MeasuredBucket } from "./model.ts";
 
-export async function listBuckets({ buckets }: Asked): Promise<readonly Bucket[]> {
+export async function listBuckets({ buckets }: ConsoleRequest): Promise<readonly Bucket[]> {
   return (await buckets.list()).map(shownBucket);
 }
 
-export async function oneBucket({ buckets }: Asked, name: string): Promise<MeasuredBucket> {
+export async function oneBucket({ buckets }: ConsoleRequest, name: string): Promise<MeasuredBucket> {
   const settings = (await buckets.readSettings(name)) ?? (await buckets.require(name));
   return { ...shownBucket({ ...settings, name }), usedBytes: (await buckets.usedBytes(name)) ?? null };
 }
 
-export async function createBucket({ buckets, by }: Asked, name: string): Promise<object> {
+export async function createBucket({ buckets, by }: ConsoleRequest, name: string): Promise<object> {
   await buckets.create(name, by);
   return {};
 }
 
 /** Settings that the request does not name stay as they are. */
-export async function changeBucket({ buckets, query, by }: Asked, name: string): Promise<object> {
+export async function changeBucket({ buckets, query, by }: ConsoleRequest, name: string): Promise<object> {
   const { public: access, versions, quota } = Object.fromEntries(query);
   await applyOptions(buckets, name, parseOptions({ public: access, versions, quota }), by);
   return {};
 }
 
-export async function removeBucket({ buckets, by }: Asked, name: string): Promise<object> {
+export async function removeBucket({ buckets, by }: ConsoleRequest, name: string): Promise<object> {
   await buckets.remove(name, by);
   return {};
 }

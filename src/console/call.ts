@@ -5,7 +5,7 @@ import type { AccessKey } from "../buckets/open-keys.ts";
 import type { Client } from "../client/client.ts";
 import type { Runtime } from "../ports.ts";
 
-export interface Asked {
+export interface ConsoleRequest {
   readonly client: Client;
   readonly buckets: Buckets;
   readonly runtime: Runtime;
@@ -18,7 +18,7 @@ export interface Asked {
 }
 
 /** The handler of one API call. A result that is not a Response is sent as JSON. */
-export type Call = (asked: Asked) => Promise<object>;
+export type Call = (asked: ConsoleRequest) => Promise<object>;
 
 /** The S3 gateway that runs beside the web console, and the key with which browsers sign in. */
 export interface OwnGateway extends AccessKey {

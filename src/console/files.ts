@@ -9,7 +9,7 @@ import type { Client } from "../client/client.ts";
 import type { Listing } from "../client/files/listing.ts";
 import type { Stat } from "../client/files/stat.ts";
 import { isKept } from "../cluster/versioning.ts";
-import type { Asked } from "./call.ts";
+import type { ConsoleRequest } from "./call.ts";
 import {
   type AtStake,
   type CopiesByPath,
@@ -113,7 +113,7 @@ export async function versions(client: Client, path: string): Promise<readonly F
  * Whether deleting or replacing a file would lose it permanently. That is so in a bucket without a trash, or with
  * `--keep-versions 0`, unless the bucket's versioning keeps it.
  */
-export async function atStake({ client, buckets }: Pick<Asked, "client" | "buckets">, path: string): Promise<AtStake> {
+export async function atStake({ client, buckets }: Pick<ConsoleRequest, "client" | "buckets">, path: string): Promise<AtStake> {
   const [, bucket] = /^\/([^/]+)\//.exec(path) ?? [];
   const settings = bucket === undefined ? undefined : await buckets.readSettings(bucket);
   if (!settings?.hasNoTrash && client.map.policy.keepVersions > 0) return { isLostForGood: false };
@@ -125,7 +125,11 @@ export async function atStake({ client, buckets }: Pick<Asked, "client" | "bucke
  * Deletes a file, and reports whether it is in the trash. `toTrash` means that the user was not warned, so a permanent deletion
  * is refused. @throws QdfsError WRONG_STATE
  */
-export async function remove(asked: Pick<Asked, "client" | "buckets" | "by">, path: string, toTrash: boolean): Promise<Removed> {
+export async function remove(
+  asked: Pick<ConsoleRequest, "client" | "buckets" | "by">,
+  path: string,
+  toTrash: boolean,
+): Promise<Removed> {
   const { client, by } = asked;
   const { isLostForGood } = await atStake(asked, path);
   if (toTrash && isLostForGood)

@@ -9,13 +9,13 @@ import type { Client } from "../client/client.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import type { Runtime } from "../ports.ts";
 import { validateBucket } from "./buckets.ts";
-import type { Asked } from "./call.ts";
+import type { ConsoleRequest } from "./call.ts";
 import type { Keys, Link, NewKey, Sharing } from "./model.ts";
 
 /** The size limit of a form: enough for an access key and its secret with every character percent-encoded. */
 export const KEY_FORM_BYTES_MAX = 4_096;
 
-export async function listKeys(asked: Asked): Promise<Keys> {
+export async function listKeys(asked: ConsoleRequest): Promise<Keys> {
   const keys = (await managedKeys(asked)).map(({ name, accessKey, role, prefixes, untilMs, seenAtMs, isOfGateway }) => ({
     name,
     accessKey,
@@ -29,7 +29,7 @@ export async function listKeys(asked: Asked): Promise<Keys> {
   return { canLimit: await keysOf(asked).canLimit(), keys };
 }
 
-export async function createKey(asked: Asked, name: string, role: string): Promise<NewKey> {
+export async function createKey(asked: ConsoleRequest, name: string, role: string): Promise<NewKey> {
   const { query, runtime } = asked;
   if (role !== "reader" && role !== "writer") throw new QdfsError("BAD_REQUEST", "an S3 key is for a reader or a writer");
   const [bucket, ttl] = [query.get("bucket"), query.get("ttl")];
@@ -40,14 +40,14 @@ export async function createKey(asked: Asked, name: string, role: string): Promi
   return { name, accessKey, secretKey };
 }
 
-export async function revokeKey(asked: Asked, name: string): Promise<object> {
+export async function revokeKey(asked: ConsoleRequest, name: string): Promise<object> {
   if ((await managedKeys(asked)).some((key) => key.name === name && key.accessKey === asked.gateway?.accessKey))
     throw new QdfsError("WRONG_STATE", "You are signed in with this key. To end it, start qdfs with another one.");
   await keysOf(asked).revoke(name);
   return {};
 }
 
-function keysOf({ client, runtime }: Asked): S3Keys {
+function keysOf({ client, runtime }: ConsoleRequest): S3Keys {
   return new S3Keys(client, runtime);
 }
 
@@ -55,7 +55,7 @@ function keysOf({ client, runtime }: Asked): S3Keys {
  * Lists the keys, and checks that the signed-in key is among them. Otherwise a revoked key could create new ones during the
  * second for which OwnKeyWatch caches its answer. @throws QdfsError ACCESS_DENIED
  */
-async function managedKeys(asked: Asked): Promise<readonly ListedKey[]> {
+async function managedKeys(asked: ConsoleRequest): Promise<readonly ListedKey[]> {
   const keys = await keysOf(asked).list();
   const { gateway } = asked;
   if (gateway === undefined || keys.some(({ accessKey }) => accessKey === gateway.accessKey)) return keys;
@@ -98,14 +98,14 @@ export class OwnKeyWatch {
   }
 }
 
-export async function sharing(asked: Asked): Promise<Sharing> {
+export async function sharing(asked: ConsoleRequest): Promise<Sharing> {
   const { gateway } = asked;
   if (gateway !== undefined) return { endpoint: gateway.endpoint, region: gateway.region, needsKey: false };
   return { endpoint: null, region: null, needsKey: await keysOf(asked).canLimit() };
 }
 
 /** Creates a presigned link. Its fields are in the request body, because they may include a secret and URLs get logged. */
-export async function createLink({ client, runtime, gateway, body }: Asked, path: string): Promise<Link> {
+export async function createLink({ client, runtime, gateway, body }: ConsoleRequest, path: string): Promise<Link> {
   const form = await formIn(body);
   const field = (name: string): string => form.get(name)?.trim() ?? "";
   const typed = form.has("accessKey") ? { accessKey: field("accessKey"), secretKey: field("secretKey") } : undefined;
@@ -119,7 +119,7 @@ export async function createLink({ client, runtime, gateway, body }: Asked, path
 }
 
 /** @throws QdfsError BAD_REQUEST */
-async function formIn(body: Asked["body"]): Promise<URLSearchParams> {
+async function formIn(body: ConsoleRequest["body"]): Promise<URLSearchParams> {
   let bytes = Buffer.alloc(0);
   for await (const piece of body) {
     if (bytes.length + piece.length > KEY_FORM_BYTES_MAX) throw new QdfsError("BAD_REQUEST", "the request is too large");

@@ -6,16 +6,16 @@ import { codeOf, QdfsError } from "../base/errors.ts";
 import { parseCount } from "../base/units.ts";
 import type { Buckets } from "../buckets/buckets.ts";
 import { PARTS_MAX } from "../limits.ts";
-import type { Asked } from "./call.ts";
+import type { ConsoleRequest } from "./call.ts";
 
 /** Stores a file that has arrived in one piece. */
-export async function put({ client, buckets, body, sizeBytes, by }: Asked, path: string): Promise<object> {
+export async function put({ client, buckets, body, sizeBytes, by }: ConsoleRequest, path: string): Promise<object> {
   await requireRoom(buckets, path, sizeBytes);
   return await client.put(path, body, { by, sizeHintBytes: sizeBytes });
 }
 
 /** Stores one part. A request without an `upload` id starts the upload, and the reply has the id for the later parts. */
-export async function putPart({ client, buckets, query, body, sizeBytes, by }: Asked, path: string): Promise<object> {
+export async function putPart({ client, buckets, query, body, sizeBytes, by }: ConsoleRequest, path: string): Promise<object> {
   const id = query.get("upload");
   if (id === null) await requireRoom(buckets, path, parseCount(query.get("totalBytes") ?? "0", "totalBytes", 0));
   const upload = id === null ? await client.uploads.begin(path, {}, by) : { path, id: checkedId(id) };
@@ -25,7 +25,7 @@ export async function putPart({ client, buckets, query, body, sizeBytes, by }: A
 }
 
 /** Makes the parts 1 … `parts` the new version of the file. */
-export async function completeUpload({ client, buckets, query, by }: Asked, path: string): Promise<object> {
+export async function completeUpload({ client, buckets, query, by }: ConsoleRequest, path: string): Promise<object> {
   const upload = { path, id: checkedId(query.get("upload") ?? "") };
   const count = parseCount(query.get("parts") ?? "", "parts", 1, PARTS_MAX);
   const numbers = Array.from({ length: count }, (_, index) => index + 1);

@@ -2,7 +2,7 @@
 import type { Path } from "../base/ids.ts";
 import { isAtOrBelow } from "../base/register-name.ts";
 
-interface TreeTurn {
+interface TreeLock {
   readonly directories: readonly Path[];
   readonly ended: Promise<void>;
 }
@@ -10,7 +10,7 @@ interface TreeTurn {
 export class PathLocks {
   /** For each path, a promise that resolves when the last call in its queue releases the lock. */
   readonly #last = new Map<Path, Promise<void>>();
-  readonly #trees = new Set<TreeTurn>();
+  readonly #trees = new Set<TreeLock>();
 
   /**
    * Runs `work` with these paths locked, and with `withAllBelow` their subtrees too. `work` must not take another path lock. A

@@ -10,11 +10,11 @@ import type { TreePorts } from "./tree.ts";
 /** A rescue file gets the unchanged parts of its version only if they are at most this large. */
 const UNCHANGED_BYTES_MAX = 64 * MIB;
 /** Timeout for one read during a rescue. It is short, because the cluster has just failed a commit and a program is waiting. */
-const READ_PATIENCE_MS = 5_000;
+const READ_TIMEOUT_MS = 5_000;
 
 /** Writes a rescue file. Ranges that the journal lacks are read from the spool, or from the cluster while it answers. */
 export async function rescue({ runtime, options, spool }: TreePorts, file: OpenFile): Promise<RescueReport> {
-  const patienceMs = Math.min(READ_PATIENCE_MS, options.timeoutMs / 2);
+  const patienceMs = Math.min(READ_TIMEOUT_MS, options.timeoutMs / 2);
   try {
     const begun = file.journal.rescue();
     const filler = new Filler(begun, file.draft, runtime.timers, patienceMs, spool.sizeBytesMax);

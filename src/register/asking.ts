@@ -3,7 +3,7 @@ import type { Configuration } from "../wire/messages.ts";
 import { reaches, readNeed, type Tally } from "./quorum.ts";
 
 /** Chooses the replicas for a read or a phase 1: R of every set, best first, and more if some fail or are late. */
-export class Asking {
+export class QuorumSelector {
   /** The replicas that were asked, in the order of asking. */
   readonly asked: NodeNumber[] = [];
   readonly #configuration: Configuration;

@@ -10,7 +10,7 @@ import { LAST_ANSWERS_MS, PREPARE_HEDGE_MS, QUORUM_PATIENCE_MS } from "../limits
 import type { Cancel, Timers } from "../ports.ts";
 import { readableHead } from "../wire/codec.ts";
 import type { Accept, AnswerBody, Ballot, Configuration, Promised, RequestBody } from "../wire/messages.ts";
-import { Asking } from "./asking.ts";
+import { QuorumSelector } from "./asking.ts";
 import { ABSENT, highestBallot, isAbsent } from "./ballot.ts";
 import { mayBeErased } from "./erased.ts";
 import { newestIn } from "./newest.ts";
@@ -84,7 +84,7 @@ class Preparing {
   readonly #timers: Timers;
   readonly #hedging: Hedging;
   readonly #tally: Tally;
-  readonly #asking: Asking;
+  readonly #asking: QuorumSelector;
   readonly #promises = new Map<NodeNumber, Promised>();
   readonly #result = Promise.withResolvers<Prepared>();
   #isDone = false;
@@ -98,7 +98,7 @@ class Preparing {
     this.#hedging = replicas.hedging();
     this.#tally = new Tally(round.configuration, readNeed);
     const order = replicas.inOrder(round.replicas);
-    this.#asking = new Asking(round.configuration, order, this.#tally, (node) => this.#ask(node));
+    this.#asking = new QuorumSelector(round.configuration, order, this.#tally, (node) => this.#ask(node));
   }
 
   run(): Promise<Prepared> {

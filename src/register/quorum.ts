@@ -7,29 +7,29 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import type { Configuration, ReplicaSet } from "../wire/messages.ts";
 
 /** How many of a set's replicas a count needs. */
-export type Need = (set: ReplicaSet) => number;
+export type QuorumRule = (set: ReplicaSet) => number;
 
 /** Phase 1 and reads: R. */
-export const readNeed: Need = (set) => set.r;
+export const readNeed: QuorumRule = (set) => set.r;
 /** Phase 2, chunk copies: W. */
-export const writeNeed: Need = (set) => set.w;
+export const writeNeed: QuorumRule = (set) => set.w;
 /** N-R+1: this many holders of one ballot meet every later phase 1 (P11). */
-export const decisiveNeed: Need = (set) => set.nodes.length - set.r + 1;
+export const decisiveNeed: QuorumRule = (set) => set.nodes.length - set.r + 1;
 
 /**
  * R: this many replicas meet every W, and every N-R+1 that decided a read (P11). Together they show everything that was chosen or
  * returned by a read. If R + W > N + 1, a read can return values that were never chosen (P16).
  */
-export const scanNeed: Need = (set) => set.r;
+export const scanNeed: QuorumRule = (set) => set.r;
 /** N-W+1: this many replicas meet every W, so together they show everything that was chosen (P20). */
-export const chosenNeed: Need = (set) => set.nodes.length - set.w + 1;
+export const chosenNeed: QuorumRule = (set) => set.nodes.length - set.w + 1;
 /** N-min(R,W)+1: once this many replicas have adopted a newer configuration, no quorum of the older one can form (P16). */
-export const barrierNeed: Need = (set) => set.nodes.length - Math.min(set.r, set.w) + 1;
+export const barrierNeed: QuorumRule = (set) => set.nodes.length - Math.min(set.r, set.w) + 1;
 
 /** The time since which enough replicas have been up to date. `sinceMs`: that time for one replica; undefined: it is behind. */
 export function upToDateSince(
   set: ReplicaSet,
-  need: Need,
+  need: QuorumRule,
   sinceMs: (node: NodeNumber) => number | undefined,
 ): number | undefined {
   const times = set.nodes.flatMap((node) => sinceMs(node) ?? []).sort((a, b) => b - a);
@@ -37,7 +37,7 @@ export function upToDateSince(
 }
 
 /** The highest need of any set. */
-export function mostNeeded({ sets }: Configuration, need: Need): number {
+export function mostNeeded({ sets }: Configuration, need: QuorumRule): number {
   let most = 0;
   for (const set of sets) most = Math.max(most, need(set));
   return most;
@@ -52,7 +52,7 @@ export function fullCode(error: unknown): ErrorCode | undefined {
 
 export class Tally {
   readonly #sets: readonly ReplicaSet[];
-  readonly #need: Need;
+  readonly #need: QuorumRule;
   readonly #yes = new Set<NodeNumber>();
   readonly #no = new Map<NodeNumber, string>();
   /** The nodes in `#no` that answered ACCESS_DENIED. */
@@ -62,7 +62,7 @@ export class Tally {
   /** The node in `#no` that was never asked. */
   #skipped: NodeNumber | undefined;
 
-  constructor(configuration: Configuration, need: Need) {
+  constructor(configuration: Configuration, need: QuorumRule) {
     this.#sets = configuration.sets;
     this.#need = need;
   }
@@ -161,13 +161,13 @@ export class Tally {
 }
 
 /** Whether the nodes in `holders` reach `need` in every set. */
-export function reaches(configuration: Configuration, need: Need, holders: ReadonlySet<NodeNumber>): boolean {
+export function reaches(configuration: Configuration, need: QuorumRule, holders: ReadonlySet<NodeNumber>): boolean {
   for (const set of configuration.sets) if (!reachesIn(set, need, holders)) return false;
   return true;
 }
 
 /** Whether the nodes in `holders` reach `need` in this set. */
-export function reachesIn(set: ReplicaSet, need: Need, holders: ReadonlySet<NodeNumber>): boolean {
+export function reachesIn(set: ReplicaSet, need: QuorumRule, holders: ReadonlySet<NodeNumber>): boolean {
   let held = 0;
   for (const node of set.nodes) if (holders.has(node)) held += 1;
   return held >= need(set);

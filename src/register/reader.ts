@@ -19,7 +19,7 @@ import type { Cancel, Clock, Timers } from "../ports.ts";
 import { headCodec } from "../wire/codec.ts";
 import type { AnswerBody, Ballot, Configuration, Head, Held, RequestBody, Settled } from "../wire/messages.ts";
 import { Want } from "../wire/messages.ts";
-import { Asking } from "./asking.ts";
+import { QuorumSelector } from "./asking.ts";
 import { isAbsent } from "./ballot.ts";
 import { mayBeErased, stillHolds } from "./erased.ts";
 import { type Newest, newestIn } from "./newest.ts";
@@ -90,7 +90,7 @@ class Reading {
   readonly #answers = new Map<NodeNumber, Answered>();
   readonly #askedAtMs = new Map<NodeNumber, number>();
   readonly #tally: Tally;
-  readonly #asking: Asking;
+  readonly #asking: QuorumSelector;
   /** What a read of the whole value asks for. */
   readonly #wanted: Want;
   readonly #startedMs: number;
@@ -106,7 +106,7 @@ class Reading {
     this.#reject = reject;
     this.#wanted = request.want === "content" ? Want.CONTENT : Want.HEAD;
     this.#tally = new Tally(request.configuration, readNeed);
-    this.#asking = new Asking(request.configuration, request.order, this.#tally, (node) => this.#ask(node));
+    this.#asking = new QuorumSelector(request.configuration, request.order, this.#tally, (node) => this.#ask(node));
     this.#startedMs = request.clock.monotonicMs();
   }
 

@@ -23,7 +23,7 @@ const SPACES = /[ \t]+/g;
 const UNICODE_SPACES = /\s+/g;
 
 /** A signature as the client sent it, in headers, in a URL or in a form. */
-export interface Claim {
+export interface PresentedSignature {
   /** `KEY/20130524/us-east-1/s3/aws4_request` */
   readonly credential: string;
   /** `20130524T000000Z` */
@@ -111,7 +111,7 @@ export function contentSha256({ headers, query }: S3Request): string {
 
 /** @throws S3Error InvalidAccessKeyId, ServiceUnavailable, or the claim's own fault */
 export function signerOf(
-  { credential, date, fault, token, service: wanted = "s3" }: Claim,
+  { credential, date, fault, token, service: wanted = "s3" }: PresentedSignature,
   secrets: Secrets,
   region?: string,
 ): Signer {
@@ -156,7 +156,7 @@ export function sha256Hex(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
 
-interface RequestClaim extends Claim {
+interface RequestClaim extends PresentedSignature {
   /** Names in lower case. */
   readonly signedHeaders: readonly string[];
 }
@@ -186,7 +186,7 @@ function claimOf(field: (name: string) => string | undefined, date: string, faul
   return { credential, date, signature, fault, signedHeaders: signedHeaders.toLowerCase().split(";") };
 }
 
-function checkExpiry(claim: Claim, query: ReadonlyMap<string, string>, nowMs: number): void {
+function checkExpiry(claim: PresentedSignature, query: ReadonlyMap<string, string>, nowMs: number): void {
   const text = query.get("X-Amz-Expires") ?? "";
   const validSec = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
   if (!(validSec <= S3_PRESIGNED_SEC_MAX)) {
@@ -199,7 +199,7 @@ function checkExpiry(claim: Claim, query: ReadonlyMap<string, string>, nowMs: nu
   throw new S3Error("AccessDenied", "Request has expired", { Expires, ServerTime: new Date(nowMs).toISOString() });
 }
 
-export function timeOf({ date, fault }: Pick<Claim, "date" | "fault">): number {
+export function timeOf({ date, fault }: Pick<PresentedSignature, "date" | "fault">): number {
   const ms = Date.parse(date.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, "$1-$2-$3T$4:$5:$6Z"));
   if (!/^\d{8}T\d{6}Z$/.test(date) || Number.isNaN(ms)) throw new S3Error(fault, "The date must look like 20130524T000000Z.");
   return ms;

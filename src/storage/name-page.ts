@@ -1,5 +1,5 @@
 /** Listing by prefix and delimiter: the code that both catalogue stores share. */
-import { behindPrefix, compareUtf8, LAST_CHARACTER } from "../base/utf8-order.ts";
+import { compareUtf8, LAST_CHARACTER, prefixUpperBound } from "../base/utf8-order.ts";
 import { PATH_BYTES_MAX } from "../limits.ts";
 import type { FoundNames, NamesQuery } from "../supernode-ports.ts";
 import type { NameEntry } from "../wire/messages.ts";
@@ -17,10 +17,10 @@ export interface NameRange {
 
 export function nameRange(query: NamesQuery): NameRange {
   const { prefix, delimiter, after } = query;
-  const behind = behindPrefix(delimiter) ?? BEHIND_ALL;
+  const behind = prefixUpperBound(delimiter) ?? BEHIND_ALL;
   const isGroup = after.startsWith(prefix) && groupOf(query, after) === after;
   const next = isGroup ? after.slice(0, -delimiter.length) + behind : `${after}\u0001`; // no name has a NUL
-  return { from: compareUtf8(next, prefix) < 0 ? prefix : next, end: behindPrefix(prefix) ?? BEHIND_ALL, behind };
+  return { from: compareUtf8(next, prefix) < 0 ? prefix : next, end: prefixUpperBound(prefix) ?? BEHIND_ALL, behind };
 }
 
 /** The common prefix of a name. Undefined if it has none. */

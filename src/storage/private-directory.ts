@@ -18,7 +18,7 @@ export const PRIVATE_FILE = 0o600;
 export class PrivateDirectory {
   readonly #parent: string;
   readonly #prefix: string;
-  #claim: Claim;
+  #claim: LockedDirectory;
 
   /** Creates `parent` if it is missing. @throws QdfsError LOCAL_FILE */
   constructor(parent: string, prefix: string) {
@@ -51,7 +51,7 @@ export class PrivateDirectory {
     for (const name of namesIn(this.#parent, new RegExp(`^${this.#prefix}-\\d+$`))) {
       const path = join(this.#parent, name);
       try {
-        const release = isOwn(path) && lockInode(path) !== undefined ? lock(path) : undefined;
+        const release = isPrivateDirectory(path) && lockInode(path) !== undefined ? lock(path) : undefined;
         if (release === undefined) continue;
         try {
           visit(path);
@@ -69,23 +69,23 @@ export class PrivateDirectory {
   }
 }
 
-interface Claim {
+interface LockedDirectory {
   readonly path: string;
   /** The inode number of the directory's lock file. */
   readonly inode: bigint | undefined;
   release(): void;
 }
 
-function claim(parent: string, prefix: string): Claim {
+function claim(parent: string, prefix: string): LockedDirectory {
   try {
     mkdirSync(parent, { recursive: true, mode: PRIVATE_DIRECTORY });
     for (let number = 1; number <= DIRECTORIES_MAX; number += 1) {
       const path = join(parent, `${prefix}-${number}`);
-      if (makeDirectory(path) && !isOwn(path)) {
+      if (makeDirectory(path) && !isPrivateDirectory(path)) {
         rmdirSync(path);
         throw new QdfsError("LOCAL_FILE", "its file system cannot keep files private");
       }
-      const release = isOwn(path) ? lock(path) : undefined;
+      const release = isPrivateDirectory(path) ? lock(path) : undefined;
       if (release !== undefined) return { path, inode: lockInode(path), release };
     }
   } catch (error) {
@@ -126,7 +126,7 @@ function makeDirectory(path: string): boolean {
   }
 }
 
-function isOwn(path: string): boolean {
+function isPrivateDirectory(path: string): boolean {
   const stats = lstatSync(path);
   const uid = process.getuid?.();
   return stats.isDirectory() && (uid === undefined || (stats.uid === uid && (stats.mode & 0o077) === 0));

@@ -9,7 +9,7 @@ import type { Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, codecsOf, methodOf, type RequestOf } from "../wire/calls.ts";
 import type { ForwardReply, ForwardRequest } from "../wire/messages.ts";
 
-export type ForwardGate = Pick<Gatekeeper, "callerBehind">;
+export type ForwardGate = Pick<Gatekeeper, "authenticateCaller">;
 
 export async function forwarded<Name extends CallName>(
   name: Name,
@@ -44,7 +44,7 @@ export async function answerForwarded<Name extends CallName>(
   const request = name && codecsOf(name).request.decode(bytes);
   if (name === undefined || request === undefined || !isForLeader(name, request))
     throw new QdfsError("BAD_REQUEST", "this is not a call that SuperNodes pass on");
-  const caller = (await gate?.callerBehind({ keyId, owner }, address)) ?? { address, node: 0 };
+  const caller = (await gate?.authenticateCaller({ keyId, owner }, address)) ?? { address, node: 0 };
   const refusal = callRefusalOf(name, caller);
   if (refusal !== undefined) throw refusal;
   return { reply: codecsOf(name).answer.encode(await handle(name, request, caller)) };

@@ -2,6 +2,6 @@
 import type { Caller, Gate } from "../ports.ts";
 
 /** Authenticates a caller by its Authorization header. @throws QdfsError ACCESS_DENIED */
-export function callerBehind(gate: Gate | undefined, authorization: string | null, address: string): Caller {
+export function authenticateCaller(gate: Gate | undefined, authorization: string | null, address: string): Caller {
   return gate === undefined ? { address, node: 0 } : gate.callerOf(authorization, address);
 }

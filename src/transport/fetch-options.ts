@@ -1,6 +1,6 @@
 /** The options of fetch that qdfs uses. Bun's own fetch takes them, and so does node-fetch.ts. */
 
-export interface Asked {
+export interface FetchRequest {
   readonly method: "GET" | "POST" | "PUT";
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;

@@ -2,10 +2,10 @@
 
 import { messageOf } from "../base/errors.ts";
 import type { Runtime } from "../ports.ts";
-import type { Asked, TlsOptions } from "./fetch-options.ts";
+import type { FetchRequest, TlsOptions } from "./fetch-options.ts";
 
 /** Sets a new time limit for the rest of a request. */
-export type Within = (ms: number) => void;
+export type SetRequestTimeout = (ms: number) => void;
 
 /** Tracks the HTTP requests that one client has in flight. */
 export class HttpRequests {
@@ -31,7 +31,11 @@ export class HttpRequests {
    * Runs `run`, whose signal fires after `limitMs`, when `unwanted` fires, and on `close`.
    * @throws HttpTimeout; what `run` throws
    */
-  async run<T>(limitMs: number, run: (signal: AbortSignal, within: Within) => Promise<T>, unwanted?: AbortSignal): Promise<T> {
+  async run<T>(
+    limitMs: number,
+    run: (signal: AbortSignal, within: SetRequestTimeout) => Promise<T>,
+    unwanted?: AbortSignal,
+  ): Promise<T> {
     const abort = new AbortController();
     const end = (): void => abort.abort();
     let timedOutAfterMs = 0;
@@ -69,7 +73,7 @@ export class HttpTimeout extends Error {
 }
 
 /** As fetch, with TLS options also on Node.js. Follows no redirects, and ignores the proxy of the environment. */
-export async function fetchFrom(url: string, asked: Asked, tls?: TlsOptions): Promise<Response> {
+export async function fetchFrom(url: string, asked: FetchRequest, tls?: TlsOptions): Promise<Response> {
   if (tls === undefined || typeof Bun !== "undefined")
     return await fetch(url, { ...asked, tls, redirect: "error", proxy: false });
   const { fetchOnNode } = await import("./node-fetch.ts");

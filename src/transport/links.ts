@@ -13,7 +13,7 @@ import { partsOf, tlsNameOf } from "../access/server-names.ts";
 import { LOGIN_ADVICE } from "../access/table.ts";
 import { QdfsError } from "../base/errors.ts";
 import type { Credentials } from "../ports.ts";
-import type { Asked } from "./fetch-options.ts";
+import type { FetchRequest } from "./fetch-options.ts";
 import { fetchFrom } from "./http-requests.ts";
 import { findHttpPort } from "./server-hints.ts";
 import type { LinkTls } from "./tcp.ts";
@@ -59,7 +59,7 @@ export function secureLink(http: string, certified: string, credentials: Credent
 }
 
 /** Sends a request to the server of the link. Rejects like fetch. */
-export async function ask({ origin, headers, tls }: Link, target: string, asked: Asked): Promise<Response> {
+export async function ask({ origin, headers, tls }: Link, target: string, asked: FetchRequest): Promise<Response> {
   return await fetchFrom(`${origin}${target}`, { ...asked, headers: { ...headers, ...asked.headers } }, tls);
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { BUSY_PATIENCE_MS } from "../../src/client/files/mutate.ts";
+import { BUSY_HEDGE_MS } from "../../src/client/files/mutate.ts";
 import { HEDGE_MS } from "../../src/limits.ts";
 import { mutated, refused, silence, testCluster, testMap } from "./fakes.ts";
 
@@ -85,8 +85,8 @@ test("an operation waits behind other writers of its file if the node answers th
   turnMs = 60_000;
   const result = await c.run(client.put("/f", bytes));
   expect(result).toMatchObject({ node: "dn-2", version: 3 });
-  expect(result.elapsedMs).toBeGreaterThanOrEqual(BUSY_PATIENCE_MS);
-  expect(result.elapsedMs).toBeLessThan(BUSY_PATIENCE_MS + 2 * HEDGE_MS);
+  expect(result.elapsedMs).toBeGreaterThanOrEqual(BUSY_HEDGE_MS);
+  expect(result.elapsedMs).toBeLessThan(BUSY_HEDGE_MS + 2 * HEDGE_MS);
 });
 
 test("a lost connection is followed at once by a later attempt elsewhere", async () => {

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { openGeneration } from "../../src/cluster/generation.ts";
 import { withHolders } from "../../src/cluster/holders.ts";
-import { leavePlan, regarded } from "../../src/cluster/leave.ts";
+import { leavePlan, withStanding } from "../../src/cluster/leave.ts";
 import { openSnapshot } from "../../src/cluster/snapshot.ts";
 import { shardHoldersOf } from "../../src/cluster/storage.ts";
 import { riskOf, schemeOf, withStorage } from "../../src/cluster/storage-plan.ts";
@@ -92,7 +92,7 @@ describe("holders", () => {
     const grown = changed(map, { nodes: [...map.nodes, onHost(7, "b")] });
     expect(placesOf(grown, 0)).toBe(3 * 1024);
     expect(leavePlan(grown, 7, LeaveStep.DRAIN).standing).toBe(Standing.DRAINING);
-    expect(placesOf(withHolders(regarded(grown, 7, Standing.DRAINING), grown), 0)).toBe(0);
+    expect(placesOf(withHolders(withStanding(grown, 7, Standing.DRAINING), grown), 0)).toBe(0);
   });
 
   test("stay in a recovery, and in a restored snapshot, where all nodes are down at first", () => {

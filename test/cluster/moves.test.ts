@@ -1,7 +1,7 @@
 /** The plan of a rebalance depends on the map alone. It is minimal, and every step goes through a joint configuration. */
 import { describe, expect, test } from "bun:test";
 import { checkedMap } from "../../src/cluster/check-map.ts";
-import { regarded } from "../../src/cluster/leave.ts";
+import { withStanding } from "../../src/cluster/leave.ts";
 import { isReplica, joinedWith } from "../../src/cluster/map.ts";
 import { begun, finished, joiningIn, movesOf, redirectsOf } from "../../src/cluster/moves.ts";
 import { type ClusterMap, type Configuration, NodeState, Standing } from "../../src/wire/messages.ts";
@@ -55,7 +55,7 @@ describe("the plan of a rebalance", () => {
     const map = mapOf(4, PARTITIONS);
     const down = map.nodes.map((node) => (node.number === 2 ? { ...node, state: NodeState.DOWN } : node));
     expect(movesOf({ ...map, nodes: down })).toEqual([]);
-    const drained = moved(regarded(map, 2, Standing.DRAINING));
+    const drained = moved(withStanding(map, 2, Standing.DRAINING));
     expect(drained.partitions.some((configuration) => isReplica(configuration, 2))).toBe(false);
   });
 
@@ -65,7 +65,7 @@ describe("the plan of a rebalance", () => {
       nodes: map.nodes.map((node) => (node.number === number ? { ...node, held: is } : node)),
     });
     const settled = mapOf(4, PARTITIONS);
-    const bereft = regarded({ ...settled, nodes: [...settled.nodes, nodeOf(5)] }, 1, Standing.DEAD);
+    const bereft = withStanding({ ...settled, nodes: [...settled.nodes, nodeOf(5)] }, 1, Standing.DEAD);
     const lost = settled.partitions.flatMap((configuration, partition) => (isReplica(configuration, 1) ? [partition] : []));
     const flapping = held(bereft, 5, true);
     const toFlapping = movesOf(flapping).filter(({ to }) => to.nodes.includes(5));
@@ -83,13 +83,13 @@ describe("the plan of a rebalance", () => {
       moved(bereft).partitions.map(({ sets }) => sets[0]?.nodes.toSorted()),
     );
 
-    const three = regarded(held({ ...settled, nodes: settled.nodes.slice(0, 4) }, 4, true), 1, Standing.DEAD);
+    const three = withStanding(held({ ...settled, nodes: settled.nodes.slice(0, 4) }, 4, true), 1, Standing.DEAD);
     expect(movesOf(three).some(({ to }) => to.nodes.includes(4))).toBe(true); // the other nodes are too few
   });
 
   test("is empty if there are fewer nodes than replicas, and does not touch changes under way", () => {
     const map = mapOf(3, PARTITIONS);
-    expect(movesOf(regarded(map, 1, Standing.DRAINING))).toEqual([]);
+    expect(movesOf(withStanding(map, 1, Standing.DRAINING))).toEqual([]);
     const grown = { ...map, nodes: [...map.nodes, nodeOf(4)] };
     const [move] = movesOf(grown);
     const first = map.partitions[move?.partition ?? 0];

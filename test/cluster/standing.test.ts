@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { checkedMap } from "../../src/cluster/check-map.ts";
-import { leavePlan, regarded } from "../../src/cluster/leave.ts";
+import { leavePlan, withStanding } from "../../src/cluster/leave.ts";
 import { begun, finished, joiningIn, movesOf, redirectsOf, takenBack } from "../../src/cluster/moves.ts";
 import { losesWrites, survivorsOf } from "../../src/cluster/standing.ts";
 import { barrierNeed } from "../../src/register/quorum.ts";
@@ -69,9 +69,9 @@ describe("the survivors of a replica set", () => {
 describe("a change under way", () => {
   test("is taken back when its drain is cancelled, and the partition is as before", () => {
     const map = mapOf(4, PARTITIONS);
-    const draining = underWay(regarded(map, 2, Standing.DRAINING));
+    const draining = underWay(withStanding(map, 2, Standing.DRAINING));
     expect(redirectsOf(draining)).toEqual([]);
-    const cancelled = redirected(regarded(draining, 2, Standing.MEMBER), false);
+    const cancelled = redirected(withStanding(draining, 2, Standing.MEMBER), false);
     expect(checkedMap(cancelled)).toBe(cancelled);
     cancelled.partitions.forEach(({ sets }, partition) => {
       expect(sets.map(({ nodes }) => nodes)).toEqual([map.partitions[partition]?.sets[0]?.nodes ?? []]);
@@ -82,8 +82,8 @@ describe("a change under way", () => {
   test("to a node that is gone for good is redirected to others, and nothing names that node in the end", () => {
     for (const standing of [Standing.DEAD, Standing.DRAINING, Standing.REPLACED]) {
       const map = mapOf(5, PARTITIONS);
-      const joining = underWay(regarded(map, 1, Standing.DRAINING));
-      const after = redirected(regarded(joining, 5, standing), false);
+      const joining = underWay(withStanding(map, 1, Standing.DRAINING));
+      const after = redirected(withStanding(joining, 5, standing), false);
       expect(checkedMap(after)).toBe(after);
       for (const { sets } of after.partitions) expect(sets[1]?.nodes.includes(5) ?? false).toBe(false);
       for (const configuration of after.partitions)
@@ -119,22 +119,22 @@ describe("a change that a recovery found", () => {
   test("is neither taken back nor redirected to others, wherever the partition belongs now (P17)", () => {
     for (const gone of [1, 2, 3, 4, 5])
       for (const standing of [Standing.DRAINING, Standing.REPLACED])
-        expect(redirectsOf(regarded(map, gone, standing))).toEqual([]);
+        expect(redirectsOf(withStanding(map, gone, standing))).toEqual([]);
     expect(redirectsOf({ ...map, policy: { ...POLICY, w: 3, r: 1 } })).toEqual([]);
     expect(() => takenBack(found)).toThrow("never taken back");
     expect(finished(found)).toEqual({ number: 65_538, sets: sets.slice(1) });
   });
 
   test("continues with the survivors of both sets, and still ends in the second", () => {
-    const [redirect] = redirectsOf(regarded(map, 4, Standing.DEAD));
+    const [redirect] = redirectsOf(withStanding(map, 4, Standing.DEAD));
     const survivors = { nodes: [1, 2], w: 1, r: 2, since: [0, 0] };
     expect(redirect?.next).toEqual({ number: 65_539, sets: [sets[0] ?? survivors, survivors], recovered: true });
-    const both = redirectsOf(regarded(map, 1, Standing.DEAD))[0]?.next;
+    const both = redirectsOf(withStanding(map, 1, Standing.DEAD))[0]?.next;
     expect(both?.sets.map(({ nodes }) => nodes)).toEqual([
       [2, 3],
       [2, 4],
     ]);
-    const after = { ...regarded(map, 4, Standing.DEAD), partitions: redirect === undefined ? [] : [redirect.next] };
+    const after = { ...withStanding(map, 4, Standing.DEAD), partitions: redirect === undefined ? [] : [redirect.next] };
     expect(redirectsOf(after)).toEqual([]);
   });
 });
@@ -161,7 +161,7 @@ describe("placement", () => {
   test("spreads replicas over distinct zones after a drain, too, while there are enough zones", () => {
     const map = mapOf(7, PARTITIONS, (number) => `z${number % 3}`);
     const zones = new Map(map.nodes.map(({ number, zone }) => [number, zone]));
-    for (const { partition, to } of movesOf(regarded(map, 4, Standing.DRAINING))) {
+    for (const { partition, to } of movesOf(withStanding(map, 4, Standing.DRAINING))) {
       expect(new Set(to.nodes.map((node) => zones.get(node))).size).toBe(3);
       const before = map.partitions[partition]?.sets[0]?.nodes ?? [];
       expect(before).toContain(4); // minimal: no other partition moves

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { withHolders } from "../../src/cluster/holders.ts";
-import { regarded } from "../../src/cluster/leave.ts";
+import { withStanding } from "../../src/cluster/leave.ts";
 import { upIn } from "../../src/cluster/up-nodes.ts";
 import { statusOf } from "../../src/console/status.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
@@ -71,7 +71,7 @@ test("places that wait are a warning that says why", () => {
 test("a DataNode without partitions is not called drained while it may hold shards", () => {
   const drained = (mayHoldShards: boolean) => {
     const observations = coded({ nodes: 7, partitions: [single([1, 2, 3], 2, 2)], statuses: { 7: { mayHoldShards } } });
-    return found({ ...observations, map: regarded(observations.map, 7, Standing.DRAINING) }, "node-drained")?.what;
+    return found({ ...observations, map: withStanding(observations.map, 7, Standing.DRAINING) }, "node-drained")?.what;
   };
   expect([drained(true), drained(false)]).toEqual([undefined, expect.stringContaining("dn-7 is drained")]);
 });

@@ -5,7 +5,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { keyFromSeed, newTlsKey, publicPartOf } from "../../src/access/keys.ts";
 import { S3Secrets } from "../../src/access/s3-keys.ts";
 import { accountsIn } from "../../src/cluster/accounts.ts";
-import { regarded } from "../../src/cluster/leave.ts";
+import { withStanding } from "../../src/cluster/leave.ts";
 import { ACCOUNTS_MAX } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
@@ -91,6 +91,6 @@ test("a newcomer cannot take the key of somebody else for its own, and so their 
 });
 
 test("the key of a DataNode is worthless as soon as it is declared dead", () => {
-  expect(namesIn(regarded(MAP, 2, Standing.DEAD))).toEqual(["admin", "dn-1", "dn-3"]);
-  expect(namesIn(regarded(MAP, 2, Standing.DRAINING))).toEqual(namesIn(MAP));
+  expect(namesIn(withStanding(MAP, 2, Standing.DEAD))).toEqual(["admin", "dn-1", "dn-3"]);
+  expect(namesIn(withStanding(MAP, 2, Standing.DRAINING))).toEqual(namesIn(MAP));
 });

@@ -21,7 +21,7 @@ const decoder =
   (bytes) =>
     root.lookupType(name).toObject(root.lookupType(name).decode(bytes), { enums: String, defaults: false }) as T;
 const encode = (name: string, message: object): Buffer => Buffer.from(root.lookupType(name).encode(message).finish());
-const asItIs = (bytes: Buffer): Buffer => bytes;
+const passThrough = (bytes: Buffer): Buffer => bytes;
 
 export class StandardClient {
   readonly client: Client;
@@ -40,12 +40,12 @@ export class StandardClient {
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, answer?: Buffer): void =>
         error ? reject(error) : resolve(answer ?? Buffer.of());
-      this.client.makeUnaryRequest(path, asItIs, asItIs, request, metadata, { deadline: Date.now() + 5000 }, done);
+      this.client.makeUnaryRequest(path, passThrough, passThrough, request, metadata, { deadline: Date.now() + 5000 }, done);
     });
   }
 
   stream(path: string) {
-    return this.client.makeBidiStreamRequest(path, asItIs, asItIs, new Metadata(), {});
+    return this.client.makeBidiStreamRequest(path, passThrough, passThrough, new Metadata(), {});
   }
 
   async health(service: string): Promise<string> {
@@ -59,7 +59,7 @@ export class StandardClient {
     const request = encode("grpc.health.v1.HealthCheckRequest", { service });
     const stream = this.client.makeServerStreamRequest(
       "/grpc.health.v1.Health/Watch",
-      asItIs,
+      passThrough,
       decode,
       request,
       new Metadata(),

@@ -15,7 +15,7 @@ import type { Peers } from "../cluster/peers.ts";
 /** For this long, a DataNode that exceeded CHUNK_STRAGGLE_MS gets only chunks needed to reach W. Repair copies the rest later. */
 const CHUNK_LAGGARD_MS = 10_000;
 /** How long a closing client waits for the remaining copies of chunks that are durable at W. */
-const CLOSE_PATIENCE_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 /** A shard that is unanswered for this long, or twice the usual time of a chunk if longer, is replaced by a parity shard. */
 const SHARD_HEDGE_MS = 250;
 /** The weight of the latest transfer in the smoothed time. */
@@ -86,11 +86,11 @@ export class ChunkStores {
     }
   }
 
-  /** Waits up to CLOSE_PATIENCE_MS for the copies in progress. Puts do not wait for their copies beyond W. */
+  /** Waits up to CLOSE_TIMEOUT_MS for the copies in progress. Puts do not wait for their copies beyond W. */
   async finishCopies(): Promise<void> {
     if (this.#copies.size === 0) return;
     const copies = Promise.allSettled(this.#copies);
-    await Promise.race([copies, sleep(this.#runtime.timers, CLOSE_PATIENCE_MS)]);
+    await Promise.race([copies, sleep(this.#runtime.timers, CLOSE_TIMEOUT_MS)]);
   }
 
   /**

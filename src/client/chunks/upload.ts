@@ -198,7 +198,7 @@ class Uploading {
     const { needsChecksum = true } = this.#request;
     let sizeBytes = 0;
     for (let index = 0; ; index += 1) {
-      await this.#turn();
+      await this.#acquireBuffer();
       const filled = await filler.next();
       if (filled === undefined) break;
       const { buffer, bytes } = filled;
@@ -257,7 +257,7 @@ class Uploading {
   }
 
   /** Waits until this upload may take another buffer. If that takes long, late copies of durable chunks are aborted. */
-  async #turn(): Promise<void> {
+  async #acquireBuffer(): Promise<void> {
     for (;;) {
       this.#check();
       if (this.#buffers > 0) {

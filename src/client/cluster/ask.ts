@@ -5,7 +5,7 @@ import type { Runtime } from "../../ports.ts";
 import type { ReadPace } from "../../register/reader.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 
-export interface Asking<Answer> {
+export interface HedgedRequest<Answer> {
   /** The nodes to ask, best first. */
   readonly order: readonly NodeNumber[];
   /**
@@ -30,7 +30,9 @@ type Event<Answer> = { readonly node: NodeNumber } & ({ readonly answer: Answer 
  * @throws QdfsError with the common code if all nodes fail with the same one. Otherwise QUORUM_UNAVAILABLE with every cause: as
  * long as a node has not answered, nothing proves CORRUPT or NOT_FOUND.
  */
-export async function askInTurn<Answer>(asking: Asking<Answer>): Promise<{ readonly node: NodeNumber; readonly answer: Answer }> {
+export async function askWithHedging<Answer>(
+  asking: HedgedRequest<Answer>,
+): Promise<{ readonly node: NodeNumber; readonly answer: Answer }> {
   const { order, hedge, budgetMs, runtime } = asking;
   const { clock } = runtime;
   const pace = typeof hedge === "number" ? undefined : hedge;
@@ -80,7 +82,7 @@ export async function askInTurn<Answer>(asking: Asking<Answer>): Promise<{ reado
   throw failure(asking, causes);
 }
 
-function failure<Answer>({ order, what }: Asking<Answer>, causes: ReadonlyMap<NodeNumber, unknown>): QdfsError {
+function failure<Answer>({ order, what }: HedgedRequest<Answer>, causes: ReadonlyMap<NodeNumber, unknown>): QdfsError {
   const codes = new Set([...causes.values()].map(codeOf));
   const [code] = codes;
   const shown = order.map((node) => `${nodeName(node)}: ${causes.has(node) ? messageOf(causes.get(node)) : "no answer yet"}`);

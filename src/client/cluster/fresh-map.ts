@@ -7,7 +7,7 @@ import { nodeOf, replicasOf } from "../../cluster/map.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Configuration } from "../../wire/messages.ts";
-import { askInTurn } from "./ask.ts";
+import { askWithHedging } from "./ask.ts";
 import type { MapHolder } from "./map-holder.ts";
 import type { Router } from "./router.ts";
 
@@ -17,7 +17,7 @@ interface Ports {
   readonly runtime: Runtime;
 }
 
-export interface FreshAsking<Answer> {
+export interface FreshMapRequest<Answer> {
   readonly path: Path;
   readonly budgetMs: number;
   readonly what: string;
@@ -31,12 +31,12 @@ export interface FreshAnswer<Answer> {
 }
 
 /**
- * The first useful answer of a file's replicas, asked in read order (askInTurn) with one configuration.
- * @throws QdfsError as askInTurn; CLUSTER_WAITING
+ * The first useful answer of a file's replicas, asked in read order (askWithHedging) with one configuration.
+ * @throws QdfsError as askWithHedging; CLUSTER_WAITING
  */
 export async function askReplicas<Answer>(
   { holder, router, runtime }: Ports,
-  { path, budgetMs, what, ask }: FreshAsking<Answer>,
+  { path, budgetMs, what, ask }: FreshMapRequest<Answer>,
 ): Promise<FreshAnswer<Answer>> {
   const { clock } = runtime;
   await holder.configurationOf(path); // in a new cluster this takes a while, which is not the replicas' fault
@@ -46,7 +46,7 @@ export async function askReplicas<Answer>(
     let staleAt: NodeNumber | undefined;
     router.began();
     try {
-      const asked = await askInTurn({
+      const asked = await askWithHedging({
         order: router.readOrder(replicasOf(configuration)),
         hedge: router,
         budgetMs: Math.max(1, endMs - clock.monotonicMs()),
@@ -65,13 +65,13 @@ export async function askReplicas<Answer>(
     } catch (error) {
       if (codeOf(error) === undefined || staleAt === undefined || clock.monotonicMs() >= endMs) throw error;
       await holder.refresh(nodeOf(holder.map, staleAt).grpc);
-      await beforeAskingAgain({ holder, runtime }, path, configuration, tries);
+      await waitBeforeRetry({ holder, runtime }, path, configuration, tries);
     }
   }
 }
 
 /** Called after a failed round. Returns at once if a newer configuration is known, otherwise after a pause. */
-export async function beforeAskingAgain(
+export async function waitBeforeRetry(
   { holder, runtime }: Pick<Ports, "holder" | "runtime">,
   path: Path,
   { number }: Configuration,

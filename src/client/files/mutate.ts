@@ -33,7 +33,7 @@ import { Attempts } from "./attempts.ts";
 import { alreadyExists, versionDiffers } from "./preconditions.ts";
 
 /** Replaces HEDGE_MS while the coordinator still answers other requests, since it may have a queue of writes to this file. */
-export const BUSY_PATIENCE_MS = 1_000;
+export const BUSY_HEDGE_MS = 1_000;
 
 /** Extra time for the last attempt, so that its coordinator can reach its own timeout and report the outcome. */
 const LAST_ATTEMPT_MS = 2 * QUORUM_PATIENCE_MS;
@@ -150,13 +150,14 @@ class Mutating {
       const event = await this.#events.next(Math.min(waitMs, leftMs));
       if (event === undefined) {
         const isOver = this.#attempts.pending === 0 || this.#elapsedMs() >= this.#giveUpMs();
-        if (this.#outOfPatience() && isOver) throw this.#ended("NODE_SILENT", "too few replicas answer");
+        if (this.#isRetryTimeOver() && isOver) throw this.#ended("NODE_SILENT", "too few replicas answer");
         if (this.#isBusy()) {
           waitMs = HEDGE_MS;
           continue;
         }
         // No answer yet: ask the next replica. If all were asked already, wait longer.
-        if (this.#leftMs() > 0) waitMs = this.#outOfPatience() ? this.#untilGivingUp() : Math.max(await this.#send(), waitMs * 2);
+        if (this.#leftMs() > 0)
+          waitMs = this.#isRetryTimeOver() ? this.#untilGivingUp() : Math.max(await this.#send(), waitMs * 2);
         continue;
       }
       if (event.kind === "aborted") throw this.#ended("INTERRUPTED", "interrupted");
@@ -178,7 +179,7 @@ class Mutating {
    */
   #isBusy(): boolean {
     const { peers, runtime } = this.#ports;
-    if (runtime.clock.monotonicMs() - this.#sentMs >= BUSY_PATIENCE_MS) return false;
+    if (runtime.clock.monotonicMs() - this.#sentMs >= BUSY_HEDGE_MS) return false;
     return this.#pendingAt.size > 0 && [...this.#pendingAt].every((node) => peers.session(node).state === "ready");
   }
 
@@ -187,7 +188,7 @@ class Mutating {
   }
 
   /** Whether the retry timeout has passed while replicas are unavailable. Replicas that are only slow do not trigger it. */
-  #outOfPatience(): boolean {
+  #isRetryTimeOver(): boolean {
     return this.#lacking && this.#elapsedMs() >= this.#patienceMs();
   }
 
@@ -318,7 +319,7 @@ class Mutating {
     if (free.some((replica) => !this.#tries.has(replica))) return await this.#send();
     const busy = code === "CONFLICT" || code === "OVERLOADED";
     this.#lacking ||= !busy && (isInformative(code) || this.#attempts.pending === 0);
-    if (!busy && this.#outOfPatience()) {
+    if (!busy && this.#isRetryTimeOver()) {
       if (this.#attempts.pending === 0) throw this.#ended(code, "no replica could carry it out");
       return this.#untilGivingUp(); // an attempt in progress may still answer, and then the outcome is known
     }

@@ -20,9 +20,9 @@ import {
   type Version,
   Want,
 } from "../../wire/messages.ts";
-import { askInTurn } from "../cluster/ask.ts";
+import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
-import { askReplicas, beforeAskingAgain } from "../cluster/fresh-map.ts";
+import { askReplicas, waitBeforeRetry } from "../cluster/fresh-map.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
@@ -98,7 +98,7 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
       else if (code === "CONFIGURATION_STALE") await holder.refresh();
       else if (code === "QUORUM_UNAVAILABLE") void holder.refresh();
       else if (code !== "CONFLICT" && code !== "OVERLOADED") throw error;
-      await beforeAskingAgain(ports, request.path, configuration, tries);
+      await waitBeforeRetry(ports, request.path, configuration, tries);
     }
   }
 }
@@ -239,7 +239,7 @@ export async function settledAnew(ports: ReadPorts, path: Path, budgetMs: number
 /** Makes a coordinator settle the file (write its newest head to a quorum). Asks in write order; repeating is safe. */
 async function settle(ports: ReadPorts, path: Path, configuration: Configuration, budgetMs: number) {
   const { peers, router, runtime } = ports;
-  const { answer } = await askInTurn({
+  const { answer } = await askWithHedging({
     order: router.writeOrder(replicasOf(configuration)),
     hedge: 4 * READ_HEDGE_MS,
     budgetMs,

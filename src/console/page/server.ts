@@ -28,7 +28,7 @@ export function reasonOf(error: unknown): string {
   return error instanceof Refusal ? error.message : "This server does not answer.";
 }
 
-export interface Asked<Answer> {
+export interface QueryState<Answer> {
   /** The latest answer. */
   readonly answer: Answer | undefined;
   /** The error of the latest request, if it failed. */
@@ -52,7 +52,7 @@ interface Told<Answer> {
  * A hook that fetches data when the component mounts, and whenever `key` changes. With `everyMs`, it also polls at that interval
  * after each answer, while the browser tab is visible.
  */
-export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, everyMs?: number): Asked<Answer> {
+export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, everyMs?: number): QueryState<Answer> {
   const [told, tell] = useState<Told<Answer>>({ key, atMs: 0 });
   const [times, setTimes] = useState(0);
   const again = (): void => setTimes((before) => before + 1);

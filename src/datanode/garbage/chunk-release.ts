@@ -22,7 +22,7 @@ const DISCARDED_MS = 10_000;
 const REPLACED_MS = 30_000;
 const SLOW_READER_BYTES_PER_SEC = 2 ** 20;
 /** Each store of a chunk settles the owning file. The stores start this far apart, so that they do not compete for ballots. */
-const TURN_MS = 50;
+const STAGGER_MS = 50;
 const PARTS_PER_PAGE = 64;
 
 export type DropReason = "purged" | "discarded" | "replaced";
@@ -46,8 +46,8 @@ export class ChunkRelease {
     const byStore = new Map<NodeNumber, Set<string>>();
     for (const { node, confirm } of versions.flatMap((version) => confirmsOf(maps.map, register, version)))
       byStore.set(node, (byStore.get(node) ?? new Set<string>()).add(confirm.upload));
-    for (const [turn, [node, uploads]] of [...byStore].entries()) {
-      const release = { path: fileOf(register), uploads: [...uploads], afterMs: delayMs + turn * TURN_MS };
+    for (const [position, [node, uploads]] of [...byStore].entries()) {
+      const release = { path: fileOf(register), uploads: [...uploads], afterMs: delayMs + position * STAGGER_MS };
       peers.call(node, 0, { release }, QUORUM_PATIENCE_MS).catch((error: unknown) => {
         if (codeOf(error) === undefined) onFatal(error);
       });

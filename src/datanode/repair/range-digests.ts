@@ -31,7 +31,7 @@ export const COMPARE_RANGES_MAX = 64;
 export const COMPARE_ANSWER_MS = 1_000;
 /** Names that are read at a time, and files examined in one turn of the event loop, which takes about a millisecond. */
 const COMPARE_SLICE = 256;
-const COMPARE_TURN = 24;
+const COMPARE_BATCH = 24;
 
 /** A range of file or chunk names, after `after` and up to `through` ("" means to the end). */
 export interface Range {
@@ -144,10 +144,10 @@ export class RangeDigests {
     if (range.chunks) return replica.readBetweenCommits(() => this.#chunks(peer, range, most));
     const held: Held[] = [];
     let names: { readonly within: readonly Path[]; readonly end: boolean } | undefined;
-    for (let at = 0; names === undefined || at < names.within.length; at += COMPARE_TURN) {
+    for (let at = 0; names === undefined || at < names.within.length; at += COMPARE_BATCH) {
       names = await replica.readBetweenCommits(() => {
         const { within, end } = names ?? this.#names(range, most);
-        held.push(...this.#files(peer, within.slice(at, at + COMPARE_TURN)));
+        held.push(...this.#files(peer, within.slice(at, at + COMPARE_BATCH)));
         return { within, end };
       });
     }

@@ -12,7 +12,7 @@ import { NO_HOLDER } from "../../wire/stripe.ts";
 export const STEPS = ["rebuild", "drop-copy", "move", "code", "restore-copy"] as const;
 export type Step = (typeof STEPS)[number];
 
-export interface Situation {
+export interface ChunkState {
   readonly map: ClusterMap;
   readonly self: NodeNumber;
   readonly wallMs: number;
@@ -33,7 +33,7 @@ export interface NextStep {
 
 /** Returns undefined if the chunk is stored as the map asks, apart from shards that the map has not assigned to a holder. */
 export function nextStep(
-  situation: Situation,
+  situation: ChunkState,
   chunk: ChunkId,
   sizeBytes: number,
   row: StripeRow | undefined,

@@ -23,7 +23,7 @@ import type { StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { chunkPages } from "../replica/store-pages.ts";
-import { type NextStep, nextStep, type Situation, STEPS, type Step } from "./next-step.ts";
+import { type ChunkState, type NextStep, nextStep, STEPS, type Step } from "./next-step.ts";
 import type { StripeSteps } from "./stripe-steps.ts";
 import type { StripeTiming } from "./stripe-timing.ts";
 
@@ -200,7 +200,7 @@ export class StripeKeeper {
   }
 
   /** `spare` is the number of shards that the stripe can still lose. It is set only if shards are missing and no copy is here. */
-  #taskFor(chunk: ChunkId, step: Step, spare: number | undefined, { map, isUp }: Situation): Task {
+  #taskFor(chunk: ChunkId, step: Step, spare: number | undefined, { map, isUp }: ChunkState): Task {
     const { maps, runtime } = this.#parts;
     const isFirst = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).find(isUp) === maps.self;
     const known = this.#tasks.get(chunk);
@@ -265,13 +265,13 @@ export class StripeKeeper {
 }
 
 /** Caches which nodes are up, because a survey asks that millions of times. */
-function withCachedStates(situation: Situation): Situation {
+function withCachedStates(situation: ChunkState): ChunkState {
   const up = new Set<NodeNumber>(situation.map.nodes.map(({ number }) => number).filter(situation.isUp));
   return { ...situation, isUp: (node) => up.has(node) };
 }
 
 /** How many more shards the stripe can lose. Negative: it cannot be read now. */
-function spareOf({ stripe }: StripeRow, { isUp }: Situation): number {
+function spareOf({ stripe }: StripeRow, { isUp }: ChunkState): number {
   return stripe.holders.filter(isUp).length - stripe.k;
 }
 

@@ -20,7 +20,7 @@ import type { Holders, Vouched } from "../chunks/shard-holders.ts";
 import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
-import { type NextStep, nextStep, type Situation } from "./next-step.ts";
+import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
 
 export interface StripeStepsParts {
   readonly runtime: Runtime;
@@ -41,7 +41,7 @@ export class StripeSteps {
     this.#parts = parts;
   }
 
-  get situation(): Situation {
+  get situation(): ChunkState {
     const { holders, maps, runtime } = this.#parts;
     return { map: maps.map, self: maps.self, wallMs: runtime.clock.wallMs(), isUp: (node) => holders.isUp(node) };
   }

@@ -10,7 +10,7 @@ import { startThread } from "./threads.ts";
 
 const LINGER_MS = 1;
 /** After this many requests, the reader yields to the event loop. */
-const REQUESTS_PER_TURN = 16;
+const REQUESTS_PER_BATCH = 16;
 /**
  * While the intake is full, new requests queue in the kernel, one per blocked thread. But a request in progress may depend on a
  * queued one, as a cache invalidation waits for a READ. So if none finishes for this long, one more is admitted.
@@ -40,7 +40,7 @@ export class Reader {
     );
     this.#waker.onmessage = () => {
       this.#isWakerWaiting = false;
-      if (!this.#isScheduled) this.#turn();
+      if (!this.#isScheduled) this.#readBatch();
     };
     this.#schedule();
   }
@@ -50,16 +50,16 @@ export class Reader {
     this.#isScheduled = true;
     setImmediate(() => {
       this.#isScheduled = false;
-      this.#turn();
+      this.#readBatch();
     });
   }
 
-  #turn(): void {
+  #readBatch(): void {
     const intake = this.#intake;
     clearTimeout(this.#stalled);
     this.#stalled = undefined;
     let taken = 0;
-    for (; taken < REQUESTS_PER_TURN && !intake.isFull; taken++) {
+    for (; taken < REQUESTS_PER_BATCH && !intake.isFull; taken++) {
       const state = intake.isIdle ? pollDevice(this.#device, LINGER_MS, this.#eventLoop) : pollDevice(this.#device, 0);
       if (state === "gone") {
         this.#gone.resolve();
@@ -75,7 +75,7 @@ export class Reader {
 
   #takeOneMore(): void {
     this.#intake.take();
-    this.#turn();
+    this.#readBatch();
   }
 
   #sleep(): void {

@@ -75,11 +75,11 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const attributes = attributesIn(call);
   const tagging = newTags ? attributes.headers?.[TAGGING] : version.headers[TAGGING];
   // As in S3, the storage class and the redirect are always those of the request.
-  const isOwn = ([name]: readonly [string, string]) => newAttributes || name === STORAGE_CLASS || name === REDIRECT;
+  const comesFromRequest = ([name]: readonly [string, string]) => newAttributes || name === STORAGE_CLASS || name === REDIRECT;
   const others = Object.fromEntries(
     [
-      ...Object.entries(unlocked(version.headers)).filter((entry) => !isOwn(entry) && !isOfContent(entry[0])),
-      ...Object.entries(attributes.headers ?? {}).filter(isOwn),
+      ...Object.entries(unlocked(version.headers)).filter((entry) => !comesFromRequest(entry) && !isOfContent(entry[0])),
+      ...Object.entries(attributes.headers ?? {}).filter(comesFromRequest),
       ...Object.entries(await contentHeaders(call, from, version)),
     ].filter(([name]) => name !== TAGGING && name !== PUBLIC_ACL),
   );

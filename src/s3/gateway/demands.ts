@@ -8,7 +8,7 @@ import type { S3Request } from "../request.ts";
 import { refused, S3Error } from "../s3-error.ts";
 
 /** The query parameters and headers that an operation supports. */
-export interface Understood {
+export interface SupportedOptions {
   readonly query: ReadonlySet<string>;
   /** Names in lower case. */
   readonly headers: ReadonlySet<string>;
@@ -93,7 +93,7 @@ function isIdleOptionOfMinio(name: string, value: string, isRead: boolean): bool
  * another route.
  * @throws S3Error NotImplemented, InvalidArgument; AccessDenied: the client expects another owner
  */
-export function checkDemands(request: S3Request, understood: Understood, isKnown: (name: string) => boolean): void {
+export function checkDemands(request: S3Request, understood: SupportedOptions, isKnown: (name: string) => boolean): void {
   const { method, key, query, repeated, headers } = request;
   const isRead = method === "GET" || method === "HEAD";
   for (const [name, value] of headers) {

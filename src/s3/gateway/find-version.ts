@@ -2,7 +2,7 @@
 
 import type { Path } from "../../base/ids.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
-import { currentVersion, hasBegun, idOf, keptVersions, NULL, type Store, storedVersions } from "../../buckets/versions.ts";
+import { currentVersion, hasBegun, idOf, keptVersions, NULL, storedVersions, type WithClient } from "../../buckets/versions.ts";
 import type { VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
@@ -18,7 +18,7 @@ export function parseId(id: string, name = "versionId"): VersionId | undefined {
 }
 
 /** The stored versions whose S3 version ID is "null", newest first. Only the first one is visible through S3. */
-async function* nullVersions(store: Store, path: Path, periods: Periods): AsyncGenerator<FileVersion, undefined> {
+async function* nullVersions(store: WithClient, path: Path, periods: Periods): AsyncGenerator<FileVersion, undefined> {
   for await (const version of storedVersions(store, path)) {
     if (idOf(periods, version) !== NULL) continue;
     if (version.tombstone && !hasBegun(periods, version.writtenAtMs)) return;
@@ -35,7 +35,7 @@ export interface ShownVersion {
 
 /** The versions that are visible through S3, newest first. `below`: only those with a lower version number. */
 export async function* shownVersions(
-  store: Store,
+  store: WithClient,
   path: Path,
   periods: Periods,
   below?: number,
@@ -54,7 +54,12 @@ export async function* shownVersions(
  * Yields the version or delete marker with this ID, then any older hidden versions that would take over the ID "null".
  * @throws S3Error InvalidArgument
  */
-export async function* storedAs(store: Store, path: Path, periods: Periods, id: string): AsyncGenerator<FileVersion, undefined> {
+export async function* storedAs(
+  store: WithClient,
+  path: Path,
+  periods: Periods,
+  id: string,
+): AsyncGenerator<FileVersion, undefined> {
   const named = parseId(id);
   if (named === undefined) return yield* nullVersions(store, path, periods);
   const [found] = await keptVersions(store, path, { below: named.version + 1, limit: 1 });
@@ -63,7 +68,7 @@ export async function* storedAs(store: Store, path: Path, periods: Periods, id: 
 
 /** Undefined: there is no such object or version, or it is a delete marker. */
 export async function versionIfAny(
-  store: Store & { readonly buckets: Buckets },
+  store: WithClient & { readonly buckets: Buckets },
   target: Target,
 ): Promise<FileVersion | undefined> {
   const path = nameOf(target);

@@ -8,7 +8,7 @@ import { TAGGING } from "../attributes.ts";
 import type { S3Request } from "../request.ts";
 import { isTrue, oneOf } from "../values.ts";
 import { PUBLIC_READ } from "./canned-acl.ts";
-import type { Understood } from "./demands.ts";
+import type { SupportedOptions } from "./demands.ts";
 import { copySource, type Target } from "./target.ts";
 
 /** One permission that a request requires. For an action on a bucket, `key` is "". */
@@ -19,7 +19,7 @@ export interface Need extends Target {
 /** A request and its operation. */
 export interface Asked {
   readonly request: S3Request;
-  readonly operation: Understood & { readonly name: string; readonly action: Action };
+  readonly operation: SupportedOptions & { readonly name: string; readonly action: Action };
 }
 
 /** The value of a header, or undefined if the operation ignores it: an ignored header must not influence authorization. */

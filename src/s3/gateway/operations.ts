@@ -32,7 +32,7 @@ import { completeMultipartUpload } from "./complete-upload.ts";
 import { copyObject } from "./copies.ts";
 import { deleteCors, getCors, putCors } from "./cors.ts";
 import { deleteObjects } from "./delete-many.ts";
-import { checkDemands, type Understood } from "./demands.ts";
+import { checkDemands, type SupportedOptions } from "./demands.ts";
 import { deleteBucketEncryption, ENCRYPTION, getBucketEncryption, putBucketEncryption } from "./encryption.ts";
 import { deleteLifecycle, getLifecycle, LIFECYCLE, putLifecycle } from "./lifecycle.ts";
 import { listObjectVersions } from "./list-versions.ts";
@@ -348,7 +348,7 @@ const NOT_SERVED = [
   ...["session", "torrent"],
 ];
 
-export interface Operation extends Omit<Row, keyof Understood>, Understood {
+export interface Operation extends Omit<Row, keyof SupportedOptions>, SupportedOptions {
   readonly name: string;
   readonly action: Action;
 }

@@ -25,10 +25,10 @@ export class Owners {
   readonly nobody: Store;
   readonly #runtime: Runtime;
   readonly #keys: AccessKeys;
-  readonly #stores = new Map<string, Store>();
+  readonly #accessByOwner = new Map<string, Store>();
 
   constructor(client: Client, runtime: Runtime, keys: AccessKeys) {
-    this.nobody = storeOf(client, runtime);
+    this.nobody = clusterAccessOf(client, runtime);
     this.#runtime = runtime;
     this.#keys = keys;
   }
@@ -39,13 +39,13 @@ export class Owners {
     if (key === undefined) throw noSuchKey(accessKey);
     const { owner } = key;
     if (owner === undefined) return this.nobody;
-    const known = this.#stores.get(owner);
+    const known = this.#accessByOwner.get(owner);
     if (known !== undefined) return known;
     this.#forgetFormer();
     const client = this.nobody.client.speakingFor(owner);
-    const store = storeOf(client, this.#runtime);
-    this.#stores.set(owner, store);
-    return store;
+    const access = clusterAccessOf(client, this.#runtime);
+    this.#accessByOwner.set(owner, access);
+    return access;
   }
 
   /** The key that stored a policy. Undefined: it has been revoked, or has expired. */
@@ -63,15 +63,15 @@ export class Owners {
   /** Closes the clients of accounts that no longer have a key, so that a long-running gateway does not accumulate them. */
   #forgetFormer(): void {
     const owners = this.#keys.owners();
-    for (const [owner, { client }] of this.#stores) {
+    for (const [owner, { client }] of this.#accessByOwner) {
       if (owners.has(owner)) continue;
-      this.#stores.delete(owner);
+      this.#accessByOwner.delete(owner);
       void client.close();
     }
   }
 }
 
-function storeOf(client: Client, runtime: Runtime): Store {
+function clusterAccessOf(client: Client, runtime: Runtime): Store {
   const buckets = new Buckets(client, runtime);
   return { client, buckets, policies: new Policies(client, runtime, buckets) };
 }

@@ -41,7 +41,7 @@ export async function getObject(call: Call): Promise<S3Response> {
     const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
     const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
     const headers = { ...answer.headers, ...expiration, ...versionHeaders(periods, found.version) };
-    const body = typeof answer.body === "object" ? { body: await begun(answer.body) } : undefined;
+    const body = typeof answer.body === "object" ? { body: await withFirstPieceRead(answer.body) } : undefined;
     const how = call.request.method === "HEAD" ? "Head" : "Get";
     call.listeners.noteRead(target.bucket, {
       kind: "read",
@@ -60,7 +60,7 @@ export async function getObject(call: Call): Promise<S3Response> {
 }
 
 /** Reads the first piece before the status is sent, so that a failure becomes an error response instead of a truncated 200. */
-async function begun(body: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+async function withFirstPieceRead(body: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
   const pieces = body[Symbol.asyncIterator]();
   let first: IteratorResult<Uint8Array> | undefined = await pieces.next();
   const next = async (): Promise<IteratorResult<Uint8Array>> => {
@@ -88,7 +88,7 @@ async function find(call: Call, options: ReadOptions, range: ByteRange | undefin
   }
 }
 
-type Asked = ByteRange | { readonly last: number };
+type RequestedRange = ByteRange | { readonly last: number };
 
 function whole(call: Call, { version, guarantee, passingBody }: GetResult, checksums = version.headers): S3Response {
   const headers = {
@@ -119,7 +119,7 @@ async function ranged(
   call: Call,
   found: GetResult,
   range: ByteRange | undefined,
-  wanted: Asked | undefined,
+  wanted: RequestedRange | undefined,
 ): Promise<S3Response> {
   const { version } = found;
   const asked = fitsIfRange(call, version) ? wanted : undefined;
@@ -158,14 +158,14 @@ function checksumsOfPart(version: FileVersion, part: number): FileVersion["heade
 }
 
 /** HTTP allows a server to ignore invalid and multiple ranges, and to send the whole object. */
-function wantedRange(text: string | undefined): Asked | undefined {
+function wantedRange(text: string | undefined): RequestedRange | undefined {
   const [, first = "", last = ""] = /^bytes=(\d*)-(\d*)$/.exec(text ?? "") ?? [];
   if (first === "") return last === "" ? undefined : { last: Number(last) };
   const range = { start: Number(first), end: last === "" ? Number.POSITIVE_INFINITY : Number(last) };
   return range.end < range.start ? undefined : range;
 }
 
-function rangeIn(asked: Asked, sizeBytes: number): ByteRange | undefined {
+function rangeIn(asked: RequestedRange, sizeBytes: number): ByteRange | undefined {
   const start = "start" in asked ? asked.start : Math.max(0, sizeBytes - asked.last);
   const end = Math.min("start" in asked ? asked.end : sizeBytes - 1, sizeBytes - 1);
   return start > end ? undefined : { start, end };

@@ -1,7 +1,7 @@
 /** What a webhook is told. The records are those of Amazon S3. `EventName` and `Key` around them follow MinIO. */
 
 import { uriEncoded } from "../../base/uri.ts";
-import { hasBegun, idOf, keptVersions, type Store } from "../../buckets/versions.ts";
+import { hasBegun, idOf, keptVersions, type WithClient } from "../../buckets/versions.ts";
 import type { FileVersion, WatchedVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
 import { contentTypeOf, etagOf, MADE_BY, OWNER, PARTS } from "../attributes.ts";
@@ -20,7 +20,7 @@ export interface ObjectChange {
 
 /** The version that a watch has reported. Undefined: it is no longer kept. */
 export async function storedVersionOf(
-  store: Store,
+  store: WithClient,
   { path, version, writtenAtMs }: WatchedVersion,
 ): Promise<FileVersion | undefined> {
   const [found] = await keptVersions(store, path, { below: version + 1, limit: 1 });

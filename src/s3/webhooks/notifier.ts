@@ -8,7 +8,7 @@ import { pause } from "../../base/sleep.ts";
 import { withoutBookmarks } from "../../cluster/position.ts";
 import { BucketNotifier, type NotifierParts, WARNED_MS } from "./bucket-notifier.ts";
 import { rulesFor } from "./rules.ts";
-import { BEAT_MS, type Progress, type ProgressByBucket, Turn } from "./turn.ts";
+import { BEAT_MS, type Progress, type ProgressByBucket, WebhookLease } from "./turn.ts";
 import type { Webhook } from "./webhook.ts";
 
 /** The buckets' positions, about 150 bytes each, must fit into a register without chunks. Gateways may not store chunks. */
@@ -20,7 +20,7 @@ const READING_SHARE = 0.05;
 export class Notifier {
   readonly webhook: Webhook;
   readonly #parts: NotifierParts;
-  readonly #turn: Turn;
+  readonly #lease: WebhookLease;
   readonly #stopped = new AbortController();
   readonly #running: Promise<void>;
   #buckets: BucketNotifiers | undefined;
@@ -28,7 +28,7 @@ export class Notifier {
   constructor(parts: NotifierParts) {
     this.webhook = parts.webhook;
     this.#parts = parts;
-    this.#turn = new Turn(parts.client, parts.runtime, parts.webhook.name);
+    this.#lease = new WebhookLease(parts.client, parts.runtime, parts.webhook.name);
     this.#running = this.#run();
   }
 
@@ -53,7 +53,7 @@ export class Notifier {
     const { timers, log } = this.#parts.runtime;
     while (!signal.aborted) {
       try {
-        const cursors = await this.#turn.take(signal);
+        const cursors = await this.#lease.take(signal);
         if (cursors !== undefined) await this.#notify(cursors);
       } catch (error) {
         log.warn("notifications have stopped for a moment because of a bug", { webhook: this.webhook.name, error });
@@ -72,13 +72,13 @@ export class Notifier {
       while (isOurs && !signal.aborted) {
         void buckets.readRules();
         await pause(this.#parts.runtime.timers, BEAT_MS, signal);
-        isOurs = signal.aborted || (await this.#turn.keep(buckets.cursors));
+        isOurs = signal.aborted || (await this.#lease.keep(buckets.cursors));
       }
     } finally {
       this.#buckets = undefined;
       await buckets.end();
     }
-    if (isOurs) await this.#turn.leave(buckets.cursors);
+    if (isOurs) await this.#lease.leave(buckets.cursors);
   }
 }
 

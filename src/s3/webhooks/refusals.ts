@@ -6,7 +6,7 @@ import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import type { RefusedObject } from "./refused.ts";
 import { webhookIn } from "./rules.ts";
-import { readTurn } from "./turn.ts";
+import { readLease } from "./turn.ts";
 
 export interface Refusals {
   readonly webhook: string;
@@ -22,7 +22,7 @@ export async function webhookRefusals(client: Client, runtime: Runtime): Promise
     const buckets = await new Buckets(client, runtime).list();
     const rules = buckets.flatMap(({ name, notifications }) => notifications.map(({ arn }) => ({ arn, bucket: name })));
     const ofWebhooks = [...Map.groupBy(rules, ({ arn }) => webhookIn(arn) ?? "")].map(async ([webhook, own]) => {
-      const { places = {} } = (await readTurn(client, webhook)) ?? {};
+      const { places = {} } = (await readLease(client, webhook)) ?? {};
       // The register can still have a bucket whose rules were removed while no gateway ran.
       const notified = Object.entries(places).filter(([bucket]) => own.some((rule) => rule.bucket === bucket));
       return notified.flatMap(([bucket, { refused }]) => (refused === undefined ? [] : [{ webhook, bucket, ...refused }]));

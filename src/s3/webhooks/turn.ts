@@ -41,7 +41,7 @@ const Progress = v.object({
 export type Progress = v.InferOutput<typeof Progress>;
 
 /** `places` is not a `v.record`, which would drop a bucket called "constructor". */
-const StoredTurn = v.object({
+const StoredLease = v.object({
   gateway: v.string(),
   places: v.custom<ProgressByBucket>(
     (value) => value instanceof Object && Object.values(value).every((one) => v.is(Progress, one)),
@@ -58,7 +58,7 @@ interface Stored {
   readonly version: ExpectedVersion;
 }
 
-export class Turn {
+export class WebhookLease {
   readonly #client: Client;
   readonly #runtime: Runtime;
   readonly #webhook: string;
@@ -83,7 +83,7 @@ export class Turn {
     let hasFailed = false;
     while (!signal.aborted) {
       try {
-        const stored = await readTurn(this.#client, this.#webhook);
+        const stored = await readLease(this.#client, this.#webhook);
         const operationId = stored?.version.random;
         if (operationId !== seen) [seen, seenMs] = [operationId, clock.monotonicMs()];
         const isFree = stored === undefined || ["", this.#gateway].includes(stored.gateway);
@@ -122,7 +122,7 @@ export class Turn {
   /** Whether the register has changed only because an earlier write succeeded, although there was no answer. */
   async #hasWritten(): Promise<boolean> {
     try {
-      const stored = await readTurn(this.#client, this.#webhook);
+      const stored = await readLease(this.#client, this.#webhook);
       if (stored?.gateway !== this.#gateway) return false;
       this.#written = stored.version;
     } catch (error) {
@@ -132,7 +132,7 @@ export class Turn {
   }
 
   async #write(gateway: string, cursors: ProgressByBucket, before: ExpectedVersion | undefined): Promise<void> {
-    const bytes = encodeTurn(gateway, cursors, this.#client.map.policy.inlineLimitBytes);
+    const bytes = encodeLease(gateway, cursors, this.#client.map.policy.inlineLimitBytes);
     const condition = before === undefined ? { ifAbsent: true } : { ifVersion: before };
     const { version, random } = await this.#client.put(this.#register, bytes, { ...condition, timeoutMs: BEAT_MS });
     this.#written = { version, random };
@@ -140,8 +140,8 @@ export class Turn {
 }
 
 /** Undefined: no gateway has notified this webhook yet. @throws QdfsError CORRUPT, and as a read does */
-export async function readTurn(client: Client, webhook: string): Promise<Stored | undefined> {
-  const stored = await new StoredValue(client, webhookName(webhook), json(StoredTurn, "the state of a webhook")).read(BEAT_MS);
+export async function readLease(client: Client, webhook: string): Promise<Stored | undefined> {
+  const stored = await new StoredValue(client, webhookName(webhook), json(StoredLease, "the state of a webhook")).read(BEAT_MS);
   return stored && { ...stored.value, version: storedId(stored.version) };
 }
 
@@ -159,7 +159,7 @@ const SHORTENINGS: readonly ((progress: Progress) => Progress)[] = [
 ];
 
 /** Gateways may not store chunks, so the register is shortened as far as necessary to have at most `bytesMax`. */
-export function encodeTurn(gateway: string, cursors: ProgressByBucket, bytesMax: number): Uint8Array {
+export function encodeLease(gateway: string, cursors: ProgressByBucket, bytesMax: number): Uint8Array {
   const places = { ...cursors };
   const encode = (value: object): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
   let excessBytes = encode({ gateway, places }).length - bytesMax;

@@ -25,7 +25,7 @@ import { distinctSets, haveSameSets } from "../../cluster/replica-sets.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
 
 import type { Cancel, Runtime } from "../../ports.ts";
-import { chosenNeed, type Need } from "../../register/quorum.ts";
+import { chosenNeed, type QuorumRule } from "../../register/quorum.ts";
 import type { ClusterMap, ReplicaSet, SequenceAt } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
@@ -41,13 +41,13 @@ export const LISTING_ANSWER_MS = 1_000;
  * complete. Example: N=5, W=5, R=2. The one DataNode that does not follow the new SuperNode answers the old one, while
  * the others write where the new map says.
  */
-const logNeed: Need = (set) => Math.max(chosenNeed(set), set.nodes.length - followNeed(set) + 1);
+const logNeed: QuorumRule = (set) => Math.max(chosenNeed(set), set.nodes.length - followNeed(set) + 1);
 
 /**
  * Like `logNeed`, with several SuperNodes. The logs also intersect the barrier of every change of replicas (P16), so at least one
  * of the DataNodes knows of the change.
  */
-const memberLogNeed: Need = (set) => Math.max(logNeed(set), Math.min(set.r, set.w));
+const memberLogNeed: QuorumRule = (set) => Math.max(logNeed(set), Math.min(set.r, set.w));
 
 /** Adopts a newer map that a DataNode has sent, unless the map comes from a rival SuperNode. */
 type Learn = (map: ClusterMap) => void;
@@ -124,7 +124,7 @@ class Round {
   readonly #map: ClusterMap;
   readonly #catalogueId: string;
   readonly #sets: readonly ReplicaSet[];
-  readonly #need: Need;
+  readonly #need: QuorumRule;
   readonly #marks = new Map<NodeNumber, SequenceAt>();
   /**
    * For each node, how far its log had been read when it first reached the mark. A log lists each file once, so the entry of

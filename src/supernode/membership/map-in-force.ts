@@ -115,10 +115,10 @@ export class MapInForce {
   async #takeTurns(): Promise<void> {
     this.#isBusy = true;
     while (this.#waiting.length > 0) {
-      const turn = this.#waiting;
+      const batch = this.#waiting;
       this.#waiting = [];
       let next = this.#map;
-      const answers = turn.map(({ decide }) => {
+      const answers = batch.map(({ decide }) => {
         const { map, answer } = decide(next);
         next = map;
         return answer;
@@ -130,7 +130,7 @@ export class MapInForce {
         if (this.#map === before && majority?.isNeededFor(before)) await majority.confirm();
         for (const answer of answers) answer();
       } catch (error) {
-        for (const { fail } of turn) fail(error);
+        for (const { fail } of batch) fail(error);
       }
     }
     this.#isBusy = false;

@@ -7,7 +7,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { dismissed, leavePlan, regarded, requireMember, type Transfer, withoutEmptyDead } from "../../cluster/leave.ts";
+import { leavePlan, requireMember, type Transfer, withNodeRemoved, withoutEmptyDead, withStanding } from "../../cluster/leave.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
 import { REPLACE_AFTER_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -89,7 +89,7 @@ export class Leaving {
       if (step === LeaveStep.REMOVE && storage.possibleHolders(map).has(number)) throw holdsShards(node);
       const shardLoss = step === LeaveStep.REMOVE_DEAD ? storage.lossWithout(map, number) : "";
       if (dryRun || plan.standing === standingOf(node)) return { map, plan, shardLoss };
-      if (plan.standing === undefined) return { map: dismissed(map, node), plan, shardLoss };
+      if (plan.standing === undefined) return { map: withNodeRemoved(map, node), plan, shardLoss };
       if (shardLoss !== "" && !acceptLoss)
         throw new QdfsError(
           "WRONG_STATE",
@@ -97,7 +97,7 @@ export class Leaving {
         );
       if (step === LeaveStep.REMOVE_DEAD && plan.losing.length > 0 && !acceptLoss)
         throw new QdfsError("WRONG_STATE", formatLoss(map, number, plan.losing.length), { losing: plan.losing.length });
-      return { map: withoutEmptyDead(regarded(map, number, plan.standing)), plan, shardLoss };
+      return { map: withoutEmptyDead(withStanding(map, number, plan.standing)), plan, shardLoss };
     });
     const shardBytes = step === LeaveStep.CANCEL ? 0 : storage.shardBytesOf(number);
     return { ...this.#reply(plan.transfers, plan.losing, plan.remaining), shardBytes, shardLoss };
@@ -138,7 +138,7 @@ export class Leaving {
     if (lost.length === 0) return map;
     const names = lost.map(({ number }) => nodeName(number)).join(", ");
     runtime.log.warn(`down for too long: re-creating the copies of ${names} elsewhere`);
-    return lost.reduce((next, { number }) => regarded(next, number, Standing.REPLACED), map);
+    return lost.reduce((next, { number }) => withStanding(next, number, Standing.REPLACED), map);
   }
 }
 

@@ -6,7 +6,7 @@
  *
  * An operator's choice stays until the next one. If a change cannot begin yet because a replica is down, it waits, and
  * the status says why. The cluster's own changes are taken back if a replica that they need fails, or if nothing has
- * moved for QUORUM_CHANGE_PATIENCE_MS.
+ * moved for QUORUM_CHANGE_TIMEOUT_MS.
  */
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -28,7 +28,7 @@ import type { MapInForce } from "../membership/map-in-force.ts";
 import { expectedMs, type Rates } from "./move-rates.ts";
 
 /** An automatic quorum change is rolled back if it makes no progress for this long. */
-const QUORUM_CHANGE_PATIENCE_MS = 30_000;
+const QUORUM_CHANGE_TIMEOUT_MS = 30_000;
 
 export interface LiveQuorumParts {
   readonly runtime: Runtime;
@@ -98,7 +98,7 @@ export class LiveQuorum implements QuorumChanger {
       const now = stepOf(this.#parts.progress());
       if (now !== step) movedMs = runtime.clock.monotonicMs();
       step = now;
-      const stands = runtime.clock.monotonicMs() - movedMs >= QUORUM_CHANGE_PATIENCE_MS;
+      const stands = runtime.clock.monotonicMs() - movedMs >= QUORUM_CHANGE_TIMEOUT_MS;
       const servable = isServable(maps.map, to);
       // If the previous quorum cannot be served either, going back does not help. Continue as soon as possible.
       if ((servable && !stands) || !isServable(maps.map, before)) continue;

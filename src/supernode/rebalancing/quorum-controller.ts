@@ -159,7 +159,7 @@ export class QuorumController {
       reads.push(heard.reads >= last.reads ? heard.reads - last.reads : heard.reads);
       writes.push(heard.writes >= last.writes ? heard.writes - last.writes : heard.writes);
     }
-    const sum = isOpen(map) ? sumOf : sumWithoutLies;
+    const sum = isOpen(map) ? sumOf : sumWithoutOutlier;
     this.#reads += sum(reads);
     this.#writes += sum(writes);
   }
@@ -267,7 +267,7 @@ function sumOf(counts: readonly number[]): number {
 }
 
 /** Caps the busiest DataNode's count at the second highest, so that a compromised node cannot decide the quorum. */
-function sumWithoutLies(counts: readonly number[]): number {
+function sumWithoutOutlier(counts: readonly number[]): number {
   const [, second = 0] = counts.toSorted((a, b) => b - a);
   return sumOf(counts.map((count) => Math.min(count, second)));
 }

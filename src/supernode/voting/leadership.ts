@@ -1,8 +1,8 @@
 /**
  * One term of this SuperNode as the leader, and its heartbeats to the other members (P25). Every heartbeat carries the proposed
- * map, if there is one, and the committed map if the member lacks it. Each request for a majority (`Need`) gets a serial number,
- * and is satisfied once a majority has acknowledged a heartbeat sent after the request. Concurrent requests therefore share
- * heartbeats. The only SuperNode of a cluster sends no heartbeats and has no timer.
+ * map, if there is one, and the committed map if the member lacks it. Each request for a majority (`MajorityWaiter`) gets a
+ * serial number, and is satisfied once a majority has acknowledged a heartbeat sent after the request. Concurrent requests
+ * therefore share heartbeats. The only SuperNode of a cluster sends no heartbeats and has no timer.
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { Pauses, sleep } from "../../base/sleep.ts";
@@ -42,7 +42,7 @@ interface Link {
   readonly records: RecordsSent;
 }
 
-interface Need {
+interface MajorityWaiter {
   readonly serial: number;
   /** The map whose voters must form the majority. */
   readonly map: ClusterMap;
@@ -57,7 +57,7 @@ export class Leadership implements Majority {
   /** Replication state, keyed by member number. */
   readonly #links = new Map<number, Link>();
   readonly #answers: Pauses;
-  #needs: readonly Need[] = [];
+  #needs: readonly MajorityWaiter[] = [];
   #serial = 0;
   #proposed: ClusterMap | undefined;
   #cancelTick: Cancel | undefined;
@@ -164,7 +164,7 @@ export class Leadership implements Majority {
 
   #count(): void {
     const own = this.#parts.peers.number;
-    const isMet = ({ serial, map }: Need): boolean =>
+    const isMet = ({ serial, map }: MajorityWaiter): boolean =>
       isMajority(map, (number) => number === own || (this.#links.get(number)?.agreed ?? 0) >= serial);
     const met = this.#needs.filter(isMet);
     this.#needs = this.#needs.filter((need) => !isMet(need));

@@ -21,12 +21,12 @@ export function withSuperNodes(
   // A standby hears only from the leader, so the other members may have been up until the leader fell silent.
   const watchedMs = isLeader || peers.isUp(leaderOf(map)) ? Infinity : peers.silentMs(leaderOf(map));
   const supernodes = superNodesOf(map).map(({ number, address, leaving = false }): SuperNodeStatus => {
-    const isOwn = number === peers.number;
+    const isSelf = number === peers.number;
     const up = peers.isUp(number);
-    const { version = "", mapVersion = 0 } = isOwn
+    const { version = "", mapVersion = 0 } = isSelf
       ? { version: VERSION, mapVersion: map.version }
       : (peers.lastReply(number) ?? {});
-    const role = { leads: isOwn && isLeader && hasMajority, votes: isVoter(map, number) };
+    const role = { leads: isSelf && isLeader && hasMajority, votes: isVoter(map, number) };
     const silentMs = up ? 0 : Math.round(Math.min(peers.silentMs(number), watchedMs));
     return {
       number,
@@ -37,7 +37,7 @@ export function withSuperNodes(
       version,
       mapVersion,
       leaving,
-      ...(isOwn && workers.length > 0 && { workers }),
+      ...(isSelf && workers.length > 0 && { workers }),
     };
   });
   const ofMembers = supernodes.flatMap(({ number, up, silentMs }) => {

@@ -35,7 +35,7 @@ import { Voter } from "./voter.ts";
  * After a heartbeat from the leader, a voter rejects candidates for this long, so that a partitioned member cannot depose the
  * leader. The other voters received that heartbeat at nearly the same time.
  */
-const LOYAL_MS = SILENCE_MS - LEAD_MS / 2;
+const LEADER_STICKINESS_MS = SILENCE_MS - LEAD_MS / 2;
 
 export interface VotingParts {
   readonly runtime: Runtime;
@@ -149,8 +149,8 @@ export class Voting {
   /** @throws QdfsError NOT_ALLOWED (the call is meant for another disk), STORAGE_FULL */
   async vote({ sender, term }: VoteRequest): Promise<VoteReply> {
     const { runtime, known } = this.#parts;
-    const isLoyal = this.#heard !== undefined && runtime.clock.monotonicMs() - this.#heard.atMs < LOYAL_MS;
-    let granted = this.#admits(sender) && !isLoyal && this.#leadership === undefined;
+    const hasRecentHeartbeat = this.#heard !== undefined && runtime.clock.monotonicMs() - this.#heard.atMs < LEADER_STICKINESS_MS;
+    let granted = this.#admits(sender) && !hasRecentHeartbeat && this.#leadership === undefined;
     if (granted && term !== null) {
       // If two candidates run at once, the one with the higher term goes on.
       if (compareTerms(term, this.#voter.promised) > 0) this.#standBy(SILENCE_MS);

@@ -2,7 +2,7 @@
 import type { ServerDuplexStream, ServerUnaryCall } from "@grpc/grpc-js";
 import { QdfsError } from "../../base/errors.ts";
 import type { Caller, Gate } from "../../ports.ts";
-import { callerBehind } from "../callers.ts";
+import { authenticateCaller } from "../callers.ts";
 import { statusOf } from "./status.ts";
 
 const PORT = /:\d+$/;
@@ -13,7 +13,7 @@ type Call = Pick<ServerUnaryCall<unknown, unknown>, "getPeer" | "metadata">;
 export type CallerOf = (call: Call) => Caller;
 
 export function callersBehind(gate: Gate | undefined): CallerOf {
-  return (call) => callerBehind(gate, authorizationIn(call) ?? null, addressOf(call));
+  return (call) => authenticateCaller(gate, authorizationIn(call) ?? null, addressOf(call));
 }
 
 /** The address from which the call came, without its port. */

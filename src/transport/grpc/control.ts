@@ -17,7 +17,7 @@ import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX } from "../../limi
 import type { Gate, Runtime } from "../../ports.ts";
 import { type ControlApi, servedMethods } from "../control-methods.ts";
 import { authorizationIn, type CallerOf } from "./callers.ts";
-import { asItIs, clientOf, methodDefinition } from "./options.ts";
+import { clientOf, methodDefinition, passThrough } from "./options.ts";
 import { errorFromStatus, reasonOf, statusOf } from "./status.ts";
 
 /** Control calls in progress on one gRPC connection. Further ones wait. */
@@ -90,7 +90,7 @@ export class GrpcConnection {
     return new Promise((resolve, reject) => {
       // grpc-js compares the deadline with the system clock, so it must not come from our clock port.
       const deadline = Date.now() + CONTROL_CALL_MS;
-      const call = client.makeUnaryRequest(path, asItIs, asItIs, request, { deadline }, (error, answer) => {
+      const call = client.makeUnaryRequest(path, passThrough, passThrough, request, { deadline }, (error, answer) => {
         cancelTimer();
         if (error) reject(this.#failure(error, client));
         else resolve(answer ?? Buffer.alloc(0));

@@ -65,16 +65,16 @@ export function metadataOf(link: Link | undefined): Metadata {
 }
 
 /** We encode and decode messages ourselves, to report errors properly. grpc-js only carries bytes. */
-export const asItIs = (bytes: Buffer): Buffer => bytes;
+export const passThrough = (bytes: Buffer): Buffer => bytes;
 
 export function methodDefinition(path: string, streaming: boolean): MethodDefinition<Buffer, Buffer> {
   return {
     path,
     requestStream: streaming,
     responseStream: streaming,
-    requestSerialize: asItIs,
-    requestDeserialize: asItIs,
-    responseSerialize: asItIs,
-    responseDeserialize: asItIs,
+    requestSerialize: passThrough,
+    requestDeserialize: passThrough,
+    responseSerialize: passThrough,
+    responseDeserialize: passThrough,
   };
 }

@@ -6,7 +6,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { QdfsError } from "../../base/errors.ts";
 import type { Link } from "../links.ts";
 import type { Wire, WireEvents } from "../session/wire.ts";
-import { asItIs, clientOf, metadataOf } from "./options.ts";
+import { clientOf, metadataOf, passThrough } from "./options.ts";
 import { errorFromStatus, reasonOf } from "./status.ts";
 
 export const SESSION_PATH = "/qdfs.v1.DataNode/Session";
@@ -14,7 +14,7 @@ export const SESSION_PATH = "/qdfs.v1.DataNode/Session";
 /** Opens a session over gRPC. `link` is undefined for an older server, which speaks only gRPC. */
 export function dialGrpc(address: string, events: WireEvents, link?: Link): Wire {
   const client = clientOf(address, link);
-  const stream = client.makeBidiStreamRequest(SESSION_PATH, asItIs, asItIs, metadataOf(link), {});
+  const stream = client.makeBidiStreamRequest(SESSION_PATH, passThrough, passThrough, metadataOf(link), {});
   let over = false;
   const ended = (error: QdfsError): void => {
     if (over) return;

@@ -4,8 +4,8 @@ import type { ChunkId, Path } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNK_BYTES_MAX, CHUNK_STALL_MS, CONNECT_MS, HTTP_FAILURE_BYTES_MAX } from "../../limits.ts";
 import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "../../ports.ts";
-import type { Asked } from "../fetch-options.ts";
-import { HttpRequests, HttpTimeout, httpFailure, unlessAborted, type Within } from "../http-requests.ts";
+import type { FetchRequest } from "../fetch-options.ts";
+import { HttpRequests, HttpTimeout, httpFailure, type SetRequestTimeout, unlessAborted } from "../http-requests.ts";
 import { ask, findLink, type Link, openLink } from "../links.ts";
 import {
   ACCEPT_STRIPE_HEADER,
@@ -125,7 +125,7 @@ export class HttpBulkClient implements BulkClient {
   async #exchange<T>(
     http: string,
     target: string,
-    asked: Omit<Asked, "signal">,
+    asked: Omit<FetchRequest, "signal">,
     limits: Limits,
     take: (response: Response) => Promise<T>,
   ): Promise<T> {
@@ -140,7 +140,7 @@ export class HttpBulkClient implements BulkClient {
   async #within<T>(
     http: string,
     { sentBytes, signal }: Limits,
-    run: (link: Link, signal: AbortSignal, within: Within) => Promise<T>,
+    run: (link: Link, signal: AbortSignal, within: SetRequestTimeout) => Promise<T>,
   ): Promise<T> {
     if (this.#requests.closed) throw new QdfsError("NODE_UNREACHABLE", "the client was closed", { http });
     const credentials = this.#credentials;

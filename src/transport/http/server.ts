@@ -11,7 +11,7 @@ import { CHUNK_BYTES_MAX, DRAIN_MS, HTTP_IDLE_MS, MESSAGE_BYTES_MAX } from "../.
 import type { BulkHandler, Caller, Gate, Runtime, Tracer } from "../../ports.ts";
 import { EventLoopWatch, processMetrics } from "../../telemetry/process-metrics.ts";
 import { traffic } from "../../telemetry/traffic.ts";
-import { callerBehind } from "../callers.ts";
+import { authenticateCaller } from "../callers.ts";
 import { ConnectionGuard } from "../connection-guard.ts";
 import type { ControlApi } from "../control-methods.ts";
 import { listenFailure } from "../listen-failure.ts";
@@ -106,7 +106,7 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
         const peer = self.requestIP(request);
         const from = (peer && (listening instanceof TlsSniffer ? listening.addressOf(peer) : peer.address)) ?? "";
         const identify = (): Caller => {
-          const caller = callerBehind(gate, request.headers.get("authorization"), from);
+          const caller = authenticateCaller(gate, request.headers.get("authorization"), from);
           if (peer) guard.proved(peer.address, peer.port);
           return caller;
         };

@@ -93,8 +93,8 @@ export class BatchedSession implements Session {
     const calledAtMs = this.#nowMs();
     return new Promise((resolve, reject) => {
       const deadlineMs = calledAtMs + timeoutMs;
-      const patienceMs = body.changes?.waitMs ?? 0;
-      const call = { request, sizeBytes, calledAtMs, deadlineMs, patienceMs, resolve, reject, sent: false, done: false };
+      const longPollMs = body.changes?.waitMs ?? 0;
+      const call = { request, sizeBytes, calledAtMs, deadlineMs, longPollMs, resolve, reject, sent: false, done: false };
       this.#pending.add(call);
       this.#watch.expect(deadlineMs);
       this.#outbox.add(call);
@@ -127,7 +127,7 @@ export class BatchedSession implements Session {
     for (const answer of answers) {
       const call = this.#pending.take(answer.id);
       if (call === undefined) continue;
-      if (call.patienceMs === 0) this.#measured(nowMs - call.calledAtMs);
+      if (call.longPollMs === 0) this.#measured(nowMs - call.calledAtMs);
       if (answer.failure) call.reject(errorOf(answer.failure));
       else call.resolve(answer);
     }

@@ -11,7 +11,7 @@ export interface PendingCall {
   readonly calledAtMs: number;
   readonly deadlineMs: number;
   /** How long the server may hold a long poll before its answer counts as overdue. 0 for other calls. */
-  readonly patienceMs: number;
+  readonly longPollMs: number;
   readonly resolve: (body: AnswerBody) => void;
   readonly reject: (error: QdfsError) => void;
   sent: boolean;
@@ -52,8 +52,8 @@ export class PendingCalls {
     let oldest = Number.POSITIVE_INFINITY;
     for (const call of this.#calls.values()) {
       if (!call.sent) break;
-      oldest = Math.min(oldest, call.calledAtMs + call.patienceMs);
-      if (call.patienceMs === 0) break;
+      oldest = Math.min(oldest, call.calledAtMs + call.longPollMs);
+      if (call.longPollMs === 0) break;
     }
     return oldest;
   }

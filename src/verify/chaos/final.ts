@@ -15,7 +15,7 @@ import type { ChaosClient } from "./workload.ts";
 const POLL_MS = 200;
 const READS_IN_FLIGHT = 16;
 /** For a moment, a listing may report that something may be missing. */
-const LISTING_PATIENCE_MS = 15_000;
+const LISTING_TIMEOUT_MS = 15_000;
 
 /** Resolves with undefined once the cluster is healthy, or with what is wrong after `patienceMs`. */
 export async function whole(client: ChaosClient, runtime: Runtime, patienceMs: number): Promise<string | undefined> {
@@ -121,7 +121,7 @@ async function compareListing(
   directory: Path,
   live: ReadonlyMap<Path, number>,
 ): Promise<readonly string[]> {
-  const untilMs = runtime.clock.monotonicMs() + LISTING_PATIENCE_MS;
+  const untilMs = runtime.clock.monotonicMs() + LISTING_TIMEOUT_MS;
   for (;;) {
     const listing = client.list(directory, { recursive: true });
     const listed = new Map<Path, number>();

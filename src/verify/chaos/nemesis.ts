@@ -9,9 +9,9 @@ import type { Random, Runtime } from "../../ports.ts";
 import type { ClusterUnderTest, Undo } from "./cluster.ts";
 import type { Fault, FaultKind, ServerName } from "./faults.ts";
 
-/** If a server does not start, try again at this interval, and give up after START_PATIENCE_MS. */
+/** If a server does not start, try again at this interval, and give up after START_TIMEOUT_MS. */
 const START_AGAIN_MS = 500;
-const START_PATIENCE_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 
 export interface NemesisPorts {
   readonly cluster: ClusterUnderTest;
@@ -173,7 +173,7 @@ export class Nemesis {
   /** Other faults, such as a full disk, may keep a server from starting. */
   async #startAgain(server: ServerName): Promise<void> {
     const { runtime, say, blame } = this.#ports;
-    const untilMs = runtime.clock.monotonicMs() + START_PATIENCE_MS;
+    const untilMs = runtime.clock.monotonicMs() + START_TIMEOUT_MS;
     for (;;) {
       try {
         await this.#start(server);

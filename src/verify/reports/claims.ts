@@ -11,14 +11,14 @@ import type { ReportPorts } from "./ports.ts";
 export const LEVELS = ["nothing", "readable", "writable", "healthy"] as const;
 export type Level = (typeof LEVELS)[number];
 
-export interface Claim {
+export interface ReportedLevel {
   readonly source: string;
   /** What the report promises about all files. */
   readonly level: Level;
 }
 
-export async function claimsOf(ports: ReportPorts): Promise<readonly Claim[]> {
-  const unlessFailing = (claims: Promise<readonly Claim[]>): Promise<readonly Claim[]> =>
+export async function claimsOf(ports: ReportPorts): Promise<readonly ReportedLevel[]> {
+  const unlessFailing = (claims: Promise<readonly ReportedLevel[]>): Promise<readonly ReportedLevel[]> =>
     claims.catch((error: unknown) => {
       if (codeOf(error) === undefined) throw error;
       return [];
@@ -31,7 +31,7 @@ function levelOf(sentence: string): Level {
   return sentence.startsWith("All files can be read and written") ? "writable" : "nothing";
 }
 
-async function ofStatus({ client }: ReportPorts): Promise<readonly Claim[]> {
+async function ofStatus({ client }: ReportPorts): Promise<readonly ReportedLevel[]> {
   const status = await client.status({ eventual: true, partitions: true });
   const { state } = status;
   const { sentence } = statusHeadline(await client.refreshMap(), status);
@@ -42,7 +42,7 @@ async function ofStatus({ client }: ReportPorts): Promise<readonly Claim[]> {
 }
 
 /** No files are compared, because the console does not compare any either. */
-async function ofDoctor({ client }: ReportPorts): Promise<readonly Claim[]> {
+async function ofDoctor({ client }: ReportPorts): Promise<readonly ReportedLevel[]> {
   const observations = await client.examine(0, 1);
   const { sentence } = headline(observations.map, answering(observations), observations.status);
   return [
@@ -52,9 +52,9 @@ async function ofDoctor({ client }: ReportPorts): Promise<readonly Claim[]> {
   ];
 }
 
-async function ofHealthChecks({ client, runtime }: ReportPorts): Promise<readonly Claim[]> {
+async function ofHealthChecks({ client, runtime }: ReportPorts): Promise<readonly ReportedLevel[]> {
   const health = new Health(client, runtime.clock, false);
-  const ask = async (route: string, level: Level): Promise<Claim> => {
+  const ask = async (route: string, level: Level): Promise<ReportedLevel> => {
     const answer = await health.answer("GET", route, undefined);
     return { source: route, level: answer?.status === 200 ? level : "nothing" };
   };
@@ -68,8 +68,8 @@ const METRICS: readonly (readonly [RegExp, Level])[] = [
   [/state="unwritable"} 0\nqdfs_partitions{state="unreadable"} 0$/m, "writable"],
 ];
 
-async function ofMetrics({ cluster }: ReportPorts): Promise<readonly Claim[]> {
-  const ask = async (supernode: string): Promise<readonly Claim[]> => {
+async function ofMetrics({ cluster }: ReportPorts): Promise<readonly ReportedLevel[]> {
+  const ask = async (supernode: string): Promise<readonly ReportedLevel[]> => {
     const text = await cluster.metrics(supernode);
     if (text === undefined) return [];
     return [{ source: `the metrics of ${supernode}`, level: METRICS.find(([line]) => line.test(text))?.[1] ?? "nothing" }];

@@ -358,7 +358,7 @@ export class SimCluster {
 
   #superBoot(host: SuperHost): SuperNodeBoot {
     const proc = this.#begin(host);
-    const gate = { callerBehind: async (_: unknown, from: string) => this.network.callerAt(from) };
+    const gate = { authenticateCaller: async (_: unknown, from: string) => this.network.callerAt(from) };
     const front = new SuperNodeFront(proc.log, { diskId: host.diskId, gate });
     const address = `${host.name}:1`;
     host.listeners.push(this.network.listen(address, { control: front.calls }));

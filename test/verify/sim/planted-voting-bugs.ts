@@ -113,7 +113,7 @@ export const VOTING_PART_BUGS: readonly PartBug[] = [
   {
     name: "good-leader-unseated",
     wrong: "voters that still hear the leader promise to a member that does not (P26)",
-    edits: [{ file: VOTING, find: "&& !isLoyal &&", replace: "&&" }],
+    edits: [{ file: VOTING, find: "&& !hasRecentHeartbeat &&", replace: "&&" }],
     test: "test/supernode/voting.test.ts",
   },
   {

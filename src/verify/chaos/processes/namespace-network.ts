@@ -21,7 +21,7 @@ const CARD = "eth0";
 const GRPC_PORT = 7000;
 const HTTP_PORT = 7080;
 /** The timeout for creating a network interface, generous enough for any machine. */
-const SETUP_PATIENCE_MS = 10_000;
+const SETUP_TIMEOUT_MS = 10_000;
 
 interface Machine {
   readonly party: Party;
@@ -146,7 +146,7 @@ function tell(from: Machine, to: Machine, linkAddress: string): void {
 }
 
 async function interfaceIsHere(name: string): Promise<void> {
-  const untilMs = performance.now() + SETUP_PATIENCE_MS;
+  const untilMs = performance.now() + SETUP_TIMEOUT_MS;
   while (!readFileSync("/proc/net/dev", "latin1").includes(`${name}:`)) {
     if (performance.now() > untilMs) throw new QdfsError("BUG", `the link of ${name} was not created`);
     await Bun.sleep(5);
