@@ -59,14 +59,14 @@ export abstract class QdfsCommand extends Command<CommandContext> {
 /** A command that talks to a cluster. */
 export abstract class ClientCommand extends QdfsCommand {
   readonly supernode = Option.String("--supernode", {
-    description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first cluster with a name, then ${DEFAULT_SUPERNODE})`,
+    description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first saved cluster, then ${DEFAULT_SUPERNODE})`,
   });
   readonly cluster = Option.String("-c,--cluster", {
     description: "NAME use the cluster of this name (see `qdfs help cluster`)",
   });
-  readonly timeout = Option.String("--timeout", { description: "DURATION give up after this long, as in 30s" });
+  readonly timeout = Option.String("--timeout", { description: "DURATION timeout for the whole command, as in 30s" });
 
-  readonly wait = Option.String("--wait", { description: "DURATION wait up to this long until the cluster serves, as in 1m" });
+  readonly wait = Option.String("--wait", { description: "DURATION wait up to this long for the cluster to become ready, as in 1m" });
 
   /** True for commands that change something: after a timeout their outcome is unknown. */
   protected readonly mutates: boolean = false;

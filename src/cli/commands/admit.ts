@@ -14,14 +14,16 @@ const ASK_EVERY_MS = 100;
 export class AdmitCommand extends ClientCommand {
   static override paths = [["admit"]];
   static override usage = Command.Usage({
-    details: `Lets a DataNode that has moved serve at its new address at once. You confirm that its old process has ended for
-      good.
+    details: `
+      Lets a DataNode that has moved serve at its new address immediately. By running this command, you confirm that its old
+      process has stopped permanently.
 
-      Usually the cluster does this by itself within seconds. It first makes sure that the old process can do no harm: that
-      process may only be paused or cut off, and two copies of one disk could lose acknowledged writes. This needs the other
-      replicas. If too many of them are down, or if R is 1 or N, the cluster waits for you. Make sure that the old process has
-      ended, then run this command.`,
-    examples: [["The old machine is switched off", "$0 admit dn-1"]],
+      The cluster usually admits a moved DataNode automatically within seconds. It first fences off the old process, which may
+      only be paused or partitioned, because two running copies of one disk could lose acknowledged writes. Fencing needs the
+      other replicas. If too many of them are down, or if R is 1 or N, the cluster waits for you. Make sure that the old process
+      has stopped, and then run this command.
+    `,
+    examples: [["Admit dn-1 after its old machine was switched off", "$0 admit dn-1"]],
   });
 
   readonly node = Option.String({ name: "NODE" });

@@ -18,19 +18,19 @@ export class BackupCommand extends ClientCommand {
   static override paths = [["backup"]];
   static override usage = Command.Usage({
     details: `
-      Backs up the SuperNode's state, which is the cluster map and the numbers of the DataNodes, to a local file. It
-      does not back up the files in the cluster: copy those with \`qdfs sync\`. The cluster keeps running. An existing file is replaced whole or not at all. A symbolic link is followed, and a pipe or a
-      device, such as /dev/stdout, is written into.
+      Backs up the SuperNode's state, which is the cluster map and the IDs of the DataNodes, to a local file while the cluster
+      keeps running. It does not back up the files in the cluster: copy those with \`qdfs sync\`. An existing file is replaced
+      atomically. A symbolic link is followed, and a pipe or a device, such as /dev/stdout, is written to.
 
-      One backup serves for all SuperNodes, and is needed only if all are lost.
+      One backup covers all SuperNodes, and is needed only if all of them are lost.
 
-      A lost SuperNode can usually be rebuilt without a backup (\`qdfs help recovery\`), but then you have to
-      know where the DataNodes are. The backup contains neither files, which are on the DataNodes, nor the catalogue, which
-      is rebuilt from the DataNodes' change logs.
+      A lost SuperNode can usually be rebuilt without a backup (\`qdfs help recovery\`), but then you have to know where the
+      DataNodes are. The backup contains neither files, which are on the DataNodes, nor the catalogue, which is rebuilt from the
+      DataNodes' change logs.
     `,
     examples: [
-      ["Back up, for example every night", "$0 backup /backups/super.qdfs"],
-      ["For scripts", "$0 backup super.qdfs --json"],
+      ["Back up the cluster map, for example every night", "$0 backup /backups/super.qdfs"],
+      ["Print the result as JSON", "$0 backup super.qdfs --json"],
     ],
   });
 

@@ -14,64 +14,63 @@ export class BenchCommand extends ClientCommand {
   static override paths = [["bench"]];
   static override usage = Command.Usage({
     details: `
-      Runs one of four kinds of client against the cluster: read-heavy (90 gets to 10 puts), write-heavy (10 to 90),
-      balanced (50 to 50), or state-query. A state-query client lists all files, then the files of each node, and reports
-      how many it found. Gets and puts choose among the run's own files, in a new directory under /bench that stays unless
-      --cleanup is given. Mixes with gets or listings write the files first; this is not measured.
+      Benchmarks the cluster with one of four workloads: read-heavy (90 gets to 10 puts), write-heavy (10 to 90), balanced (50
+      to 50), or state-query. A state-query client lists all files, then the files of each node, and reports how many it found.
+      Gets and puts choose among the run's own files, in a new directory under /bench that stays unless --cleanup is given.
+      Mixes with gets or listings write the files first; this is not measured.
 
-      --operations replaces the mix. It names kinds of operations, each with its weight (default: 1), as in get=6,put=3,rm.
-      The kinds are put, get, ls, rm, create, replace and restore. create is a put that requires the file to be absent
-      (--if-absent). replace is a put that requires the newest version that the bench knows of (--if-version). restore
-      brings back one of the three versions before that. With --operations the files lie in directories of 50, and each ls
-      lists one directory. A refused operation (the file exists, has another version, or is missing) is counted as refused,
-      not as an error, and is left out of latencies and rates.
+      --operations replaces the mix. It lists operation types, each with its weight (default: 1), as in get=6,put=3,rm. The
+      types are put, get, ls, rm, create, replace and restore. create is a put that requires the file to be absent
+      (--if-absent). replace is a put that requires the newest version that the benchmark has seen (--if-version). restore
+      restores one of the three versions before that. With --operations the files are in directories of 50, and each ls lists
+      one directory. A refused operation (the file exists, has another version, or is missing) is counted as refused, not as an
+      error, and is excluded from latencies and rates.
 
       --keys sets how the next file is chosen: uniform; zipfian, where few files get most operations (with YCSB's constant,
       0.99); or sequential. --size is one size, a range in which every size is equally likely (4KiB-64KiB), or mixed, which
-      resembles people's files: 25 % of 128 B to 1 KiB, 35 % to 8 KiB, 25 % to 64 KiB, 13 % to 1 MiB and 2 % to 16 MiB,
+      resembles typical user files: 25 % of 128 B to 1 KiB, 35 % to 8 KiB, 25 % to 64 KiB, 13 % to 1 MiB and 2 % to 16 MiB,
       median 4.4 KiB, mean 164 KiB.
 
       The logical clients of a process share one connection to each node. Each client keeps --in-flight operations running.
       --procs spreads the clients over several processes that start together, and merges their histograms. If one of the
-      processes fails, the others continue. The result then names it under missingProcesses, and the exit code is that of
-      its failure (130 if it was killed). In the history, its unanswered changes have an unknown outcome.
+      processes fails, the others continue. The result then names it under missingProcesses, and the exit code is that of its
+      failure (130 if it was killed). In the history, its unanswered changes have an unknown outcome.
 
-      Without --rate, an operation starts when a slot is free (closed loop). With --rate, operations are due on schedule,
-      and the latency of an operation that had to wait for a slot counts from the moment it was due (open loop).
+      Without --rate, an operation starts when a slot is free (closed loop). With --rate, operations are due on schedule, and
+      the latency of an operation that had to wait for a slot counts from the moment it was due (open loop).
 
       Operations due during --warm-up are not counted. --until-stable ends the run when the throughput of each of the last 5
-      windows of 2 seconds is within 5 % of their mean, or when --duration (then 60s by default) is over. The figures cover
-      the whole run after the warm-up.
+      windows of 2 seconds is within 5 % of their mean, or when --duration (then 60s by default) is over. The figures cover the
+      whole run after the warm-up.
 
-      Failed operations are counted as errors, by error code, and are left out of latencies and rates. Operations with an
+      Failed operations are counted as errors, by error code, and are excluded from latencies and rates. Operations with an
       unknown outcome are errors, too, and are also shown separately.
 
-      --check keeps every answer in memory. At the end it checks whether some order of the operations explains all answers
-      (they are linearizable), and whether each listing showed what had been written. The verdict is ok, violated (exit code
-      11) or unknown (exit code 6: more operations than are kept, or too many orders to try). Each put writes a different
-      content, so every answer shows which put it comes from. --history writes all operations to a file, including those
-      that wrote the files first. \`qdfs check\`, or a checker of your own, can judge it; \`qdfs help check\` explains the
-      format.
+      --check keeps every response in memory. At the end it checks whether some order of the operations explains all responses
+      (they are linearizable), and whether each listing showed what had been written. The verdict is ok, violated (exit code 11)
+      or unknown (exit code 6: more operations than are kept, or too many orders to try). Each put writes a different content,
+      so every response shows which put it comes from. --history writes all operations to a file, including those that wrote the
+      files first. \`qdfs check\`, or a checker of your own, can verify it; \`qdfs help check\` explains the format.
 
       --json prints the result, the conditions of the run, and the figures of each second. --compare takes two files of such
-      results. It prints the ratio of each figure, and names each condition that differs. If a file has several results, it
-      uses their medians. --histogram writes the latencies of each second in HdrHistogram's log format, --html a page with
-      plots.
+      results. It prints the ratio of each figure, and names each condition that differs. If a file has several results, it uses
+      their medians. --histogram writes the latencies of each second in HdrHistogram's log format, and --html writes a report
+      with plots.
     `,
     examples: [
       ["Many readers", "$0 bench --mix read-heavy --clients 32 --duration 10s"],
       [
-        "How many puts of 4 KiB per second the cluster can handle",
+        "Measure the throughput of 4 KiB puts",
         "$0 bench --only put --clients 1 --in-flight 256 --size 4KiB --files 100000 --warm-up 5s --until-stable",
       ],
       ["Load from four client processes", "$0 bench --mix balanced --procs 4 --clients 16 --in-flight 4"],
       ["Many clients write one file", "$0 bench --only put --clients 64 --files 1"],
       ["Latency at a fixed load", "$0 bench --mix balanced --rate 2000"],
       ["Realistic file sizes, a few popular files", "$0 bench --mix read-heavy --keys zipfian --size mixed --files 200"],
-      ["A page with plots, and histograms for other tools", "$0 bench --html run.html --histogram run.hlog"],
+      ["An HTML report, and histograms for other tools", "$0 bench --html run.html --histogram run.hlog"],
       ["Save the results of two runs", "$0 bench --clients 8 --json > a.json; $0 bench --clients 32 --json > b.json"],
       ["… and compare them", "$0 bench --compare a.json b.json"],
-      ["Check that the answers are consistent", "$0 bench --mix balanced --clients 32 --files 100 --check"],
+      ["Check that the responses are linearizable", "$0 bench --mix balanced --clients 32 --files 100 --check"],
       [
         "… with deletes, conditional puts, restores and listings",
         "$0 bench --operations get=5,put=2,rm,create,replace,restore,ls --files 100 --check --history run.ndjson",
@@ -81,11 +80,11 @@ export class BenchCommand extends ClientCommand {
   });
 
   readonly mix = Option.String("--mix", {
-    description: `MIX kind of client: read-heavy, write-heavy, balanced or state-query (default: ${PLAN_DEFAULTS.mix})`,
+    description: `MIX workload: read-heavy, write-heavy, balanced or state-query (default: ${PLAN_DEFAULTS.mix})`,
   });
   readonly only = Option.String("--only", { description: "KIND measure only this, put or get, instead of a mix" });
   readonly operations = Option.String("--operations", {
-    description: `KINDS kinds of operations with their weights, instead of a mix: ${KINDS.join(", ")}, as in get=6,put=3,rm`,
+    description: `KINDS operation types with their weights, instead of a mix: ${KINDS.join(", ")}, as in get=6,put=3,rm`,
   });
   readonly clients = Option.String("--clients", {
     description: `C number of logical clients, spread over all processes (default: ${PLAN_DEFAULTS.clients}, at least one per process)`,
@@ -104,7 +103,7 @@ export class BenchCommand extends ClientCommand {
   });
   readonly files = Option.String("--files", { description: `K number of different files (default: ${PLAN_DEFAULTS.files})` });
   readonly keys = Option.String("--keys", {
-    description: `KEYS how the next file is chosen: uniform, zipfian or sequential (default: ${PLAN_DEFAULTS.keys})`,
+    description: `KEYS key distribution: uniform, zipfian or sequential (default: ${PLAN_DEFAULTS.keys})`,
   });
   readonly rate = Option.String("--rate", {
     description: "R operations per second over all clients (default: as many as possible)",
@@ -118,8 +117,8 @@ export class BenchCommand extends ClientCommand {
   readonly histogram = Option.String("--histogram", {
     description: "FILE write latencies to this file, as an HdrHistogram log (.hlog)",
   });
-  readonly html = Option.String("--html", { description: "FILE write an HTML page with plots to this file" });
-  readonly check = Option.Boolean("--check", false, { description: "check whether the answers are linearizable" });
+  readonly html = Option.String("--html", { description: "FILE write an HTML report with plots to this file" });
+  readonly check = Option.Boolean("--check", false, { description: "check whether the responses are linearizable" });
   readonly cleanup = Option.Boolean("--cleanup", false, { description: "delete the files afterwards" });
   readonly compare = Option.Boolean("--compare", false, { description: "measure nothing; compare the results in files A and B" });
   readonly a = Option.String({ name: "A", required: false });

@@ -17,8 +17,8 @@ export class CatCommand extends ClientCommand {
       written.
     `,
     examples: [
-      ["A file", "$0 cat /hello.txt"],
-      ["Two versions of it", "$0 cat /hello.txt@1 /hello.txt@2"],
+      ["Print a file", "$0 cat /hello.txt"],
+      ["Print two of its versions", "$0 cat /hello.txt@1 /hello.txt@2"],
     ],
   });
 

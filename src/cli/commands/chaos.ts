@@ -18,8 +18,9 @@ import type { Output } from "../output/output.ts";
 export class ChaosCommand extends QdfsCommand {
   static override paths = [["chaos"]];
   static override usage = Command.Usage({
-    details: `Starts a test cluster on this machine, puts it under load, injects faults, and checks every answer. The history of
-      every file must be linearizable. Every acknowledged put must still be there with its bytes, and a put that definitely
+    details: `
+      Starts a test cluster on this machine, puts it under load, injects faults, and checks every response. The history of every
+      file must be linearizable. Every acknowledged put must still be readable with the same content, and a put that definitely
       failed must not show up anywhere. The final listing must agree with the final reads. Exit code 11 if any of this is
       violated.
 
@@ -29,15 +30,16 @@ export class ChaosCommand extends QdfsCommand {
         .join("\n")}
 
       The faults can make the cluster unavailable, but they never destroy the last good copy of an acknowledged put: stored
-      bytes are damaged on at most N - W nodes, on fewer than W, and on at most m with a code k+m. The seed decides which
-      faults occur, and when. The timing of the processes still differs from run to run.
+      bytes are damaged on at most N - W nodes, on fewer than W, and on at most m with a code k+m. The seed decides which faults
+      occur, and when. The timing of the processes still differs from run to run.
 
-      With --outages, the run ends with outages that last longer than detection takes: a lost majority of SuperNodes, full disks,
-      DataNodes that are down, and cut links. It is a violation if status, doctor, the web console, a health check or a metric
-      then says that files can be read or written while they cannot. It is also one if \`quorum set\`, \`storage set\`, \`drain\` or
-      \`remove --dead\` returns before its work is done. The last two need a spare DataNode.
+      With --outages, the run ends with outages that last longer than detection takes: a lost majority of SuperNodes, full
+      disks, DataNodes that are down, and cut links. It is a violation if status, doctor, the web console, a health check or a
+      metric then says that files can be read or written while they cannot. It is also one if \`quorum set\`, \`storage set\`,
+      \`drain\` or \`remove --dead\` returns before its work is done. The last two need a spare DataNode.
 
-      After a violation the data, the servers' logs and the history are kept, in the directory named at the end.`,
+      After a violation the data, the servers' logs and the history are kept, in the directory named at the end.
+    `,
     examples: [
       ["One minute", "$0 chaos --duration 60s"],
       ["The faults of seed 7, but only killed servers", "$0 chaos --seed 7 --duration 30s --faults kill,kill-supernode,kill-all"],
@@ -45,9 +47,9 @@ export class ChaosCommand extends QdfsCommand {
         "Five DataNodes, more load, the result as JSON",
         "$0 chaos --duration 2m --nodes 5 --quorum majority,n=5 --rate 200 --json",
       ],
-      ["Three SuperNodes, which take over from each other", "$0 chaos --duration 60s --supernodes 3"],
+      ["Three SuperNodes, which fail over to each other", "$0 chaos --duration 60s --supernodes 3"],
       ["An erasure code that changes every few seconds", "$0 chaos --duration 60s --nodes 6 --storage 4+2"],
-      ["Also check that the reports are true", "$0 chaos --duration 10s --supernodes 3 --nodes 4 --outages 4"],
+      ["Also check that status and health checks report outages correctly", "$0 chaos --duration 10s --supernodes 3 --nodes 4 --outages 4"],
       ["Keep the history, to read it or to check it with `qdfs check`", "$0 chaos --duration 10s --keep"],
     ],
   });
@@ -61,7 +63,7 @@ export class ChaosCommand extends QdfsCommand {
   });
   readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: ${PLAN_DEFAULTS.nodes})` });
   readonly quorum = Option.String("--quorum", {
-    description: "SPEC number of copies and quorums (default: majority; see `qdfs help supernode`)",
+    description: "SPEC replication factor and quorums (default: majority; see `qdfs help supernode`)",
   });
   readonly storage = Option.String("--storage", {
     description: "CODE an erasure code, such as 2+1, which also changes during the run (default: copies)",
@@ -82,7 +84,7 @@ export class ChaosCommand extends QdfsCommand {
     description:
       "KIND how links are cut: namespaces (each server has its own network namespace; cut links lose packets) or proxies (cut links hold bytes back; needed for delay and reset) (default: namespaces if the machine allows them and --faults names neither delay nor reset)",
   });
-  readonly keep = Option.Boolean("--keep", false, { description: "keep the data and the history even if nothing was wrong" });
+  readonly keep = Option.Boolean("--keep", false, { description: "keep the data and the history even if no violation was found" });
 
   override async run(output: Output): Promise<Exit> {
     const asProxies = this.#chooseNetwork();

@@ -13,17 +13,17 @@ export class ConsoleCommand extends ClientCommand {
   static override paths = [["console"]];
   static override usage = Command.Usage({
     details: `
-      Shows the cluster in your browser, until Ctrl-C: its state, its files, and what it is doing. Open the link that is printed.
-      It works once, for one browser on this machine, which then stays signed in for twelve hours. The page may do what you may
-      do, and nothing more: it uses your token.
+      Serves the web console (web UI) on this machine until you press Ctrl-C. It shows the cluster's health, files and activity.
+      Open the link that is printed. The link works once, for one browser on this machine, which then stays signed in for twelve
+      hours. The web console uses your token, so it has exactly your permissions.
 
-      An open cluster does not need this command. Each of its servers has the same page on its HTTP port.
+      An open cluster does not need this command, because each of its servers has the web console on its HTTP port.
 
       If you work on another machine over SSH, choose a port and forward it: \`ssh -L 7090:127.0.0.1:7090 HOST\`.
     `,
     examples: [
-      ["The cluster that you are logged in to", "$0 console"],
-      ["On a port that is forwarded", "$0 console --port 7090"],
+      ["Open the web console of the cluster that you are logged in to", "$0 console"],
+      ["Use a port that SSH forwards", "$0 console --port 7090"],
     ],
   });
 

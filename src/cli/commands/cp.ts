@@ -13,18 +13,18 @@ export class CpCommand extends TwoPathsCommand {
       Copies A to B, as a new version of B. The copy of a large file shares its chunks, so it takes little time and space. If B
       ends with / or is a directory, the copy goes into it under the name of A.
 
-      With -r, symbolic links are copied as links. Without it, the files that they lead to are copied, and A@3 means version 3.
+      With -r, symbolic links are copied as links. Without it, their targets are copied, and A@3 means version 3.
     `,
     examples: [
-      ["To another name", "$0 cp /report.pdf /report-2024.pdf"],
-      ["To another directory", "$0 cp /report.pdf /archive/"],
-      ["An earlier version", "$0 cp /report.pdf@3 /report-draft.pdf"],
-      ["A whole directory", "$0 cp -r /photos /photos-2024"],
+      ["Copy to another name", "$0 cp /report.pdf /report-2024.pdf"],
+      ["Copy into another directory", "$0 cp /report.pdf /archive/"],
+      ["Copy an earlier version", "$0 cp /report.pdf@3 /report-draft.pdf"],
+      ["Copy a whole directory", "$0 cp -r /photos /photos-2024"],
     ],
   });
 
   readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, {
-    description: "also copy directories, with everything below",
+    description: "copy directories recursively",
   });
   readonly habitual = habitualFlag("-p,--preserve");
 

@@ -23,19 +23,21 @@ const STRIPES_SPEED_MAX = 100;
 export class DataNodeCommand extends ServerCommand {
   static override paths = [["datanode"]];
   static override usage = Command.Usage({
-    details: `Runs a DataNode until SIGTERM or SIGINT. It joins the cluster of its SuperNode and stays a member. If it is
-      started again with the same --data, it serves even while the SuperNode is away.
+    details: `
+      Runs a DataNode until SIGTERM or SIGINT. It joins the cluster of its SuperNode and stays a member. If it is started again
+      with the same --data, it serves even while no SuperNode is reachable.
 
       To join a secure cluster, it needs a token instead of an address. \`qdfs token create --node\` prints the whole command.
 
       On a server with several disks, give --data once for each disk. Each disk gets its own DataNode, a child process of this
       command. The first DataNode listens on --port, the next ones on the ports after it; with --port 0 each takes a free port.
-      --http-port and --advertise work the same way. If a disk fails, only its own DataNode ends. It is restarted after 1 s, then
-      after longer and longer pauses, up to 5 min. SIGTERM stops all of them.
+      --http-port and --advertise work the same way. If a disk fails, only its own DataNode exits. It is restarted with a
+      backoff that grows from 1 s to 5 min. SIGTERM stops all of them.
 
-      The copies of a file go to different zones if possible, then to different machines, then to different disks. A DataNode
-      detects which machine it runs on. In a container it may not be able to. Then give all DataNodes of one machine the same
-      --host-id.`,
+      The replicas of a file are spread across failure domains: they go to different zones if possible, then to different
+      machines, then to different disks. A DataNode detects which machine it runs on. If that fails, as it can in a container,
+      give all DataNodes of one machine the same --host-id.
+    `,
     examples: [
       ["On this machine", "$0 datanode --port 7101 --data ./dn1 --supernode 127.0.0.1:7000"],
       [
@@ -43,7 +45,7 @@ export class DataNodeCommand extends ServerCommand {
         "$0 datanode --port 7101 --data /disk1/qdfs --data /disk2/qdfs --supernode qdfs1-…@10.0.0.9:7000",
       ],
       [
-        "In another rack, with twice the share",
+        "In another rack, with twice the weight",
         "$0 datanode --port 7102 --data ./dn2 --supernode 127.0.0.1:7000 --zone rack2 --weight 2",
       ],
       [
@@ -71,14 +73,14 @@ export class DataNodeCommand extends ServerCommand {
     description: "NAME name of this machine; copies of a file go to different machines (default: detected)",
   });
   readonly zone = Option.String("--zone", "", {
-    description: "ZONE failure zone, such as a rack; the copies of a file go to different zones",
+    description: "ZONE failure domain, such as a rack; the copies of a file go to different zones",
   });
   readonly weight = Option.String("--weight", "1", {
     description: "W share of the files relative to other DataNodes (default: 1)",
   });
   readonly capacity = Option.String("--capacity", {
     description:
-      "SIZE planned size, as in 100GiB; `qdfs doctor` warns near and above it, but writes go on (default: the size of the disk)",
+      "SIZE planned size, as in 100GiB; `qdfs doctor` warns near and above it, but writes continue (default: the size of the disk)",
   });
   readonly scrubPeriod = scrubPeriodOption();
   readonly stripesSpeed = Option.String("--stripes-speed", "1", {

@@ -37,13 +37,14 @@ export class DiffCommand extends ClientCommand {
   static override paths = [["diff"]];
   static override usage = Command.Usage({
     details: `
-      Compares the content of two files, and shows which lines of a text differ. For two directories, it lists what is only in
-      one of them, and which files differ.
+      Compares the content of two files, and shows the differing lines of text files. For two directories, it lists the files
+      that exist in only one of them, and those that differ.
 
-      What begins with / is in the cluster, and anything else is local. If one place is written as qdfs:/PATH or NAME:/PATH, as
-      for sync, the other one is local even if it begins with /.
+      A path that begins with / is in the cluster, and any other path is local. If one path is written as qdfs:/PATH or
+      NAME:/PATH, as for sync, the other one is local even if it begins with /.
 
-      Exit code 0: there is no difference. 11: there is one. Any other: the comparison failed (\`qdfs help exit-codes\`).
+      The exit code is 0 if there is no difference, and 11 if there is one. Any other code means that the comparison failed (see
+      \`qdfs help exit-codes\`).
     `,
     examples: [
       ["What has changed since version 2", "$0 diff /notes.txt@2 /notes.txt"],

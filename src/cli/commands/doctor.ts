@@ -25,17 +25,17 @@ export class DoctorCommand extends ClientCommand {
   static override paths = [["doctor"]];
   static override usage = Command.Usage({
     details: `
-      Lists the problems of the cluster, most serious first, with the commands that fix them. It also shows which files have
-      too few copies, what would be lost or unavailable if one more DataNode or machine failed, how far the clocks are
-      apart, how full the disks are, and how old the newest backup of the SuperNode's state is. An administrator of a secure
-      cluster also sees which tokens expire soon, and which ones nobody uses. The doctor asks every server directly, so it
-      works while no SuperNode answers. It changes nothing.
+      Troubleshoots the cluster: lists its problems, most serious first, with the commands that fix them. It also shows
+      under-replicated files, what would be lost or unavailable if one more DataNode or machine failed, clock skew, disk usage,
+      and the age of the newest backup of the SuperNode's state. An administrator of a secure cluster also sees which tokens
+      expire soon, and which are unused. The command queries every server directly, so it works while all SuperNodes are down.
+      It changes nothing.
 
-      "critical": files cannot be read or written, or the last copy is in danger. "warning": something is not as it should
-      be. "note": worth knowing.
+      "critical" means that files cannot be read or written, or that the last copy of a file is at risk. "warning" means that
+      something needs attention. A "note" is only informational.
 
-      Exit code 0: no problems, at most notes. 11: there are warnings or worse. 5: the cluster could not be reached, so
-      nothing is known.
+      The exit code is 0 if there are at most notes, 11 if there are warnings or critical problems, and 5 if the cluster could
+      not be reached.
     `,
     examples: [
       ["Find problems, and how to fix them", "$0 doctor"],

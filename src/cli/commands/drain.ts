@@ -13,13 +13,14 @@ export class DrainCommand extends ClientCommand {
   static override paths = [["drain"]];
   static override usage = Command.Usage({
     details: `
-      Moves all data off a DataNode and waits until it holds nothing. Then you can remove it. Meanwhile the DataNode keeps
-      serving, and files stay readable and writable and keep their N copies. A drain that would leave fewer than N DataNodes
-      is refused, and so is one after which the erasure code does not fit. To give up its shards, the DataNode must run.
+      Moves all data off a DataNode, so that you can decommission it with \`qdfs remove\`, and waits until it is empty. The
+      DataNode keeps serving in the meantime, and files stay readable and writable and keep their N replicas. A drain is refused
+      if it would leave fewer than N DataNodes, or too few for the erasure code. The DataNode must be running to hand over its
+      shards.
 
-      The cluster does the work. It continues if this command is interrupted or servers restart; run the same command again
-      to wait for it. \`qdfs nodes\` shows how much is left. --cancel gives the DataNode its share back, and what was moved
-      away moves back.
+      The cluster moves the data in the background, and continues if this command is interrupted or servers restart. Run the
+      same command again to wait for it. \`qdfs nodes\` shows how much is left. --cancel stops the drain, and moves the data
+      back.
     `,
     examples: [
       ["Show what would be moved, and how long it may take", "$0 drain dn-2 --dry-run"],
@@ -31,8 +32,8 @@ export class DrainCommand extends ClientCommand {
 
   readonly node = Option.String({ name: "NODE" });
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
-  readonly cancel = Option.Boolean("--cancel", false, { description: "keep the DataNode: it gets its share back" });
-  readonly noWait = Option.Boolean("--no-wait", false, { description: "start, and do not wait for the end" });
+  readonly cancel = Option.Boolean("--cancel", false, { description: "cancel the drain, and move the data back" });
+  readonly noWait = Option.Boolean("--no-wait", false, { description: "start, and do not wait until it has finished" });
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;

@@ -16,18 +16,19 @@ export class DuCommand extends ClientCommand {
   static override paths = [["du"]];
   static override usage = Command.Usage({
     details: `
-      Counts the files under each DIR (default: /) and their bytes: once as users see them, and once as stored, with every
-      copy. With an erasure code, that is an estimate from the share of the whole cluster's chunks that are coded.
+      Counts the files under each DIR (default: /), and shows their logical size and the disk space that all their replicas use.
+      With erasure coding, the disk space is an estimate, based on the fraction of the whole cluster's chunks that are
+      erasure-coded.
 
       --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
-      unfinished uploads, and chunks that belong to no version. DataNodes count those two in the background, so the figures can
-      be a few minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can resume it. Files can
-      share chunks, so less space may be freed than the sizes say. \`qdfs purge\` frees it now.
+      unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
+      minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can resume it. Files can share chunks,
+      so less space may be freed than the sizes say. \`qdfs purge\` frees it now.
     `,
     examples: [
-      ["Everything", "$0 du"],
-      ["Some directories", "$0 du /photos /docs"],
-      ["Space that will be freed", "$0 du --reclaimable"],
+      ["Show the usage of the whole cluster", "$0 du"],
+      ["Show the usage of some directories", "$0 du /photos /docs"],
+      ["Show the space that will be freed", "$0 du --reclaimable"],
     ],
   });
 

@@ -12,15 +12,15 @@ export class EventsCommand extends ClientCommand {
   static override paths = [["events"]];
   static override usage = Command.Usage({
     details: `
-      Shows what has happened to the cluster: which DataNodes came and went, what was repaired and moved, which alarms rose and
-      fell, and when files could not be read or written. The SuperNode remembers the last 10,000 events, even across restarts.
+      Shows the event log of the cluster: DataNodes that joined, failed or returned, repairs and data movement, alarms that were
+      raised or cleared, and outages. The SuperNode keeps the last 10,000 events, also across restarts.
 
-      \`!!\`: files could not be read or written. \`!\`: something was wrong.
+      \`!!\` marks an outage, in which files could not be read or written. \`!\` marks a warning.
     `,
     examples: [
       ["The last week", "$0 events"],
-      ["What happens from now on", "$0 events --since 0s --follow"],
-      ["For scripts", "$0 events --since 1h --json"],
+      ["Follow new events", "$0 events --since 0s --follow"],
+      ["Print JSON, for scripts", "$0 events --since 1h --json"],
     ],
   });
 

@@ -18,8 +18,8 @@ export class FindCommand extends ClientCommand {
   static override paths = [["find"]];
   static override usage = Command.Usage({
     details: `
-      Lists the files below a directory (default: /) that meet all conditions. A pattern without / is compared with the name of
-      a file, one with / with its whole path, where ** stands for any number of directories.
+      Lists the files below a directory (default: /) that meet all conditions. A pattern without / is matched against the file
+      name. A pattern with / is matched against the whole path, where ** stands for any number of directories.
     `,
     examples: [
       ["By name", "$0 find --name '*.jpg' /photos"],
@@ -28,13 +28,13 @@ export class FindCommand extends ClientCommand {
     ],
   });
 
-  readonly name = Option.String("--name", { description: "PATTERN take names like this, as in '*.jpg'" });
-  readonly type = Option.String("--type", { description: "TYPE take only this type: file, dir or link" });
-  readonly larger = Option.String("--larger", { description: "SIZE take files above this size, as in 10MiB" });
-  readonly smaller = Option.String("--smaller", { description: "SIZE take files below this size" });
-  readonly newer = Option.String("--newer", { description: "TIME take what was modified since then, as in 2d or 2026-12-01" });
-  readonly older = Option.String("--older", { description: "TIME take what was not modified since then" });
-  readonly versions = Option.String("--versions", { description: "K take files that are at version K or above" });
+  readonly name = Option.String("--name", { description: "PATTERN only names that match this glob pattern, as in '*.jpg'" });
+  readonly type = Option.String("--type", { description: "TYPE only this type: file, dir or link" });
+  readonly larger = Option.String("--larger", { description: "SIZE only files above this size, as in 10MiB" });
+  readonly smaller = Option.String("--smaller", { description: "SIZE only files below this size" });
+  readonly newer = Option.String("--newer", { description: "TIME only files modified since this time, as in 2d or 2026-12-01" });
+  readonly older = Option.String("--older", { description: "TIME only files not modified since this time" });
+  readonly versions = Option.String("--versions", { description: "K only files that are at version K or above" });
   readonly long = Option.Boolean("-l,--long", false, { description: "also show size, version and modification time" });
   readonly directory = Option.String({ name: "DIR", required: false });
 

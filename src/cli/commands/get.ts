@@ -26,16 +26,16 @@ export class GetCommand extends ClientCommand {
   static override paths = [["get"]];
   static override usage = Command.Usage({
     details: `
-      Writes PATH to the local FILE; "-" is standard output. If the target is a directory, the file goes into it and keeps
+      Downloads PATH to the local FILE; "-" is standard output. If the target is a directory, the file goes into it and keeps
       its name. The file appears only when it is complete and verified. PATH@V is an earlier version. If PATH is a symbolic
-      link, the file that it leads to is written.
+      link, its target is downloaded.
 
-      If it is interrupted, run the same command again to continue. Until then, the fetched part of a large file stays next to
-      the target, in a hidden file whose name ends with .part.
+      To resume an interrupted download, run the same command again. Until then, the downloaded part of a large file stays next
+      to the target, in a hidden file whose name ends with .part.
 
-      With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, it goes into a directory
-      inside DIR that has the name of PATH. Symbolic links stay links. If the disk cannot tell two names apart, such as README and
-      readme, the second is left out, and the command fails.
+      With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, it goes into a directory inside
+      DIR that has the name of PATH. Symbolic links stay links. If the local file system cannot distinguish two names, such as
+      README and readme, the second is skipped, and the command fails.
     `,
     examples: [
       ["A file into the current directory", "$0 get /docs/report.pdf ."],
@@ -49,10 +49,10 @@ export class GetCommand extends ClientCommand {
   });
 
   readonly habitual = habitualFlag("-f,-p,-P,--force,--progress");
-  readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "get everything under PATH" });
+  readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "download everything under PATH" });
   readonly consistency = consistencyFlag();
   readonly range = Option.String("--range", {
-    description: "A-B get only bytes A to B, both included, counted from 0; A- for all from A on",
+    description: "A-B get only bytes A to B, inclusive, counted from 0; A- reads from A to the end",
   });
   readonly at = atFlag("each file");
   readonly collisions = Option.String("--collisions", {

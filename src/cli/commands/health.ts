@@ -13,11 +13,11 @@ export class HealthCommand extends QdfsCommand {
   static override paths = [["health"]];
   static override usage = Command.Usage({
     details: `
-      Asks one server whether it serves, for the health check of a container. The exit code is 0 if it does, and 5 if not. It
-      needs no token, uses no proxy, and does not verify certificates.
+      Checks whether one server is ready, for example as a container's health check or readiness probe. The exit code is 0 if it
+      is ready, and 5 if not. The command needs no token, uses no proxy, and does not verify certificates.
 
       Without a path, the URL is that of an S3 gateway, which is healthy if every file can be written. Without a scheme, both
-      HTTP and HTTPS are tried. Without a URL, it asks the server that was started with the same QDFS_HEALTH_FILE, or else
+      HTTP and HTTPS are tried. Without a URL, the command checks the server that was started with the same QDFS_HEALTH_FILE, or else
       ${ADDRESS_DEFAULT}.
     `,
     examples: [

@@ -12,24 +12,24 @@ export class HistoryCommand extends ClientCommand {
   static override paths = [["history"]];
   static override usage = Command.Usage({
     details: `
-      Shows past load and latencies. \`p50\` and \`p99\`: half of the reads or changes, and 99 % of
-      them, took at most this long at their DataNode. The network time to the client is not included, and neither are the chunks
-      of large files.
+      Shows past load and latency. \`p50\` is the median latency of reads or writes, and \`p99\` is the 99th percentile. Both
+      are measured at the DataNode, so they include neither the network time to the client nor the transfer of the chunks of
+      large files.
 
-      The SuperNode remembers 15 minutes in steps of 5 seconds, and a day in steps of a minute. It forgets them when another one takes over, and when it is
-      restarted.
+      The SuperNode keeps 15 minutes at a resolution of 5 seconds, and a day at a resolution of a minute. The history is lost
+      when the SuperNode restarts or fails over.
     `,
     examples: [
       ["The last five minutes", "$0 history"],
       ["One DataNode since yesterday", "$0 history --since 1d --node dn-2"],
-      ["For scripts", "$0 history --since 15m --json"],
+      ["Print JSON, for scripts", "$0 history --since 15m --json"],
     ],
   });
 
   readonly since = Option.String("--since", {
     description: `AGE how far back to look, at most 1d (default: ${SINCE_DEFAULT})`,
   });
-  readonly node = Option.String("--node", { description: "NODE only what this DataNode did, as in dn-2" });
+  readonly node = Option.String("--node", { description: "NODE only the operations of this DataNode, as in dn-2" });
 
   override async run(output: Output): Promise<Exit> {
     const spanMs = parseDuration(this.since ?? SINCE_DEFAULT);

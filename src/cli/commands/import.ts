@@ -8,38 +8,38 @@ export class ImportCommand extends ClientCommand {
   static override paths = [["import"]];
   static override usage = Command.Usage({
     details: `
-      Copies a bucket from another S3 service, with versions, metadata, tags and ETags. URL is https://HOST[:PORT]/BUCKET, the same
-      with http://, or s3://BUCKET for a bucket at --endpoint-url, at AWS_ENDPOINT_URL, or else at Amazon. A name after s3:// that
-      has a dot or a port, or is that of a known machine, is a host with TLS. TARGET is the directory for the objects (default:
-      /BUCKET).
+      Migrates a bucket from another S3 service, such as MinIO, with versions, metadata, tags and ETags. URL is
+      https://HOST[:PORT]/BUCKET, the same with http://, or s3://BUCKET for a bucket at --endpoint-url, at AWS_ENDPOINT_URL, or
+      else at Amazon. A name after s3:// that has a dot or a port, or is that of a known machine, is a host with TLS. TARGET is
+      the directory for the objects (default: /BUCKET).
 
-      To copy only some objects, add the prefix of their names. With BUCKET/2025/, what is in that directory goes into TARGET. With
-      BUCKET/2025, everything that begins like this does, such as 2025/a and 2025.txt.
+      To copy only some objects, add the prefix of their names. With BUCKET/2025/, the contents of that directory are copied
+      into TARGET. With BUCKET/2025, all objects with that prefix are copied, such as 2025/a and 2025.txt.
 
-      The keys for the other service are taken from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, and its
-      region from AWS_REGION. Without them, the profile in ~/.aws counts.
+      The credentials for the other service are taken from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, and
+      its region from AWS_REGION. Without them, the profile in ~/.aws is used.
 
-      If the bucket there has versioning, the bucket of TARGET gets it, too, and the versions are copied in their order, with their
-      locks. Lifecycle rules are copied last, unless the bucket has its own.
+      If the source bucket has versioning, it is enabled for the bucket of TARGET, too, and the versions are copied in their
+      order, with their locks. Lifecycle rules are copied last, unless the bucket has its own.
 
-      Only new and changed objects are copied. If it is interrupted, run the same command again to continue. To switch with
+      Only new and changed objects are copied. To resume an interrupted import, run the same command again. To migrate with
       little downtime, run it while the old service is still in use, and once more after the last change there. Do not run it
-      later, because it replaces what is newer here.
+      later, because it overwrites newer objects in the cluster.
 
       --delete asks the other service about each file before it deletes any. It deletes nothing if the listing was broken or
       empty, or if an object could not be copied.
     `,
     examples: [
       ["Copy a bucket from a MinIO server", "$0 import http://10.0.0.7:9000/photos"],
-      ["Copy what has changed, and delete what is gone there", "$0 import --delete http://10.0.0.7:9000/photos"],
+      ["Copy what has changed, and delete what was deleted at the source", "$0 import --delete http://10.0.0.7:9000/photos"],
       ["Copy one directory of a bucket at Amazon", "$0 import --profile work s3://photos/2025/ /photos/2025"],
     ],
   });
 
   readonly deletes = Option.Boolean("--delete", false, { description: "delete what is in TARGET but no longer in the bucket" });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
-  readonly endpointUrl = Option.String("--endpoint-url", { description: "URL the service that has s3://BUCKET" });
-  readonly profile = Option.String("--profile", { description: "NAME take the keys of this profile in ~/.aws" });
+  readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the service that hosts s3://BUCKET" });
+  readonly profile = Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
   readonly url = Option.String({ name: "URL" });
   readonly target = Option.String({ name: "TARGET", required: false });
 

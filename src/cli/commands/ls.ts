@@ -35,8 +35,8 @@ export class LsCommand extends ClientCommand {
       returned before it began. If the SuperNode cannot guarantee that, a warning on stderr says what may be missing.
 
       --watch lists a directory again whenever something in it changes. With --json, it prints a line for each entry that is new
-      or different. If an entry is no longer there, its line has \`gone\`. \`qdfs watch\` shows every version, and can resume
-      where it stopped.
+      or different. The line of a deleted entry has the field \`gone\`. \`qdfs watch\` shows every version, and can resume where
+      it stopped.
     `,
     examples: [
       ["The top directory", "$0 ls"],
@@ -52,7 +52,7 @@ export class LsCommand extends ClientCommand {
   readonly habitual = habitualFlag("-a,-h,--all,--human-readable");
   readonly long = Option.Boolean("-l,--long", false, { description: "also show size, version and modification time" });
   readonly recursive = Option.Boolean("-r,-R,--recursive", false, {
-    description: "list all files below, not only this directory",
+    description: "list subdirectories recursively",
   });
   readonly newestFirst = Option.Boolean("-t,--newest-first", false, { description: "sort by modification time" });
   readonly node = Option.String("--node", {

@@ -21,62 +21,64 @@ export class MountCommand extends ClientCommand {
   static override paths = [["mount"]];
   static override usage = Command.Usage({
     details: `
-      Shows a directory of the cluster at MOUNTPOINT, so that any program can use its files. It needs Linux with /dev/fuse, and
-      either root or the program \`fusermount3\`.
+      Mounts a directory of the cluster at MOUNTPOINT with FUSE, so that any program can use its files. This requires Linux with
+      /dev/fuse, and either root or the program \`fusermount3\`.
 
-      An open sees every close that has returned before it, on any machine. When \`close\` or \`fsync\` returns, the file is a
-      version in the cluster. \`flock\` and \`fcntl\` locks hold across mounts. There are no hard links. DIR/.versions/NAME/3 is
-      version 3 of a file. docs/guides/mount.md has the rest.
+      The mount has close-to-open consistency: an \`open\` sees the changes of every \`close\` that has returned before it, on
+      any machine. When \`close\` or \`fsync\` returns, the file is stored as a version in the cluster. \`flock\` and \`fcntl\`
+      locks apply across mounts. Hard links are not supported. DIR/.versions/NAME/3 is version 3 of a file. See
+      docs/guides/mount.md for details.
 
-      It runs until it is unmounted, with \`umount\` or \`fusermount3 -u\`. After SIGTERM or SIGINT, it stores all open files and
-      unmounts. If it is killed, the mount point gives errors until the next start.
+      The command runs until the directory is unmounted with \`umount\` or \`fusermount3 -u\`. On SIGTERM or SIGINT, it flushes
+      all open files and unmounts. If it is killed, the mount point returns errors until the next start.
 
-      Called as \`mount.qdfs\`, it serves /etc/fstab. Flags are options there, as in \`ro,allow_other,cache_size=10GiB\`.
+      When it is called as \`mount.qdfs\`, it is the mount helper for /etc/fstab. Flags are written as mount options there, as
+      in \`ro,allow_other,cache_size=10GiB\`.
     `,
     examples: [
-      ["Until Ctrl-C", "$0 mount /projects ~/projects"],
-      ["From the cluster home, for all users", "$0 mount home:/projects /mnt/projects --background --allow-other"],
-      ["As it was yesterday", "$0 mount /projects /mnt/then --at yesterday"],
+      ["Mount until Ctrl-C", "$0 mount /projects ~/projects"],
+      ["Mount from the cluster home, for all users", "$0 mount home:/projects /mnt/projects --background --allow-other"],
+      ["Mount a snapshot of yesterday", "$0 mount /projects /mnt/then --at yesterday"],
     ],
   });
 
   readonly directory = Option.String({ name: "PATH" });
   readonly mountpoint = Option.String({ name: "MOUNTPOINT" });
   readonly background = Option.Boolean("--background", false, { description: "return as soon as it is mounted" });
-  readonly readOnly = Option.Boolean("--read-only", false, { description: "refuse all changes" });
+  readonly readOnly = Option.Boolean("--read-only", false, { description: "mount read-only" });
   readonly at = atFlag("the directory, read-only,");
   readonly allowOther = Option.Boolean("--allow-other", false, {
-    description: "let in all users of this machine, as far as modes and owners allow",
+    description: "allow access by all users of this machine, subject to file permissions",
   });
-  readonly uid = Option.String("--uid", { description: "NUMBER owner of files that have none (default: who mounts)" });
-  readonly gid = Option.String("--gid", { description: "NUMBER their group (default: that of who mounts)" });
+  readonly uid = Option.String("--uid", { description: "NUMBER owner of files that have none (default: the user who mounts)" });
+  readonly gid = Option.String("--gid", { description: "NUMBER group of files that have none (default: that of the user who mounts)" });
   readonly noVersions = Option.Boolean("--no-versions", false, {
     description: "treat .versions as an ordinary name, instead of showing earlier versions there",
   });
   readonly localLocks = Option.Boolean("--local-locks", false, {
-    description: "let flock and fcntl locks hold only within this mount, which is faster",
+    description: "apply flock and fcntl locks only within this mount, which is faster",
   });
-  readonly noExec = Option.Boolean("--no-exec", false, { description: "let no program be started from the mount" });
+  readonly noExec = Option.Boolean("--no-exec", false, { description: "do not allow programs on the mount to be executed" });
   readonly suid = Option.Boolean("--suid", false, { description: "honour set-user-id and set-group-id bits; only for root" });
   override readonly timeout = Option.String("--timeout", {
-    description: "DURATION how long a call waits for a quorum before it fails with EIO (default: 30s)",
+    description: "DURATION timeout after which a system call that waits for a quorum fails with EIO (default: 30s)",
   });
-  readonly cache = Option.String("--cache", { description: "DIR where to keep what was read (default: ~/.cache/qdfs/mount)" });
+  readonly cache = Option.String("--cache", { description: "DIR directory of the read cache (default: ~/.cache/qdfs/mount)" });
   readonly cacheSize = cacheSizeOption();
   readonly spool = Option.String("--spool", {
-    description: "DIR where changes wait until they are stored (default: as --cache)",
+    description: "DIR directory in which writes are buffered until they are uploaded (default: as --cache)",
   });
   readonly spoolSize = Option.String("--spool-size", "4GiB", {
-    description: "SIZE most that waits there; beyond that, writers wait (default: 4GiB)",
+    description: "SIZE maximum size of the write buffer; beyond it, writers block (default: 4GiB)",
   });
   readonly supernodeFile = supernodeFileOption();
   readonly logFile = Option.String("--log-file", {
-    description: "FILE the log of --background (default: ~/.local/state/qdfs/mount.log)",
+    description: "FILE log file for --background (default: ~/.local/state/qdfs/mount.log)",
   });
   override readonly logFormat = logFormatOption();
-  readonly fsname = Option.String("--fsname", { description: "NAME what `df` and `mount` call it (default: CLUSTER:PATH)" });
+  readonly fsname = Option.String("--fsname", { description: "NAME file system name that `df` and `mount` show (default: CLUSTER:PATH)" });
   /** Mount options as in /etc/fstab. They are translated into flags before the command is parsed (mount/fstab.ts). */
-  readonly options = Option.Array("-o,--options", { description: "OPTION[,…] flags as /etc/fstab has them, as in ro,uid=1000" });
+  readonly options = Option.Array("-o,--options", { description: "OPTION[,…] mount options in the format of /etc/fstab, as in ro,uid=1000" });
 
   override addresses(cluster = this.cluster): readonly string[] {
     const given = secretOfFlag("--supernode", this.supernode, this.supernodeFile);

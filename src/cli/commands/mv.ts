@@ -11,20 +11,20 @@ export class MvCommand extends TwoPathsCommand {
   static override paths = [["mv"]];
   static override usage = Command.Usage({
     details: `
-      Copies A to B, then deletes A if it has not changed in between. If the client is killed halfway, both files may exist,
-      but the content is never lost. Of several moves of one file at a time, one wins, and the others change nothing.
-      If B ends with / or is a directory, A goes into it and keeps its name.
+      Copies A to B, then deletes A if it has not changed in between. If the client is killed halfway, both files may exist, but
+      the content is never lost. Of several concurrent moves of one file, one succeeds, and the others change nothing. If B ends
+      with / or is a directory, A goes into it and keeps its name.
 
-      A directory is moved with everything below, one file after the other. After an interruption, use -T and the whole new
-      name to move the rest, as in \`mv -T /photos /archive/photos\`.
+      A directory is moved recursively, one file at a time. After an interruption, use -T and the whole new name to move the
+      rest, as in \`mv -T /photos /archive/photos\`.
 
       The settings of a bucket stay with its old name. So a bucket with versioning, object lock or a policy cannot be moved.
     `,
     examples: [
-      ["To another name", "$0 mv /draft.txt /final.txt"],
-      ["To another directory", "$0 mv /final.txt /archive/"],
-      ["All that match a pattern", "$0 mv '/inbox/*.pdf' /archive/"],
-      ["A whole directory", "$0 mv /photos /pictures"],
+      ["Rename a file", "$0 mv /draft.txt /final.txt"],
+      ["Move it into another directory", "$0 mv /final.txt /archive/"],
+      ["Move all files that match a pattern", "$0 mv '/inbox/*.pdf' /archive/"],
+      ["Move a whole directory", "$0 mv /photos /pictures"],
     ],
   });
 

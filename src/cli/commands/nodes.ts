@@ -15,20 +15,21 @@ export class NodesCommand extends ClientCommand {
     details: `
       Lists the DataNodes.
 
-      \`home\` is the number of partitions whose home this DataNode is: it coordinates their writes. The home is the first
-      replica that is up and has room. With --json, the field is \`leads\`.
+      \`home\` is the number of partitions whose writes this DataNode coordinates. The home of a partition is its first replica
+      that is up and has free space. With --json, the field is \`leads\`.
 
-      \`phi\` is the suspicion level: the higher, the less likely the DataNode is still alive (2 = suspect, 8 = down).
+      \`phi\` is the suspicion level of the failure detector: the higher it is, the less likely the DataNode is still alive (2 =
+      suspect, 8 = down).
 
-      \`flaps\` is how often the DataNode went away recently. From the third time on it is held back until it has been up
-      for a while: it serves, but other DataNodes are preferred.
+      \`flaps\` counts how often the DataNode went down recently. From the third time on, it is held back until it has been up
+      for a while: it still serves, but other DataNodes are preferred.
 
-      Without a terminal, --watch prints a DataNode again when it comes or goes, has caught up, is repaired or empty, or has
-      another version. It does not do so for its load or the space on its disk, which change all the time.
+      Without a terminal, --watch prints a DataNode again when it goes up or down, has caught up, is repaired or empty, or runs
+      another version. Changes of its load or free disk space do not print it again.
     `,
     examples: [
       ["All DataNodes", "$0 nodes"],
-      ["See how they come and go", "$0 nodes --watch"],
+      ["Watch them go up and down", "$0 nodes --watch"],
       ["For scripts, one line per DataNode", "$0 nodes --json"],
     ],
   });

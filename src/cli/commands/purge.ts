@@ -17,21 +17,21 @@ export class PurgeCommand extends ClientCommand {
   static override paths = [["purge"]];
   static override usage = Command.Usage({
     details: `
-      Frees space now. Empties the trash and drops the old versions of PATH, which is a file, a directory, or / for the whole
-      cluster. This cannot be undone. The current version of a file always stays: \`qdfs rm\` deletes files. It works on full
-      disks.
+      Frees disk space now, by permanently deleting the trash and the old versions of PATH. PATH is a file, a directory, or /
+      for the whole cluster. This cannot be undone. The current version of a file always stays: use \`qdfs rm\` to delete files.
+      The command also works when the disks are full.
 
       --trash, --versions and --uploads choose what is purged. Without any of them, it is the trash and the old versions.
-      --uploads aborts unfinished puts and multipart uploads, even those that are still running, unless --older spares them.
+      --uploads aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
 
-      Locked versions stay. Buckets that have or had versioning are skipped, unless --versioned names them. Whoever is reading a
-      version when it is purged gets an error.
+      Locked versions stay. Buckets that have or had versioning are skipped, unless --versioned names them. A client that is
+      reading a version when it is purged gets an error.
 
-      If a DataNode is down, the others free their space, and the command names it and ends with exit code 5. Run it again when
-      the DataNode is back. In a secure cluster, it needs the token of an admin.
+      If a DataNode is down, the others free their space, and the command names it and exits with code 5. Run it again when the
+      DataNode is back. In a secure cluster, it needs the token of an admin.
     `,
     examples: [
-      ["See what would go in the whole cluster", "$0 purge / --dry-run"],
+      ["Show what would be deleted in the whole cluster", "$0 purge / --dry-run"],
       ["The trash and old versions of a directory", "$0 purge /photos"],
       ["What was deleted or replaced more than a day ago", "$0 purge / --older 1d"],
       ["Also in a bucket with versioning", "$0 purge /photos --versioned photos"],
@@ -40,7 +40,7 @@ export class PurgeCommand extends ClientCommand {
   });
 
   readonly trash = Option.Boolean("--trash", false, { description: "empty the trash" });
-  readonly versions = Option.Boolean("--versions", false, { description: "drop the old versions of files that exist" });
+  readonly versions = Option.Boolean("--versions", false, { description: "delete the old versions of existing files" });
   readonly uploads = Option.Boolean("--uploads", false, { description: "abort unfinished puts and multipart uploads" });
   readonly older = Option.String("--older", {
     description: "TIME only what was deleted, replaced or begun before then, as in 7d or 2026-12-01",

@@ -27,23 +27,24 @@ export class PutCommand extends ClientCommand {
   static override paths = [["put"]];
   static override usage = Command.Usage({
     details: `
-      Stores FILE as PATH. "-" is standard input. If PATH ends with / or is a directory, the file goes into it and keeps its
+      Uploads FILE to PATH. "-" is standard input. If PATH ends with / or is a directory, the file goes into it and keeps its
       name.
 
-      With -r, the contents of DIR go under PATH, beside what is there already. If PATH ends with /, they go into a directory
-      inside PATH that has the name of DIR. Empty directories, symbolic links, modification times and permission bits are
-      kept. Hard links become separate files; devices, sockets and pipes are left out, and the last line says so. A file that
-      changes while it is being read is not stored.
+      With -r, the contents of DIR go under PATH, next to any existing files. If PATH ends with /, they go into a directory
+      inside PATH that has the name of DIR. Empty directories, symbolic links, modification times and permission bits are kept.
+      Hard links become separate files; devices, sockets and pipes are skipped, and the last line says so. A file that changes
+      while it is being read is not stored.
 
-      Owners are not stored: a file belongs to the user who gets it. So \`get\` and \`sync\` never restore the setuid and setgid
-      bits, because such a program would run with the rights of that user. To store a whole system, make an archive, as below.
+      Owners are not stored: a file belongs to the user who downloads it. So \`get\` and \`sync\` never restore the setuid and
+      setgid bits, because such a program would run with the privileges of that user. To store a whole system, make an archive,
+      as below.
 
-      With -r, or if there are several files, those whose content is there already are skipped. To update their times and
-      permission bits, too, use \`qdfs sync\`.
+      With -r, or if there are several files, those whose content is unchanged are skipped. To update their times and permission
+      bits, too, use \`qdfs sync\`.
 
-      A large file sends only the chunks that differ from those at the same place in the current version. So appending is
-      cheap, but an insertion sends everything after it. If the put of a file of 64 MiB or more is interrupted, the same command
-      resumes where it stopped.
+      For a large file, only those chunks are uploaded that differ from the chunk at the same offset in the current version. So
+      appending is cheap, but an insertion sends everything after it. If the put of a file of 64 MiB or more is interrupted, the
+      same command resumes where it stopped.
     `,
     examples: [
       ["A file, under its own name", "$0 put report.pdf /docs/"],
@@ -57,9 +58,9 @@ export class PutCommand extends ClientCommand {
   });
 
   readonly habitual = habitualFlag("-p,-P,--progress");
-  readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "store the contents of a directory" });
+  readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "upload the contents of a directory recursively" });
   readonly follow = Option.Boolean("--follow", false, {
-    description: "with -r, store what symbolic links point to, not the links",
+    description: "with -r, follow symbolic links, and upload their targets",
   });
   readonly force = Option.Boolean("-f,--force", false, {
     description: "store the file even if a directory has the same name, or if PATH is below a file",

@@ -16,20 +16,21 @@ export class RemoveCommand extends ClientCommand {
   static override paths = [["remove"]];
   static override usage = Command.Usage({
     details: `
-      Removes an empty DataNode (see \`qdfs drain\`) from the cluster for good. Its name and its disk are refused from then
-      on. The same machine may join again as a new DataNode, with an empty data directory.
+      Permanently removes an empty DataNode (see \`qdfs drain\`) from the cluster. Its name and its data directory are rejected
+      from then on. The same machine may join again as a new DataNode, with an empty data directory.
 
-      Use --dead for a DataNode that will never come back. You confirm that it does not run anywhere, and never will again
-      with that disk, because the cluster goes on as if it could not answer. Other DataNodes get its share from the copies
-      that are left. The command waits until every file has all its copies again, and the shards are rebuilt. If some shards
-      cannot be rebuilt, for example for lack of a spare DataNode, its last line says so. This cannot be cancelled.
+      Use --dead for a failed DataNode that will never return. You confirm that it is not running anywhere, and will never run
+      again with that disk, because the cluster proceeds on that assumption. Its data is re-replicated to other DataNodes from
+      the remaining copies. The command waits until every file has all its replicas again, and the shards are rebuilt. If some
+      shards cannot be rebuilt, for example because there is no spare DataNode, the last line says so. The removal cannot be
+      cancelled.
 
-      If as many replicas are dead as a write waits for (w=1: one), there may be acknowledged writes that no other replica
-      has. The command then says how many partitions are affected, and requires --accept-loss. So it does if chunks
+      If W or more replicas of a partition are dead (with w=1: one), there may be acknowledged writes that no other replica has.
+      The command then shows how many partitions are affected, and requires --accept-loss. It also requires that flag if chunks
       may have too few shards left.
 
-      One of several SuperNodes can be removed at any time, as long as a majority of them answers. It may be down, or be the
-      leader. Its process ends, and its directory is refused from then on.
+      One of several SuperNodes can be removed at any time, as long as a majority of them is reachable. It may be down, or be
+      the leader. Its process exits, and its data directory is rejected from then on.
     `,
     examples: [
       ["Remove a drained DataNode", "$0 remove dn-2"],
@@ -41,13 +42,13 @@ export class RemoveCommand extends ClientCommand {
 
   readonly node = Option.String({ name: "NODE" });
   readonly dead = Option.Boolean("--dead", false, {
-    description: "the DataNode will never come back: re-create its copies elsewhere",
+    description: "the DataNode has failed permanently: re-replicate its data to other DataNodes",
   });
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
   readonly acceptLoss = Option.Boolean("--accept-loss", false, {
     description: "with --dead: continue even if acknowledged writes may be lost",
   });
-  readonly noWait = Option.Boolean("--no-wait", false, { description: "with --dead: start, and do not wait for the end" });
+  readonly noWait = Option.Boolean("--no-wait", false, { description: "with --dead: start, and do not wait until it has finished" });
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;

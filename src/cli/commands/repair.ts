@@ -19,11 +19,11 @@ export class RepairCommand extends ClientCommand {
   static override paths = [["repair"]];
   static override usage = Command.Usage({
     details: `
-      Compares what the replicas hold of a file: its metadata, the bytes of every kept version, and every chunk. Copies
-      that are old, missing or damaged are repaired from good ones. Without PATH it covers every file, including deleted ones
-      that can be restored, on all DataNodes or on --node.
+      Compares the replicas of a file: the metadata, the content of every stored version, and every chunk. Copies that are
+      stale, missing or corrupt are repaired from good ones. Without PATH it covers every file, including deleted ones that can
+      be restored, on all DataNodes or on --node.
 
-      The cluster also repairs by itself: readers report bad copies, DataNodes catch up, and \`qdfs scrub\` finds damage in
+      The cluster is also self-healing: readers report bad copies, DataNodes catch up, and \`qdfs scrub\` finds corruption in
       files that nobody reads.
 
       Exit code 9 if something could not be repaired, 5 if a DataNode does not answer.

@@ -11,13 +11,11 @@ export class RestoreBackupCommand extends QdfsCommand {
   static override paths = [["restore-backup"]];
   static override usage = Command.Usage({
     details: `
-      Restores a file written by \`qdfs backup\` into an empty directory, for a new SuperNode whose predecessor's directory
-      is lost.
+      Restores a file written by \`qdfs backup\` into an empty directory, to replace a SuperNode whose data directory is lost.
 
       A backup lacks everything that happened after it. So on its first start the new SuperNode asks the DataNodes for their
-      newest map and opens a new generation, as with --recover-from (\`qdfs help recovery\`). This also finds DataNodes
-      that joined after the backup. If the DataNodes have moved since, give the addresses of some of them with
-      --recover-from.
+      newest map and opens a new generation, as with --recover-from (\`qdfs help recovery\`). This also finds DataNodes that
+      joined after the backup. If the DataNodes have moved since, give the addresses of some of them with --recover-from.
 
       The backup of an encrypted SuperNode needs --encrypt and the same --key-file. With these flags, the new directory is
       encrypted, even if the backup is not.

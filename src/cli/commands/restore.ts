@@ -23,19 +23,19 @@ export class RestoreCommand extends ClientCommand {
   static override paths = [["restore"]];
   static override usage = Command.Usage({
     details: `
-      Makes an earlier version current again. It becomes a new version, so nothing is lost. Without @V, brings back a deleted
-      file as it was.
+      Makes an earlier version current again, by copying it to a new version, so nothing is lost. Without @V, it undeletes a
+      file from the trash.
 
-      With -r, brings back every deleted file below a directory. With -r and --at, every file below the directory becomes what
-      it was at that time. Newer files stay, unless you say --delete. If it is interrupted, run the same command again to
-      continue. For that, --at must be an absolute time.
+      With -r, it undeletes every deleted file below a directory. With -r and --at, it rolls every file below the directory back
+      to that point in time. Files that were created later stay, unless you add --delete. To resume after an interruption, run
+      the same command again; --at must then be an absolute time.
     `,
     examples: [
       ["List the versions", "$0 versions /notes.txt"],
       ["Restore the first version", "$0 restore /notes.txt@1"],
-      ["Bring back a deleted file", "$0 restore /draft.txt"],
-      ["Bring back all that match a pattern", "$0 restore '/photos/*.raw'"],
-      ["Bring back a whole directory", "$0 restore -r /photos"],
+      ["Undelete a file", "$0 restore /draft.txt"],
+      ["Undelete all files that match a pattern", "$0 restore '/photos/*.raw'"],
+      ["Undelete a whole directory", "$0 restore -r /photos"],
       ["Undo everything from the last two hours", "$0 restore -r --at 2h --delete /docs"],
     ],
   });

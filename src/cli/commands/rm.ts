@@ -18,18 +18,19 @@ export class RmCommand extends ClientCommand {
   static override paths = [["rm"]];
   static override usage = Command.Usage({
     details: `
-      Deletes a file. Its versions stay in the trash for a while: \`qdfs trash\` lists deleted files, \`qdfs restore PATH\`
-      brings one back. --discard deletes a single version for good, for example one with a secret in it. If that was the current
-      version, the one before it is current again.
+      Deletes a file. Its versions stay in the trash for a while: \`qdfs trash\` lists deleted files, and \`qdfs restore PATH\`
+      undeletes one. --discard permanently deletes a single version, for example one that contains a secret. If that was the
+      current version, the previous one becomes current.
 
-      PATH is no pattern if something has exactly this name, also in the trash. With --discard, it never is.
+      PATH is not treated as a glob pattern if a file or directory has exactly this name, even in the trash, or if you use
+      --discard.
     `,
     examples: [
-      ["A file", "$0 rm /draft.txt"],
-      ["Several files", "$0 rm /draft.txt /notes.txt"],
-      ["All that match a pattern", "$0 rm '/photos/*.tmp'"],
-      ["A tree", "$0 rm -r /photos"],
-      ["Version 3 only, for good", "$0 rm --discard 3 /notes.txt"],
+      ["Delete a file", "$0 rm /draft.txt"],
+      ["Delete several files", "$0 rm /draft.txt /notes.txt"],
+      ["Delete all files that match a pattern", "$0 rm '/photos/*.tmp'"],
+      ["Delete a directory tree", "$0 rm -r /photos"],
+      ["Permanently delete version 3 only", "$0 rm --discard 3 /notes.txt"],
     ],
   });
 
@@ -38,7 +39,7 @@ export class RmCommand extends ClientCommand {
   readonly ifVersion = Option.String("--if-version", {
     description: "V delete only if the current version is V (or V#OPERATION, as stat shows it)",
   });
-  readonly discard = Option.String("--discard", { description: "V delete only version V, for good" });
+  readonly discard = Option.String("--discard", { description: "V permanently delete version V only" });
   readonly files = Option.Rest({ name: "PATH", required: 1 });
 
   protected override readonly mutates = true;

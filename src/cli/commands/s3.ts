@@ -20,16 +20,17 @@ export class S3Command extends GatewayCommand {
   static override paths = [["s3"]];
   static override usage = Command.Usage({
     details: `
-      Runs a gateway for S3 clients until SIGTERM or SIGINT. Buckets are the top directories of the cluster, and objects are
-      files. So S3 clients and \`qdfs\` see the same data.
+      Runs an S3-compatible gateway until SIGTERM or SIGINT. Buckets are the top-level directories of the cluster, and objects
+      are files, so S3 clients and \`qdfs\` see the same data.
 
-      A cluster can have any number of gateways. They have no state, and all guarantees hold across them.
+      A cluster can have any number of gateways, for example behind a load balancer. They are stateless, and all consistency
+      guarantees hold across them.
 
-      With --cache, the gateway keeps what it has read, in memory and in that directory. It still asks the cluster for the
-      current version and the rights at every request. If DataNodes are encrypted, so is the cache.
+      With --cache, the gateway has a read cache in memory and in that directory. It still checks the current version and the
+      permissions with the cluster on every request. If the DataNodes are encrypted, so is the cache.
 
-      For a secure cluster, a gateway needs a token of its own (\`qdfs token create --role gateway\`), as in QDFS_SUPERNODE. Each
-      client gets an access key from \`qdfs token create --s3\`, and can do what this key allows.
+      For a secure cluster, a gateway needs a token of its own (\`qdfs token create --role gateway\`), as in QDFS_SUPERNODE.
+      Each client gets an access key from \`qdfs token create --s3\`, and can do what this key allows.
 
       In an open cluster, all clients share an access key, which the first gateway generates. To add one that your scripts
       already use, set QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY.
@@ -40,7 +41,7 @@ export class S3Command extends GatewayCommand {
       ["For a secure cluster", "$0 s3 --supernode qdfs1-…@10.0.0.9:7000 --host 10.0.0.5"],
       ["Over HTTPS", "$0 s3 --host 10.0.0.5 --tls-cert fullchain.pem --tls-key privkey.pem"],
       ["Buckets also as photos.s3.example.com", "$0 s3 --domain s3.example.com"],
-      ["Far from the cluster", "$0 s3 --supernode 10.0.0.9:7000 --cache /var/cache/qdfs --cache-size 100GiB"],
+      ["With a read cache, for a remote cluster", "$0 s3 --supernode 10.0.0.9:7000 --cache /var/cache/qdfs --cache-size 100GiB"],
       ["Notify a web server of changes (see docs/guides/notifications.md)", "$0 s3 --webhook index=http://10.0.0.8:8080/changed"],
     ],
   });
@@ -53,7 +54,7 @@ export class S3Command extends GatewayCommand {
     description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then the cluster of \`qdfs login\`, then ${DEFAULT_SUPERNODE})`,
   });
   readonly supernodeFile = supernodeFileOption();
-  readonly cache = Option.String("--cache", { description: "DIR keep what was read in this directory (default: no cache)" });
+  readonly cache = Option.String("--cache", { description: "DIR directory of the read cache (default: no cache)" });
   readonly cacheSize = cacheSizeOption();
 
   override async run(output: Output): Promise<Exit> {

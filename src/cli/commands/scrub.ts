@@ -19,9 +19,9 @@ export class ScrubCommand extends ClientCommand {
   static override paths = [["scrub"]];
   static override usage = Command.Usage({
     details: `
-      Makes the DataNodes read and verify all their stored bytes now. This is faster than the pass that each DataNode makes
-      by itself in every --scrub-period. Bad copies are set aside, and bad and missing copies are fetched again from other
-      replicas.
+      Makes the DataNodes read all their data and verify its checksums now, to detect bit rot. This is faster than the
+      background pass that each DataNode makes once per --scrub-period. Corrupt copies are quarantined, and corrupt and missing
+      copies are fetched again from other replicas.
 
       --until-done returns when everything has been read and all bad copies are repaired. Exit code 9 if something could not be
       repaired.
@@ -34,7 +34,7 @@ export class ScrubCommand extends ClientCommand {
   });
 
   readonly node = Option.String("--node", { description: "ID scrub only this DataNode, as in dn-2" });
-  readonly untilDone = Option.Boolean("--until-done", false, { description: "wait for the end, and show what was found" });
+  readonly untilDone = Option.Boolean("--until-done", false, { description: "wait until the scrub has finished, and show what was found" });
   readonly show = Option.Boolean("--show", false, { description: "start nothing, only show the progress of the last pass" });
 
   override async run(output: Output): Promise<Exit> {

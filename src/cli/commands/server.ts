@@ -10,8 +10,8 @@ export class MinioServerCommand extends UpCommand {
   static override paths = [["server"]];
   static override usage = Command.Usage({
     details: `
-      Takes the place of \`minio server DIR\`. This is \`qdfs up --host\` with MinIO's arguments and defaults: one DataNode, S3 on
-      port 9000 and the page on port 9001 of all addresses, and CORS for every origin.
+      Replaces \`minio server DIR\`. This is \`qdfs up --host\` with MinIO's arguments and defaults: one DataNode, S3 on port
+      9000 and the page on port 9001 of all addresses, and CORS for every origin.
 
       The access key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
       come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
@@ -25,12 +25,12 @@ export class MinioServerCommand extends UpCommand {
   });
 
   readonly directories = Option.Rest({ name: "DIR" });
-  readonly address = Option.String("--address", { description: "[HOST]:PORT where S3 listens (default: :9000)" });
+  readonly address = Option.String("--address", { description: "[HOST]:PORT address of the S3 API (default: :9000)" });
   readonly consoleAddress = Option.String("--console-address", {
-    description: "[HOST]:PORT where the page listens (default: the host of S3, and the next port)",
+    description: "[HOST]:PORT address of the web console (default: the host of S3, and the next port)",
   });
   readonly certsDir = Option.String("-S,--certs-dir", {
-    description: "DIR speak HTTPS if public.crt and private.key are there (default: ~/.minio/certs)",
+    description: "DIR serve HTTPS if this directory has public.crt and private.key (default: ~/.minio/certs)",
   });
   readonly configDir = Option.String("-C,--config-dir", { description: "DIR the same as --certs-dir DIR/certs" });
   /** MinIO's --compat has no effect here, because ETags are always S3-compatible. */
@@ -38,7 +38,7 @@ export class MinioServerCommand extends UpCommand {
   /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
   readonly anonymous = habitualFlag("--anonymous");
   override readonly nodes = Option.String("--nodes", {
-    description: "K number of DataNodes (default: as at the last start, at first 1)",
+    description: "K number of DataNodes (default: as at the last start, initially 1)",
   });
 
   override async run(output: Output): Promise<Exit> {

@@ -13,14 +13,15 @@ export class ShareCommand extends ClientCommand {
   static override paths = [["share"]];
   static override usage = Command.Usage({
     details: `
-      Prints a link with which anybody can fetch a file from an S3 gateway, for up to seven days. The file must be in a bucket,
-      which is a top directory. The link gives the version that is current when it is opened.
+      Prints a presigned URL with which anybody can download a file from an S3 gateway, for up to seven days. The file must be
+      in a bucket, which is a top-level directory. The URL returns the version that is current when it is opened.
 
-      Name the gateway as those who get the link reach it. The address is signed, so it cannot be changed afterwards.
+      Give the gateway's address as the recipients will reach it. The address is part of the signature, so it cannot be changed
+      afterwards.
 
-      The link is signed with the S3 key in QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY. Without them, an open cluster uses the key
-      of its gateways, and a secure one AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A link cannot be taken back by itself, but it
-      ends when its key is revoked.
+      The link is signed with the S3 key in QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY. Without them, an open cluster uses the
+      key of its gateways, and a secure one AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A single link cannot be revoked, but it
+      stops working when its key is revoked.
     `,
     examples: [
       ["A link for a day", "$0 share /photos/cat.jpg --endpoint-url http://10.0.0.5:9000"],
@@ -29,10 +30,10 @@ export class ShareCommand extends ClientCommand {
   });
 
   readonly remote = Option.String({ name: "PATH" });
-  readonly ttl = Option.String("--ttl", "1d", { description: "DURATION how long the link works, at most 7d (default: 1d)" });
-  readonly endpointUrl = Option.String("--endpoint-url", { description: "URL the gateway (default: AWS_ENDPOINT_URL)" });
+  readonly ttl = Option.String("--ttl", "1d", { description: "DURATION time until the link expires, at most 7d (default: 1d)" });
+  readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the gateway (default: AWS_ENDPOINT_URL)" });
   readonly region = Option.String("--region", {
-    description: `NAME the region, if the gateway demands one (default: AWS_REGION, then ${REGION_DEFAULT})`,
+    description: `NAME the region, if the gateway requires one (default: AWS_REGION, then ${REGION_DEFAULT})`,
   });
 
   override async run(output: Output): Promise<Exit> {

@@ -15,15 +15,15 @@ export class SimCommand extends QdfsCommand {
   static override paths = [["sim"]];
   static override usage = Command.Usage({
     details: `
-      Runs a whole cluster in this process and in virtual time. SuperNode, DataNodes and clients run their real code, on
-      simulated disks, clocks and networks. The seed decides everything, so the same seed gives exactly the same run. A
-      recipe sets which faults occur. Every operation is recorded, and the history of each file is checked for
-      linearizability. The invariants of docs/internals/protocol.md are checked at every commit and answer, and at the end. Once the
-      faults are over, every operation must end, and all replicas and listings must agree. With several SuperNodes, the maps
+      Runs a deterministic simulation of a whole cluster, in this process and in virtual time. SuperNode, DataNodes and clients
+      run their real code, on simulated disks, clocks and networks. The seed decides everything, so the same seed gives exactly
+      the same run. A recipe sets which faults occur. Every operation is recorded, and the history of each file is checked for
+      linearizability. The invariants of docs/internals/protocol.md are checked at every commit and answer, and at the end. Once
+      the faults are over, every operation must end, and all replicas and listings must agree. With several SuperNodes, the maps
       must form one chain, answered commands must stay, a watcher must miss nothing, and in the end one of them must lead.
 
-      If a seed fails, it is run again with fewer operations, faults, clients and nodes. The shortest failing run is shown,
-      with the command that replays it. Exit code 11 means that something was violated.
+      If a seed fails, it is run again with fewer operations, faults, clients and nodes. The shortest failing run is shown, with
+      the command that replays it. Exit code 11 means that something was violated.
 
       The recipes (\`--recipe all\` takes them in turn, and \`--recipe codes\` those with an erasure code):
       ${RECIPES.map(({ name, summary }) => `* ${name}: ${summary}`).join("\n")}
@@ -32,7 +32,7 @@ export class SimCommand extends QdfsCommand {
       ["One seed, step by step", "$0 sim --seed 7 --trace"],
       ["A thousand seeds of all recipes", "$0 sim --seed 1 --seeds 1000 --recipe all"],
       ["Many writers of one file, in a run short enough to read", "$0 sim --seed 3 --recipe hot --ops 12 --trace"],
-      ["SuperNodes that take over from each other", "$0 sim --seed 1 --seeds 100 --recipe supernodes"],
+      ["SuperNodes that fail over to each other", "$0 sim --seed 1 --seeds 100 --recipe supernodes"],
       ["Replay a failure with fewer faults and operations", "$0 sim --seed 7 --faults 1,4 --ops 30"],
     ],
   });

@@ -18,10 +18,10 @@ import { type Output, table } from "../output/output.ts";
 export class StatCommand extends ClientCommand {
   static override paths = [["stat"]];
   static override usage = Command.Usage({
-    details: "Shows the metadata of a file, whether it is safe, and what each of its replicas holds.",
+    details: "Shows the metadata of a file, whether it is fully replicated, and what each of its replicas holds.",
     examples: [
       ["A file", "$0 stat /hello.txt"],
-      ["For scripts", "$0 stat /hello.txt --json"],
+      ["Print JSON, for scripts", "$0 stat /hello.txt --json"],
     ],
   });
 

@@ -30,24 +30,25 @@ export class StatusCommand extends ClientCommand {
   static override paths = [["status"]];
   static override usage = Command.Usage({
     details: `
-      Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies or
-      shards are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The
-      exit code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
+      Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies or shards
+      are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The exit
+      code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
 
-      A store level is shown once a feature is in use that older servers do not know. From then on, no server can go back to an
-      older release. With several SuperNodes, it says which of them leads, and how many more may fail while the cluster can still change.
+      A store level is shown once a feature is in use that older servers do not support. From then on, no server can be
+      downgraded to an older release. With several SuperNodes, the output names the leader, and says how many more of them may
+      fail before the cluster can no longer be reconfigured.
 
-      --workers adds the background workers of each DataNode and of the SuperNode that answers, such as scrub, repair, rebalancing
-      and garbage collection, with their state and progress.
+      --workers adds the background workers of each DataNode and of the SuperNode that answers, such as scrub, repair,
+      rebalancing and garbage collection, with their state and progress.
 
-      Without a terminal, --watch prints the state again when a server comes or goes, an alarm rises or falls, or the quorum
-      changes. It does not do so for the load or the number of files, which change all the time.
+      Without a terminal, --watch prints the state again when a server goes up or down, an alarm is raised or cleared, or the
+      quorum changes. Changes of the load or the number of files do not print it again.
     `,
     examples: [
       ["The cluster at a glance", "$0 status"],
       ["See it change", "$0 status --watch"],
       ["What runs in the background", "$0 status --workers"],
-      ["For scripts", "$0 status --json"],
+      ["Print JSON, for scripts", "$0 status --json"],
     ],
   });
 

@@ -53,29 +53,30 @@ export class SuperNodeCommand extends ServerCommand {
   static override paths = [["supernode"]];
   static override usage = Command.Usage({
     details: `
-      Runs a SuperNode until SIGTERM or SIGINT. It admits DataNodes, decides which of them hold which files, and keeps the
-      catalogue. Files are read and written without it.
+      Runs a SuperNode until SIGTERM or SIGINT. It admits DataNodes, decides which of them store which files, and keeps the
+      catalogue from which directories are listed. Reads and writes of files do not pass through it.
 
-      One SuperNode is enough to begin with. With three, one may fail, and with five, two: all of them list, one leads, and
-      another takes over by itself. Start the others with --join and empty directories, in a secure cluster also with the
-      recovery key. Later starts need neither. Each must keep its address. If a majority of them is lost for good, stop those that
-      are left, and start one of them once with --without-others.
+      One SuperNode is enough to begin with. For high availability, run three, of which one may fail, or five, of which two may
+      fail. All of them serve listings, one is the leader, and failover is automatic. Start the additional ones with --join and
+      empty directories, and in a secure cluster also with the recovery key. Later starts need neither. Each SuperNode must keep
+      its address. If a majority of them is permanently lost, stop the remaining ones, and start one of them once with
+      --without-others.
 
-      SPEC is n=3,w=2,r=2, or majority (the default), read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive.
-      A number of copies can follow each name, as in read-optimized,n=5. R + W must be greater than N. --quorum applies only
+      SPEC is n=3,w=2,r=2, or majority (the default), read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive. A
+      replication factor can follow each name, as in read-optimized,n=5. R + W must be greater than N. --quorum applies only
       when the cluster is created. Later, use \`qdfs quorum set\`.
 
-      A DataNode that is down keeps its share for --replace-after. Then its copies are re-created on other DataNodes, if n
-      of them are up. When it comes back, it gets a new share. For a DataNode that will never come back you need not wait:
-      run \`qdfs remove --dead\`.
+      When a DataNode has been down for --replace-after, its data is re-replicated to other DataNodes, if N of them are up. If
+      it returns later, it is assigned data again. For a DataNode that has failed permanently, you need not wait: run \`qdfs
+      remove --dead\`.
 
-      An adaptive quorum starts as a majority. It then follows the rates of reads and writes, and which DataNodes are up.
-      \`qdfs status\` shows the current quorum, and why. It does not change often (--adaptive-dwell), and needs every
-      replica only when all of them have been up for a while (--adaptive-calm).
+      An adaptive quorum starts as a majority, and then follows the ratio of reads to writes and the health of the DataNodes.
+      \`qdfs status\` shows the current quorum, and the reason for it.
 
       A new cluster is open if it only listens on 127.0.0.1, and secure if others can reach it. A secure cluster uses TLS, and
-      everybody who uses it needs a token (\`qdfs help token\`). The first start prints what you need for that. Keep the
-      recovery key elsewhere: without it, a lost SuperNode cannot be replaced. --secure and --insecure override the choice.
+      everybody who uses it needs a token (\`qdfs help token\`). The first start prints the administrator's token and the
+      recovery key. Store the recovery key on another machine: without it, a lost SuperNode cannot be replaced. --secure and
+      --insecure override the choice.
 
       To make an open cluster secure while it is running, restart its SuperNode with --secure. \`qdfs help security\` explains
       the next steps.
@@ -93,7 +94,7 @@ export class SuperNodeCommand extends ServerCommand {
         "Replace a DataNode only after it has been down for an hour",
         "$0 supernode --port 7000 --data ./super --replace-after 1h",
       ],
-      ["A further SuperNode of the same cluster", "$0 supernode --port 7001 --data ./super-2 --join 127.0.0.1:7000"],
+      ["An additional SuperNode of the same cluster", "$0 supernode --port 7001 --data ./super-2 --join 127.0.0.1:7000"],
       ["Five copies", "$0 supernode --port 7000 --data ./super --quorum majority,n=5"],
       ["All disks were restored from a snapshot", "$0 supernode --port 7000 --data ./super --restored"],
       [
@@ -103,16 +104,16 @@ export class SuperNodeCommand extends ServerCommand {
     ],
   });
 
-  readonly quorum = Option.String("--quorum", { description: "SPEC number of copies and quorums (default: majority of 3)" });
+  readonly quorum = Option.String("--quorum", { description: "SPEC replication factor and quorums (default: majority of 3)" });
   readonly expect = Option.String("--expect", {
     description: "K when the cluster is created, wait for this many DataNodes (default: n)",
   });
 
   readonly join = Option.String("--join", {
-    description: "HOST:PORT[,…] become a further SuperNode of the cluster of these SuperNodes; a member's later starts ignore it",
+    description: "HOST:PORT[,…] join the cluster of these SuperNodes as an additional one; ignored on later starts",
   });
   readonly withoutOthers = Option.Boolean("--without-others", false, {
-    description: "the other SuperNodes are lost for good: go on alone, and refuse them for ever",
+    description: "the other SuperNodes are permanently lost: continue alone, and reject them from now on",
   });
   readonly recoverFrom = Option.String("--recover-from", {
     description: "HOST:PORT[,…] rebuild a lost SuperNode from these DataNodes; needs an empty --data DIR",
@@ -128,7 +129,7 @@ export class SuperNodeCommand extends ServerCommand {
       "make the new cluster secure, also on 127.0.0.1, or begin to make an open one secure (see docs/operations/security.md)",
   });
   readonly insecure = Option.Boolean("--insecure", false, {
-    description: "make the new cluster open: everybody who reaches it may do everything",
+    description: "create the cluster without TLS and authentication: everybody who can reach it has full access",
   });
   readonly recoveryKey = Option.String("--recovery-key", {
     description: "KEY recovery key of a secure cluster, to join its SuperNodes or to replace a lost one",
@@ -150,7 +151,7 @@ export class SuperNodeCommand extends ServerCommand {
   readonly keepFor = retentionOptions.keepFor();
   readonly data = Option.String("--data", { description: "DIR data directory; created if missing" });
   readonly replaceAfter = Option.String("--replace-after", {
-    description: "DURATION re-create a DataNode's copies elsewhere after it has been down this long; off: never (default: 10m)",
+    description: "DURATION re-replicate a DataNode's data after it has been down this long; off: never (default: 10m)",
   });
   readonly adaptiveCalm = Option.String("--adaptive-calm", {
     description: "DURATION how long all replicas must have been up before an adaptive quorum needs all of them (default: 5m)",

@@ -19,9 +19,9 @@ export class SyncCommand extends ClientCommand {
   static override paths = [["sync"]];
   static override usage = Command.Usage({
     details: `
-      Makes the directory TARGET like SOURCE, and copies only what has changed. A place in the cluster is written as qdfs:/PATH,
-      or as NAME:/PATH for a cluster with a name (\`qdfs help cluster\`). Within one cluster, \`qdfs cp -r\` needs less time and
-      space, because its copies share chunks.
+      Synchronizes the directory TARGET with SOURCE, and copies only the files that have changed. A path in the cluster is
+      written as qdfs:/PATH, or as NAME:/PATH for a named cluster (see \`qdfs help cluster\`). Within one cluster, \`qdfs cp
+      -r\` needs less time and space, because its copies share chunks.
 
       A file has changed if its size or its modification time differs. If its content is still the same, only its time and its
       permission bits are copied, and the cluster keeps no new version. If permission bits alone have changed, that is noticed
@@ -29,21 +29,22 @@ export class SyncCommand extends ClientCommand {
 
       Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
-      --delete deletes nothing if a file could not be copied, or if there is no file in SOURCE: perhaps a disk is not mounted.
+      --delete deletes nothing if a file could not be copied, or if SOURCE has no files, which may mean that a disk is not
+      mounted.
 
-      On a disk that ignores case, a file whose name has changed only in case is renamed. Of two names that differ only in case,
-      the second is left out, and the command fails.
+      On a case-insensitive file system, a file whose name has changed only in case is renamed. Of two names that differ only in
+      case, the second is skipped, and the command fails.
 
-      Patterns are those of .gitignore. What they leave out is neither copied nor deleted. With --include alone, only files that
-      match take part.
+      Patterns have the syntax of .gitignore. Excluded files are neither copied nor deleted. With --include alone, only matching
+      files are synchronized.
     `,
     examples: [
       ["Back up a directory", "$0 sync photos qdfs:/photos"],
-      ["Also delete what is gone", "$0 sync --delete photos qdfs:/photos"],
-      ["See what would happen", "$0 sync --delete --dry-run photos qdfs:/photos"],
-      ["Bring it back", "$0 sync qdfs:/photos photos"],
+      ["Also delete files that no longer exist in the source", "$0 sync --delete photos qdfs:/photos"],
+      ["Show what would happen", "$0 sync --delete --dry-run photos qdfs:/photos"],
+      ["Restore the backup", "$0 sync qdfs:/photos photos"],
       ["Copy to another cluster", "$0 sync qdfs:/photos office:/photos"],
-      ["Leave something out", "$0 sync --exclude node_modules --exclude '*.tmp' . qdfs:/work"],
+      ["Exclude some files", "$0 sync --exclude node_modules --exclude '*.tmp' . qdfs:/work"],
     ],
   });
 
@@ -55,8 +56,8 @@ export class SyncCommand extends ClientCommand {
     description: "copy to a cluster even if a file and a directory get the same name there",
   });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
-  readonly exclude = Option.Array("--exclude", [], { description: "PATTERN leave out what matches; may be repeated" });
-  readonly include = Option.Array("--include", [], { description: "PATTERN take what matches; may be repeated" });
+  readonly exclude = Option.Array("--exclude", [], { description: "PATTERN exclude matching files; may be repeated" });
+  readonly include = Option.Array("--include", [], { description: "PATTERN include matching files; may be repeated" });
   readonly habitual = habitualFlag("-a,-r,-P,--archive,--recursive,--progress");
   readonly source = Option.String({ name: "SOURCE" });
   readonly target = Option.String({ name: "TARGET" });

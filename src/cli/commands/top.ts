@@ -20,17 +20,17 @@ export class TopCommand extends ClientCommand {
   static override paths = [["top"]];
   static override usage = Command.Usage({
     details: `
-      Shows the cluster on one screen, and refreshes it every second: what the cluster has to do, how long that takes, and how the
-      DataNodes are. \`s\` sorts them by another column, \`q\` quits. If the output is not a terminal, or with --json, it prints
-      one snapshot.
+      Shows the cluster's load, its latency and the health of its DataNodes on one screen, and refreshes it every second. \`s\`
+      sorts the DataNodes by another column, and \`q\` quits. If the output is not a terminal, or with --json, the command
+      prints one snapshot.
 
-      \`99 % within\`: 99 % of the last reads or writes took at most this long at their DataNode. \`store\`: how long the other
-      DataNodes wait until this one has a change on its disk. \`behind\`: changes of others that it still has to compare. \`if it
-      failed\`: what could not be read or written any more.
+      \`p99 latency\` is the 99th percentile of recent reads or writes, measured at their DataNode. \`store\` is the write
+      latency of a DataNode: how long the others wait until it has a change on its disk. \`behind\` is its replication lag: the
+      changes of other DataNodes that it still has to compare. \`if it failed\` shows what would become unavailable without it.
     `,
     examples: [
       ["Watch the cluster", "$0 top"],
-      ["For scripts", "$0 top --json"],
+      ["Print JSON, for scripts", "$0 top --json"],
     ],
   });
 

@@ -12,7 +12,7 @@ export class TrashCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Lists deleted files under DIR (default: /), each with its last version before the deletion. \`qdfs restore PATH\`
-      brings it back, and \`qdfs purge\` empties the trash.
+      undeletes it, and \`qdfs purge\` empties the trash.
     `,
     examples: [
       ["All deleted files", "$0 trash"],

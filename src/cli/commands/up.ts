@@ -47,20 +47,21 @@ export class UpCommand extends GatewayCommand {
   static override paths = [["up"]];
   static override usage = Command.Usage({
     details: `
-      Runs a SuperNode and DataNodes on this machine, as child processes of this command, until Ctrl-C or SIGTERM. They
-      never outlive it. The DataNodes listen on --port + 101, + 102 …, or on free ports with --port 0.
+      Runs a SuperNode and DataNodes on this machine until Ctrl-C or SIGTERM. The servers are child processes, and always exit
+      with this command. The DataNodes listen on --port + 101, + 102 …, or on free ports with --port 0.
 
       With --supernodes 3, any one SuperNode may fail. They listen on --port, + 1 and + 2, and must keep their ports. A cluster
-      with one grows to three in this way, too. \`qdfs remove sn-3\` takes one away.
+      with one grows to three in this way, too. \`qdfs remove sn-3\` removes one.
 
       A server that is killed stays down, so that you can try out failures. --restart-nodes restarts it.
 
-      S3 clients can use the cluster, too. The lines that are printed at the start say how.
+      An S3 gateway runs, too. The output at startup shows how to connect S3 clients to it.
 
-      With --host, other machines can use S3 and the page, which then asks for the access key and its secret. The servers of the
-      cluster stay on 127.0.0.1, and are restarted if they die. The key comes from QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY, or
-      from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and replaces the former one. Without them, one is generated. Without
-      --host, the key in MinIO's variables is valid in addition, and is not stored. See docs/start/one-machine.md.
+      With --host, other machines can use S3 and the web console, which then asks for the access key and the secret key. The
+      servers of the cluster stay on 127.0.0.1, and are restarted if they die. The key comes from QDFS_S3_ACCESS_KEY and
+      QDFS_S3_SECRET_KEY, or from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and revokes the previous one. Without them, one is
+      generated. Without --host, the key in MinIO's variables is valid in addition, and is not stored. See
+      docs/start/one-machine.md.
     `,
     examples: [
       ["A temporary cluster to try things out", "$0 up --temp"],
@@ -74,14 +75,14 @@ export class UpCommand extends GatewayCommand {
   });
 
   readonly host = Option.String("--host", {
-    description: "HOST address on which S3 and the page serve others; 0.0.0.0: all (default: only this machine)",
+    description: "HOST address on which S3 and the web console listen for other machines; 0.0.0.0: all (default: only this machine)",
   });
   readonly bucket = bucketOption();
   readonly nodes = Option.String("--nodes", {
-    description: `K number of DataNodes (default: as at the last start, at first ${NODES_DEFAULT})`,
+    description: `K number of DataNodes (default: as at the last start, initially ${NODES_DEFAULT})`,
   });
   readonly supernodes = Option.String("--supernodes", {
-    description: `K number of SuperNodes, at most ${SUPERNODES_MAX} (default: as at the last start, at first 1)`,
+    description: `K number of SuperNodes, at most ${SUPERNODES_MAX} (default: as at the last start, initially 1)`,
   });
   readonly port = Option.String("--port", "7000", {
     description: "PORT port of the first SuperNode; 0: free ports for all (default: 7000)",
@@ -91,10 +92,10 @@ export class UpCommand extends GatewayCommand {
     description: "keep the data in a temporary directory and remove it afterwards",
   });
   readonly quorum = Option.String("--quorum", {
-    description: "SPEC number of copies and quorums, as in n=3,w=2,r=2 (see `qdfs help supernode`)",
+    description: "SPEC replication factor and quorums, as in n=3,w=2,r=2 (see `qdfs help supernode`)",
   });
   readonly storage = Option.String("--storage", {
-    description: "CODE copies, or an erasure code as in 4+2 (default: as before, at first copies; see `qdfs help storage`)",
+    description: "CODE copies, or an erasure code as in 4+2 (default: unchanged, initially copies; see `qdfs help storage`)",
   });
   readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
   readonly acceptRisk = storageOptions.acceptRisk();

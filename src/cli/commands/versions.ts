@@ -11,8 +11,8 @@ export class VersionsCommand extends ClientCommand {
   static override paths = [["versions"]];
   static override usage = Command.Usage({
     details: `
-      Lists the kept versions of a file, newest first. \`qdfs get PATH@V FILE\` fetches one, \`qdfs restore PATH@V\` makes
-      it current again.
+      Lists the stored versions of a file, newest first. \`qdfs get PATH@V FILE\` downloads one, and \`qdfs restore PATH@V\`
+      makes it current again.
     `,
     examples: [["A file's versions", "$0 versions /notes.txt"]],
   });

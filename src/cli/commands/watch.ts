@@ -12,22 +12,23 @@ export class WatchCommand extends ClientCommand {
   static override paths = [["watch"]];
   static override usage = Command.Usage({
     details: `
-      Shows each new version of a file, or of all files below a directory, until you press Ctrl-C. Deletions are versions, too. A
-      version is shown about a second after it was written. While servers are down, the command waits for them.
+      Shows each new version of a file, or of all files below a directory, until you press Ctrl-C. Deletions are versions, too.
+      A version is shown about a second after it was written. While servers are down, the command waits for them.
 
-      With --json, each line has a \`position\`. Store it once you have processed the line, and pass it to \`--after\` when you start
-      again. Then every version comes at least once, and the versions of a file come in order. \`--after start\` first shows everything
-      that is kept. If versions are missing because they were not kept for long enough, a line with \`gap\` says so.
+      With --json, each line has a \`position\`. Store it once you have processed the line, and pass it to \`--after\` when you
+      start again. Every version is then delivered at least once, and the versions of a file are delivered in order. \`--after
+      start\` first shows all retained versions. If versions are missing because they were not retained for long enough, a line
+      with \`gap\` says so.
     `,
     examples: [
-      ["What happens from now on", "$0 watch"],
-      ["For scripts", "$0 watch /photos --json"],
+      ["Follow new changes", "$0 watch"],
+      ["Print JSON, for scripts", "$0 watch /photos --json"],
       ["Resume where a script stopped", "$0 watch /photos --json --after 5f0c2a9be4d57c83-1042"],
     ],
   });
 
   readonly after = Option.String("--after", {
-    description: "POSITION resume after this position. `start`: begin with everything that is kept (default: from now on)",
+    description: "POSITION resume after this position. `start`: begin with the oldest retained version (default: from now on)",
   });
   readonly prefix = Option.String({ name: "DIR", required: false });
   #onTrouble: (error: Error) => void = () => {};

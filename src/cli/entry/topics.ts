@@ -13,12 +13,12 @@ export const TOPICS: readonly Topic[] = [
   },
   {
     name: "concepts",
-    summary: "what DataNode, partition, quorum, home and phi mean",
+    summary: "a glossary: SuperNode, DataNode, gateway, bucket, quorum, shard and more",
     load: async () => (await import("./topics/concepts.ts")).concepts(),
   },
   {
     name: "consistency",
-    summary: "what is promised, and what can break it",
+    summary: "the consistency and durability guarantees, and their limits",
     load: async () => (await import("./topics/consistency.ts")).consistency(),
   },
   {
@@ -28,12 +28,12 @@ export const TOPICS: readonly Topic[] = [
   },
   {
     name: "recovery",
-    summary: "what to do if a data directory is lost, stolen, copied or restored",
+    summary: "disaster recovery: a data directory is lost, stolen, copied or restored",
     load: async () => (await import("./topics/recovery.ts")).recovery(),
   },
   {
     name: "values",
-    summary: "how to write durations, times, sizes, addresses and odd names",
+    summary: "how to write durations, times, sizes, addresses and unusual names",
     load: async () => (await import("./topics/values.ts")).values(),
   },
 ];

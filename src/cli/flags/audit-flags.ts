@@ -13,7 +13,7 @@ const SIZE_BYTES_MIN = 2 ** 20;
 export const auditOptions = {
   audit: () =>
     Option.String("--audit", {
-      description: "all|writes|off what the audit log of a secure cluster notes (default: writes; see `qdfs help audit`)",
+      description: "all|writes|off what the audit log of a secure cluster records (default: writes; see `qdfs help audit`)",
     }),
   auditSize: () =>
     Option.String("--audit-size", {

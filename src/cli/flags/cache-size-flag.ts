@@ -10,7 +10,7 @@ const CACHE_BYTES_MIN = 16 * MIB;
 
 export function cacheSizeOption() {
   return Option.String("--cache-size", {
-    description: `SIZE most that is kept there; 0: cache only in memory (default: ${CACHE_SIZE_DEFAULT})`,
+    description: `SIZE maximum size of the disk cache; 0: cache only in memory (default: ${CACHE_SIZE_DEFAULT})`,
   });
 }
 

@@ -8,13 +8,13 @@ import type { KeyFiles } from "../../storage/files/key-file.ts";
 export const encryptionOptions = {
   encrypt: () =>
     Option.Boolean("--encrypt", false, {
-      description: "the data directory is encrypted, or will be if it is new; needs --key-file",
+      description: "use encryption at rest for a new data directory, or open an encrypted one; needs --key-file",
     }),
   keyFile: () =>
     Option.String("--key-file", {
       description: "FILE key of the data directory, 32 random bytes (see docs/operations/encryption.md)",
     }),
-  oldKeyFile: () => Option.String("--old-key-file", { description: "FILE the key that --key-file replaces" }),
+  oldKeyFile: () => Option.String("--old-key-file", { description: "FILE the previous key, to rotate to the one in --key-file" }),
 };
 
 interface EncryptionFlags {

@@ -25,7 +25,7 @@ export function watchFlag() {
 
 export function consistencyFlag() {
   return Option.String("--consistency", {
-    description: "LEVEL strong (default) or eventual; eventual asks one replica only: faster, but the answer may be old",
+    description: "LEVEL strong (default) or eventual; eventual asks one replica only: faster, but the result may be stale",
   });
 }
 

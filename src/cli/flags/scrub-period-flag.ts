@@ -10,7 +10,7 @@ const SCRUB_PERIOD_MS_MAX = 365 * 24 * 3_600_000;
 
 export function scrubPeriodOption() {
   return Option.String("--scrub-period", {
-    description: "DURATION read and verify all stored bytes once in this period (default: 14d)",
+    description: "DURATION verify the checksums of all stored data once in this period (default: 14d)",
   });
 }
 

@@ -5,7 +5,7 @@ import { supernodeIn, supernodeOfVariable } from "../config/token-file.ts";
 
 export function supernodeFileOption() {
   return Option.String("--supernode-file", {
-    description: "FILE read the value of --supernode from this file, so that a token is in no process list",
+    description: "FILE read the value of --supernode from this file, to keep a token out of the process list",
   });
 }
 

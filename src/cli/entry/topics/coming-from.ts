@@ -7,17 +7,17 @@ export function comingFrom(): string {
     name: other.names.join(", "),
     text: [instead(other), other.note ?? []].flat().join("; "),
   }));
-  return [...paragraphs(DIFFERENCES), "", "What has another name here", ...termList(terms)].join("\n");
+  return [...paragraphs(DIFFERENCES), "", "Commands with other names in qdfs", ...termList(terms)].join("\n");
 }
 
 const DIFFERENCES = `
 ls, cat, cp, mv, rm, mkdir, stat, du, find, tree and sync do what you expect. What differs from rclone, mc and Unix:
 * Paths are in the cluster, and a bucket is a top directory. Only \`put\`, \`get\` and \`sync\` use local files. In \`sync\`, a
-  place in the cluster is written as qdfs:/PATH.
+  path in the cluster is written as qdfs:/PATH.
 * A cluster gets a name with \`qdfs cluster add home HOST:PORT\`, as with \`mc alias\` or \`rclone config\`. Then home:/PATH is
-  a place in it.
+  a path in it.
 * \`put -r DIR PATH\` puts the contents of DIR under PATH. If PATH ends with /, it puts DIR itself there.
 * \`sync\` deletes only with --delete.
-* Every put makes a new version. \`restore\` brings back an earlier version or a deleted file.
-* \`qdfs mount PATH DIR\` takes the place of \`rclone mount\`. It has no cache modes: when \`close\` returns, the file is stored.
+* Every put makes a new version. \`restore\` restores an earlier version or a deleted file.
+* \`qdfs mount PATH DIR\` replaces \`rclone mount\`. It has no cache modes: when \`close\` returns, the file is stored.
 * -r is recursive, also for \`ls\`.`;

@@ -7,27 +7,27 @@ export function consistency(): string {
 
 /** The guarantees. */
 const CONSISTENCY = `
-What is promised
-* Every operation on one file (put, get, delete, conditional put, restore) is linearizable: it happens at one moment between its
-  call and its answer, and everybody sees the same order.
+Guarantees
+* Every operation on one file (put, get, delete, conditional put, restore) is linearizable (strong consistency): it takes effect
+  atomically between the request and the response, and all clients see the same order.
 * When a put returns, the file is on stable storage (fsync) at W DataNodes.
 * If fewer than R or W replicas of a file can be reached, an operation on it fails and says why.
 * If the outcome of an operation cannot be known, the error says so.
 * A listing shows every put that had returned before it began. If DataNodes cannot be reached, it says what may be missing.
-* The loss of the SuperNode's disk costs no file.
-* You can choose weaker reads and earlier answers for each operation. The result names the guarantee that it has.`;
+* No file is lost if the disks of all SuperNodes are lost.
+* You can choose eventual consistency or an earlier acknowledgement for each operation. The result names its guarantee.`;
 
 /** The fault model. docs/internals/protocol.md has the rules behind it (P33 to P36). */
 const FAULTS = `
 What may go wrong
 
-The promise holds through any crashes, pauses, delays, network partitions, power losses and wrong
-clocks, and with full disks and damaged copies. If no good copy of a file is left, reading it fails.
+The guarantees hold through any crashes, pauses, delays, network partitions, power losses and clock
+skew, and with full disks and corrupt copies. If no good copy of a file is left, reading it fails.
 
 These mistakes are detected, on DataNodes and on the SuperNode:
   * A data directory was copied, and both copies run.
-  * A data directory was put back to an older state.
-A refused server says what to do and ends with exit code 7 or 8.
+  * A data directory was rolled back to an older state.
+A refused server says what to do and stops with exit code 7 or 8.
 
 These cannot be detected, or not in time, and acknowledged writes may be lost:
   * An older copy of a disk starts, and reaches no server that knows of the lost writes.

@@ -7,12 +7,13 @@ export function recovery(): string {
 
 const RECOVERY = `
 One of several SuperNodes is lost: start a new one with --join HOST:PORT and an empty directory, in a secure cluster also with
---recovery-key. At the address of the lost one, it replaces that one. Otherwise take the lost one away, as in \`qdfs remove
-sn-2\`. Do not put an older copy of its directory back.
+--recovery-key. At the address of the lost one, it replaces that one. Otherwise remove the lost one, as in \`qdfs remove
+sn-2\`. Do not restore an older copy of its directory.
 
-A majority of the SuperNodes is lost for good: stop those that are left, and start one of them once with --without-others. It
-goes on alone, from the newest cluster map that it or a DataNode has. So start the DataNodes first. The other SuperNodes are
-refused from then on, and join again with empty directories. Until then, files and listings work, but the cluster cannot change.
+A majority of the SuperNodes is permanently lost: stop the remaining ones, and start one of them once with --without-others. It
+continues alone, from the newest cluster map that it or a DataNode has. So start the DataNodes first. The other SuperNodes are
+refused from then on, and join again with empty directories. Until then, files and listings work, but the cluster cannot be
+reconfigured.
 
 The directory of the only SuperNode, or of all, is lost: start a new SuperNode with --recover-from HOST:PORT and an empty
 directory. The address of any one DataNode is enough to find the others. The new SuperNode gets the cluster map from them, and
@@ -26,7 +27,7 @@ rebuilds the catalogue from their change logs. No file is lost.
   which raises an alarm about this.
 * After \`qdfs restore-backup\`, the first start does the same, without --recover-from.
 
-A DataNode is refused, because its directory is a copy or was put back to an older state: use the newest directory of that
+A DataNode is refused, because its directory is a copy or was rolled back to an older state: use the newest directory of that
 DataNode, if it still exists and was not refused, too. Otherwise start it with an empty directory, as a new DataNode. Run
 \`qdfs remove --dead\` for the old one, and the new one gets its files from the others.
 
@@ -38,10 +39,10 @@ refused while DataNodes are running. When you take a snapshot, wait until no par
 A large file that was written while the disks were saved may lack chunks. \`qdfs doctor\` names it, if --limit covers all
 files. \`qdfs rm --discard\` deletes the broken version, and the previous one is current again.
 
-Somebody else may have a copy of the directory of a secure cluster's SuperNode: replace its keys.
+The directory of a secure cluster's SuperNode may be stolen or compromised: rotate the cluster's keys.
 * Stop all SuperNodes. Rename keys.json in the directory of one to old-keys.json, and start it once with --new-keys. It prints
   new tokens, as the first start did. The others join again at the end, with empty directories.
-* Restart one DataNode after the other with the new token.
+* Restart the DataNodes one at a time with the new token.
 * Run \`qdfs security secure\`. Until then, the old keys and tokens work.
-* If you delete keys.json instead, the old keys are worthless at once, but files are unavailable until the DataNodes have new
+* If you delete keys.json instead, the old keys are revoked immediately, but files are unavailable until the DataNodes have new
   ones.`;

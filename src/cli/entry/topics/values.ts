@@ -8,9 +8,9 @@ export function values(): string {
 const VALUES = [
   {
     name: "DURATION, AGE",
-    text: `250ms, 30s, 5m, 1h30m, 2 days, 1w, 6mo (of 30 days each) or 1y (365 days). 6M is refused, because it is minutes to some
-      and months to others. A number alone is seconds for how long to wait or run, as in --timeout 30, and is refused for how old
-      something is or how long it is kept.`,
+    text: `250ms, 30s, 5m, 1h30m, 2 days, 1w, 6mo (of 30 days each) or 1y (365 days). 6M is refused, because it could mean
+      minutes or months. A number without a unit means seconds for timeouts and run times, as in --timeout 30, and is refused for ages
+      and retention periods.`,
   },
   {
     name: "TIME",
@@ -19,7 +19,7 @@ const VALUES = [
   },
   {
     name: "SIZE",
-    text: "bytes, or a number with a unit, below 8PiB. 10G, 10Gi and 10GiB count in 1,024s, and 10GB in 1,000s.",
+    text: "bytes, or a number with a unit, below 8PiB. 10G, 10Gi and 10GiB use powers of 1,024, and 10GB powers of 1,000.",
   },
   {
     name: "HOST:PORT",
@@ -33,7 +33,7 @@ const VALUES = [
   },
   {
     name: "FILE",
-    text: `text may be in UTF-8 or UTF-16, with any line ends. A certificate and its key are in PEM or DER, of at most 1 MiB. A
+    text: `text may be in UTF-8 or UTF-16, with any line endings. A certificate and its key are in PEM or DER, of at most 1 MiB. A
       key file has 32 bytes, or their text in base64 or hex. In a flag, ~/ is the home directory.`,
   },
 ];
