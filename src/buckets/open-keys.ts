@@ -25,7 +25,7 @@ export interface OpenKey extends AccessKey {
 
 /** In a secure cluster, not even an administrator may read these keys, so they cannot be listed or carried over. */
 export const OPEN_KEYS_ENDED =
-  "S3 keys that were made while the cluster was open no longer work. Add each one again, with its secret in QDFS_S3_SECRET_KEY: qdfs token create --s3 --role writer --access-key KEY";
+  "S3 keys that were made while the cluster was open no longer work. Add each one again, with its secret in QDFS_S3_SECRET_KEY: qdfs key create --role writer --access-key KEY";
 
 export function drawKey(random: Random): AccessKey {
   return { accessKey: `QDFS${random.hex(16).toUpperCase()}`, secretKey: random.hex(40) };

@@ -66,7 +66,9 @@ export abstract class ClientCommand extends QdfsCommand {
   });
   readonly timeout = Option.String("--timeout", { description: "DURATION timeout for the whole command, as in 30s" });
 
-  readonly wait = Option.String("--wait", { description: "DURATION wait up to this long for the cluster to become ready, as in 1m" });
+  readonly wait = Option.String("--wait", {
+    description: "DURATION wait up to this long for the cluster to become ready, as in 1m",
+  });
 
   /** True for commands that change something: after a timeout their outcome is unknown. */
   protected readonly mutates: boolean = false;

@@ -48,7 +48,7 @@ function endingFinding({ name, role, prefixes, s3, leftMs = 0 }: KnownAccount): 
   const scope = role === "admin" ? [] : prefixes.flatMap((prefix) => ["--prefix", prefix]);
   return finding("token-ends", "warning", `the token ${name} expires in ${formatDuration(leftMs)}`, {
     fix: [
-      shellCommand`qdfs token create ${s3 ? "--s3" : []} --role ${role} ${scope}   # then replace the old one where it is used`,
+      shellCommand`qdfs ${s3 ? "key" : "token"} create --role ${role} ${scope}   # then replace the old one where it is used`,
     ],
   });
 }

@@ -147,7 +147,7 @@ function lostFiles({ files }: Observations): readonly DoctorFinding[] {
       count: lost.length,
       examples: lost.map(({ path, lostVersion }) => `${typedName(path)}@${lostVersion}`),
       fix: [
-        shellCommand`qdfs rm --discard ${String(first.lostVersion)} ${name}   # only if a get fails, too. It deletes this version for good`,
+        shellCommand`qdfs rm --discard ${String(first.lostVersion)} ${name}   # only if a get fails, too. It permanently deletes this version`,
         "qdfs repair   # ends the alarms",
       ],
     }),

@@ -28,7 +28,7 @@ export function storageFindings(observations: Observations): readonly DoctorFind
 export function roomHints({ map }: Observations): readonly string[] {
   return [
     "qdfs du --reclaimable",
-    "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they go for good",
+    "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",
     addition(map, "on another disk; data moves there by itself"),
     "qdfs drain NODE   # moves all its data to others",
   ];
@@ -80,7 +80,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   },
   "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },
   audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },
-  forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # it ends, and its keys are worthless"] },
+  forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # its keys are revoked, and it exits"] },
   unreachable: { severity: "warning", fix: () => ["qdfs nodes   # shows the addresses at which DataNodes must be reached"] },
   log: { severity: "warning", fix: () => ["qdfs status"] },
 };

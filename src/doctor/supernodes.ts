@@ -68,7 +68,7 @@ function noneLeads(map: ClusterMap, members: readonly ObservedSuperNode[]): Doct
     });
   }
   const names = andList(away.filter(({ number }) => isVoter(map, number)).map(({ name }) => name));
-  const alone = `${superNodeStart(left.address)} --without-others   # only if they are lost for good: stop all that are left, then start ${left.name} like this, once`;
+  const alone = `${superNodeStart(left.address)} --without-others   # only if they are permanently lost: stop the remaining ones, then start ${left.name} like this, once`;
   return finding("no-majority", "warning", `without ${names}, the SuperNodes have no majority. ${stands}`, {
     examples,
     fix: [...starts, alone],

@@ -193,7 +193,7 @@ async function openCache({ directory, sizeBytes }: CacheOptions, runtime: Runtim
 }
 
 function foreignKey(): QdfsError {
-  const instead = "qdfs token create --s3 --access-key KEY --secret-key SECRET";
+  const instead = "qdfs key create --access-key KEY --secret-key SECRET";
   return new QdfsError("BAD_USAGE", `this cluster is secure, so QDFS_S3_ACCESS_KEY cannot be used. Add the key with ${instead}`);
 }
 

@@ -68,7 +68,7 @@ export function verifySignatureV2(request: S3Request, secrets: Secrets, nowMs: n
 export function signV2(secret: Secret, text: string): string {
   if (typeof secret === "string") return createHmac("sha1", secret).update(text).digest("base64");
   const client = "Tell the client to use them (aws configure set default.s3.signature_version s3v4)";
-  const key = "give it a key that allows version 2 (qdfs token create --s3 --signature-v2)";
+  const key = "give it a key that allows version 2 (qdfs key create --signature-v2)";
   throw new S3Error("AccessDenied", `This access key needs signatures of version 4. ${client}, or ${key}.`);
 }
 

@@ -137,7 +137,7 @@ function loadLines(load: readonly HistoryRow[]): readonly string[] {
       spark(recent.map((row) => row[time] ?? 0)),
     ].join("  ");
   return [
-    `${"".padEnd(6)}  ${"now".padStart(10)}  ${"2 min".padEnd(SPARK_WIDTH)}  99 % within`,
+    `${"".padEnd(6)}  ${"now".padStart(10)}  ${"2 min".padEnd(SPARK_WIDTH)}  p99 latency`,
     line("reads", "readsPerSec", "readP99Ms"),
     line("writes", "writesPerSec", "writeP99Ms"),
   ];

@@ -396,7 +396,7 @@ describe("the diagnosis", () => {
     ];
     const s3 = { accessKey: "AK", secret: NO_BYTES };
     const [ofS3] = diagnose({ ...observationsOf(), accounts: [{ ...token("camera", { days: 30, left: 2 }), s3 }] });
-    expect(ofS3?.fix[0]).toStartWith("qdfs token create --s3 --role writer --prefix /a ");
+    expect(ofS3?.fix[0]).toStartWith("qdfs key create --role writer --prefix /a ");
     const found = diagnose({ ...observationsOf(), accounts });
     expect(found.map(({ severity, kind, what, examples }) => [severity, kind, examples.join() || what])).toEqual([
       ["warning", "token-ends", "the token year expires in 13 d"],

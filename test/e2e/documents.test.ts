@@ -227,7 +227,7 @@ test.if(LONG)("docs/operations/encryption.md works with the tools that people ha
   await guide.run("qdfs token create --role gateway");
   await guide.serve("QDFS_SUPERNODE=TOKEN qdfs s3 --port 0");
   const [{ endpoint = "" } = {}] = guide.ready("s3");
-  const made = await guide.run("qdfs token create --s3 --role writer");
+  const made = await guide.run("qdfs key create --role writer");
   const [, accessKey, secretKey] = /AWS_ACCESS_KEY_ID=(\S+) AWS_SECRET_ACCESS_KEY=(\S+)/.exec(made) ?? [];
   const own = { "http://10.0.0.5:9000": endpoint, "=KEY": `=${accessKey}`, "=SECRET": `=${secretKey}` };
   expect(await guide.type("rclone", own)).toContain("a caption");

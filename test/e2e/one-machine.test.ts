@@ -145,9 +145,9 @@ test.concurrent("the command line makes a bucket, a key and a link, and takes ea
   const run = (line: string, env = {}) =>
     runCommand(BINARY, line.split(" "), { env: { HOME: dir.path, QDFS_SUPERNODE: one.supernode, ...env } });
   expect(String((await run("bucket create photos --quota 1GiB")).stdout)).toMatch(/^photos +none +off +1.0 GiB/m);
-  const limited = await run("token create --s3 --role writer --prefix /photos");
+  const limited = await run("key create --role writer --prefix /photos");
   expect(limited.stderr).toContain("each S3 key may read and write all buckets");
-  const key: Key = JSON.parse(String((await run("token create --s3 --role writer --name app --json")).stdout));
+  const key: Key = JSON.parse(String((await run("key create --name app --json")).stdout));
   await until(async () => (await put(endpoint, "photos/a", key)) === 200, "the gateway knows the key");
   const link = String((await run(`share /photos/a --ttl 1h --endpoint-url ${endpoint}`, envOf(key))).stdout);
   expect(await (await fetch(link)).text()).toBe("hi");

@@ -36,7 +36,7 @@ afterAll(async () => {
 });
 
 async function keyFor(...flags: readonly string[]): Promise<S3Gateway> {
-  const [key] = await cluster.rows<{ accessKey: string; secretKey: string }>(["token", "create", "--s3", ...flags]);
+  const [key] = await cluster.rows<{ accessKey: string; secretKey: string }>(["key", "create", ...flags]);
   return gateway.as(key ?? { accessKey: "", secretKey: "" });
 }
 

@@ -156,7 +156,7 @@ test("in a secure cluster, only keys with the flag can use it, and gateways get 
     return fetch(`${endpoint}/photos`, { method: "POST", body });
   };
   for (const answer of [await put("without", "/photos/a"), await post("without")])
-    expect([answer.status, await answer.text()]).toEqual([403, expect.stringContaining("qdfs token create --s3 --signature-v2")]);
+    expect([answer.status, await answer.text()]).toEqual([403, expect.stringContaining("qdfs key create --signature-v2")]);
   const answers = [await put("with", "/photos/a"), await post("with"), await put("with", "/other/a")];
   expect(answers.map(({ status }) => status)).toEqual([200, 204, 403]);
   expect(await s3.client.versions("/photos/a")).toMatchObject([{ by: "with" }]);

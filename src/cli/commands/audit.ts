@@ -129,7 +129,7 @@ export const AUDIT_COMMANDS: CommandGroup = {
 function formatAuditEntry({ time, who, from, what, path, source, version, outcome, times }: AuditEntry): string {
   const parts = [
     formatTime(Date.parse(time)),
-    (who || "a stranger").padEnd(15),
+    (who || "(anonymous)").padEnd(15),
     from.padEnd(15),
     what,
     source && `${typedName(source)} to`,

@@ -175,7 +175,7 @@ export const BUCKET_COMMANDS: CommandGroup = {
 function parseBucketName(typed: string): string {
   const name = parseDirectoryPath(typed).slice(1);
   if (name !== "" && !name.includes("/")) return name;
-  throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top directories are, such as /photos`);
+  throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top-level directories are, such as /photos`);
 }
 
 function rowOf(bucket: Bucket): Row {

@@ -49,7 +49,10 @@ export class ChaosCommand extends QdfsCommand {
       ],
       ["Three SuperNodes, which fail over to each other", "$0 chaos --duration 60s --supernodes 3"],
       ["An erasure code that changes every few seconds", "$0 chaos --duration 60s --nodes 6 --storage 4+2"],
-      ["Also check that status and health checks report outages correctly", "$0 chaos --duration 10s --supernodes 3 --nodes 4 --outages 4"],
+      [
+        "Also check that status and health checks report outages correctly",
+        "$0 chaos --duration 10s --supernodes 3 --nodes 4 --outages 4",
+      ],
       ["Keep the history, to read it or to check it with `qdfs check`", "$0 chaos --duration 10s --keep"],
     ],
   });
@@ -84,7 +87,9 @@ export class ChaosCommand extends QdfsCommand {
     description:
       "KIND how links are cut: namespaces (each server has its own network namespace; cut links lose packets) or proxies (cut links hold bytes back; needed for delay and reset) (default: namespaces if the machine allows them and --faults names neither delay nor reset)",
   });
-  readonly keep = Option.Boolean("--keep", false, { description: "keep the data and the history even if no violation was found" });
+  readonly keep = Option.Boolean("--keep", false, {
+    description: "keep the data and the history even if no violation was found",
+  });
 
   override async run(output: Output): Promise<Exit> {
     const asProxies = this.#chooseNetwork();

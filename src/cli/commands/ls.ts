@@ -39,7 +39,7 @@ export class LsCommand extends ClientCommand {
       it stopped.
     `,
     examples: [
-      ["The top directory", "$0 ls"],
+      ["The root directory", "$0 ls"],
       ["Everything under a directory, with sizes", "$0 ls -lr /photos"],
       ["The newest files of a kind", "$0 ls -lt '/photos/*.jpg'"],
       ["All files of which dn-2 is a replica", "$0 ls -r --node dn-2"],

@@ -51,7 +51,9 @@ export class MountCommand extends ClientCommand {
     description: "allow access by all users of this machine, subject to file permissions",
   });
   readonly uid = Option.String("--uid", { description: "NUMBER owner of files that have none (default: the user who mounts)" });
-  readonly gid = Option.String("--gid", { description: "NUMBER group of files that have none (default: that of the user who mounts)" });
+  readonly gid = Option.String("--gid", {
+    description: "NUMBER group of files that have none (default: that of the user who mounts)",
+  });
   readonly noVersions = Option.Boolean("--no-versions", false, {
     description: "treat .versions as an ordinary name, instead of showing earlier versions there",
   });
@@ -76,9 +78,13 @@ export class MountCommand extends ClientCommand {
     description: "FILE log file for --background (default: ~/.local/state/qdfs/mount.log)",
   });
   override readonly logFormat = logFormatOption();
-  readonly fsname = Option.String("--fsname", { description: "NAME file system name that `df` and `mount` show (default: CLUSTER:PATH)" });
+  readonly fsname = Option.String("--fsname", {
+    description: "NAME file system name that `df` and `mount` show (default: CLUSTER:PATH)",
+  });
   /** Mount options as in /etc/fstab. They are translated into flags before the command is parsed (mount/fstab.ts). */
-  readonly options = Option.Array("-o,--options", { description: "OPTION[,…] mount options in the format of /etc/fstab, as in ro,uid=1000" });
+  readonly options = Option.Array("-o,--options", {
+    description: "OPTION[,…] mount options in the format of /etc/fstab, as in ro,uid=1000",
+  });
 
   override addresses(cluster = this.cluster): readonly string[] {
     const given = secretOfFlag("--supernode", this.supernode, this.supernodeFile);

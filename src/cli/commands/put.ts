@@ -58,7 +58,9 @@ export class PutCommand extends ClientCommand {
   });
 
   readonly habitual = habitualFlag("-p,-P,--progress");
-  readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "upload the contents of a directory recursively" });
+  readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, {
+    description: "upload the contents of a directory recursively",
+  });
   readonly follow = Option.Boolean("--follow", false, {
     description: "with -r, follow symbolic links, and upload their targets",
   });

@@ -48,7 +48,9 @@ export class RemoveCommand extends ClientCommand {
   readonly acceptLoss = Option.Boolean("--accept-loss", false, {
     description: "with --dead: continue even if acknowledged writes may be lost",
   });
-  readonly noWait = Option.Boolean("--no-wait", false, { description: "with --dead: start, and do not wait until it has finished" });
+  readonly noWait = Option.Boolean("--no-wait", false, {
+    description: "with --dead: start, and do not wait until it has finished",
+  });
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;

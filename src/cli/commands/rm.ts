@@ -77,7 +77,7 @@ export class RmCommand extends ClientCommand {
     const [found] = await onFile(client, path, () => client.versions(path, { below: version + 1, limit: 1 }));
     if (found?.version !== version) throw new QdfsError("NOT_FOUND", `${typedName(path)} has no version ${version}`, { path });
     await client.removeVersion(path, { version, random: random ?? found.operation.random }, { by: author() });
-    output.row({ path, version }, `${typedName(path)}@${version} deleted for good`);
+    output.row({ path, version }, `${typedName(path)}@${version} permanently deleted`);
   }
 
   async #removeTree(client: Client, output: Output, directory: Path): Promise<void> {

@@ -30,7 +30,7 @@ export class S3Command extends GatewayCommand {
       permissions with the cluster on every request. If the DataNodes are encrypted, so is the cache.
 
       For a secure cluster, a gateway needs a token of its own (\`qdfs token create --role gateway\`), as in QDFS_SUPERNODE.
-      Each client gets an access key from \`qdfs token create --s3\`, and can do what this key allows.
+      Each client gets an access key from \`qdfs key create\`, and can do what this key allows.
 
       In an open cluster, all clients share an access key, which the first gateway generates. To add one that your scripts
       already use, set QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY.

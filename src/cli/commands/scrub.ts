@@ -34,7 +34,9 @@ export class ScrubCommand extends ClientCommand {
   });
 
   readonly node = Option.String("--node", { description: "ID scrub only this DataNode, as in dn-2" });
-  readonly untilDone = Option.Boolean("--until-done", false, { description: "wait until the scrub has finished, and show what was found" });
+  readonly untilDone = Option.Boolean("--until-done", false, {
+    description: "wait until the scrub has finished, and show what was found",
+  });
   readonly show = Option.Boolean("--show", false, { description: "start nothing, only show the progress of the last pass" });
 
   override async run(output: Output): Promise<Exit> {

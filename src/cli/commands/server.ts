@@ -11,7 +11,7 @@ export class MinioServerCommand extends UpCommand {
   static override usage = Command.Usage({
     details: `
       Replaces \`minio server DIR\`. This is \`qdfs up --host\` with MinIO's arguments and defaults: one DataNode, S3 on port
-      9000 and the page on port 9001 of all addresses, and CORS for every origin.
+      9000 and the web console on port 9001 of all addresses, and CORS for every origin.
 
       The access key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
       come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.

@@ -31,7 +31,9 @@ export class ShareCommand extends ClientCommand {
 
   readonly remote = Option.String({ name: "PATH" });
   readonly ttl = Option.String("--ttl", "1d", { description: "DURATION time until the link expires, at most 7d (default: 1d)" });
-  readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the gateway (default: AWS_ENDPOINT_URL)" });
+  readonly endpointUrl = Option.String("--endpoint-url", {
+    description: "URL endpoint of the gateway (default: AWS_ENDPOINT_URL)",
+  });
   readonly region = Option.String("--region", {
     description: `NAME the region, if the gateway requires one (default: AWS_REGION, then ${REGION_DEFAULT})`,
   });
@@ -63,6 +65,6 @@ function awsKey(): AccessKey {
     throw new QdfsError("BAD_USAGE", "AWS_SESSION_TOKEN is set. Use a lasting key, or the link would end with the session");
   if (accessKey && secretKey) return { accessKey, secretKey };
   throw new QdfsError("BAD_USAGE", "in a secure cluster, a link needs an S3 key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", {
-    hint: "`qdfs token create --s3` makes one",
+    hint: "`qdfs key create` makes one",
   });
 }

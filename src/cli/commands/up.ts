@@ -75,7 +75,8 @@ export class UpCommand extends GatewayCommand {
   });
 
   readonly host = Option.String("--host", {
-    description: "HOST address on which S3 and the web console listen for other machines; 0.0.0.0: all (default: only this machine)",
+    description:
+      "HOST address on which S3 and the web console listen for other machines; 0.0.0.0: all (default: only this machine)",
   });
   readonly bucket = bucketOption();
   readonly nodes = Option.String("--nodes", {
@@ -107,9 +108,9 @@ export class UpCommand extends GatewayCommand {
   });
   readonly noS3 = Option.Boolean("--no-s3", false, { description: "do not run a gateway for S3 clients" });
   readonly consolePort = Option.String("--console-port", {
-    description: "PORT with --host, the port of the page; 0: any free port (default: the one after that of S3)",
+    description: "PORT with --host, the port of the web console; 0: any free port (default: the one after that of S3)",
   });
-  readonly noConsole = Option.Boolean("--no-console", false, { description: "with --host, do not serve the page" });
+  readonly noConsole = Option.Boolean("--no-console", false, { description: "with --host, do not serve the web console" });
   readonly secretsFile = secretsFileOption();
   readonly secure = Option.Boolean("--secure", false, {
     description: "make the cluster secure: other users of this machine need a token (see `qdfs help token`)",

@@ -14,7 +14,9 @@ const AGES: ReadonlyMap<string, string> = new Map([
 ]);
 
 export function atFlag(what: string) {
-  return Option.String("--at", { description: `TIME use ${what} as it was at this point in time: 2h ago, or 2026-12-01T09:00 (local time)` });
+  return Option.String("--at", {
+    description: `TIME use ${what} as it was at this point in time: 2h ago, or 2026-12-01T09:00 (local time)`,
+  });
 }
 
 /** As `parseAgeOrDate`, in ms since the Unix epoch. @throws QdfsError BAD_USAGE */

@@ -10,7 +10,8 @@ export const retentionOptions = {
     Option.String("--tombstone-grace", { description: "AGE how long deleted files stay in the trash (default: 7d)" }),
   orphanAge: () =>
     Option.String("--orphan-age", {
-      description: "AGE how long unreferenced chunks are kept before garbage collection (default: 1h; those of unfinished uploads: 7d)",
+      description:
+        "AGE how long unreferenced chunks are kept before garbage collection (default: 1h; those of unfinished uploads: 7d)",
     }),
   keepVersions: () =>
     Option.String("--keep-versions", { description: "K number of earlier versions of a file to keep (default: 10)" }),

@@ -9,9 +9,13 @@ import type { SetStorageRequest } from "../../wire/messages.ts";
 export const storageOptions = {
   dropCopiesAfter: () =>
     Option.String("--drop-copies-after", {
-      description: "AGE keep copies this long after erasure coding; a shorter time makes disk snapshots less safe (default: unchanged, initially 1h)",
+      description:
+        "AGE keep copies this long after erasure coding; a shorter time makes disk snapshots less safe (default: unchanged, initially 1h)",
     }),
-  acceptRisk: () => Option.Boolean("--accept-risk", false, { description: "accept an erasure code that tolerates fewer disk failures than copies do, or fewer than its parity shards" }),
+  acceptRisk: () =>
+    Option.Boolean("--accept-risk", false, {
+      description: "accept an erasure code that tolerates fewer disk failures than copies do, or fewer than its parity shards",
+    }),
 };
 
 export interface StorageFlags {

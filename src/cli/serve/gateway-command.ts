@@ -12,24 +12,24 @@ import { ServiceCommand } from "./service-command.ts";
 export abstract class GatewayCommand extends ServiceCommand {
   readonly region = Option.String("--region", { description: "NAME region that clients must use (default: any)" });
   readonly domain = Option.String("--domain", {
-    description: "NAME also accept requests to the host BUCKET.NAME; separate several names with commas",
+    description: "NAME also accept virtual-hosted-style requests to BUCKET.NAME; separate several names with commas",
   });
   readonly tlsCert = Option.String("--tls-cert", {
-    description: "FILE speak HTTPS with this certificate, in PEM; it is read again when it changes",
+    description: "FILE serve HTTPS with this TLS certificate, in PEM; it is reloaded when it changes",
   });
-  readonly tlsKey = Option.String("--tls-key", { description: "FILE the key of the certificate" });
+  readonly tlsKey = Option.String("--tls-key", { description: "FILE private key of the certificate" });
   readonly corsOrigin = Option.Array("--cors-origin", {
-    description: "ORIGIN web pages from here may use buckets that have no CORS rules; * matches any text; may be repeated",
+    description: "ORIGIN CORS origin that may use buckets without their own CORS rules; * is a wildcard; may be repeated",
   });
   readonly trustedProxy = Option.Array("--trusted-proxy", {
     description:
-      "RANGE for policies, believe X-Forwarded-For and -Proto from these addresses, as in 10.0.0.0/24; may be repeated",
+      "RANGE for policies, trust X-Forwarded-For and -Proto from a reverse proxy at these addresses, as in 10.0.0.0/24; may be repeated",
   });
   readonly s3AccessKeyFile = Option.String("--s3-access-key-file", {
     description: "FILE read the access key from this file, instead of QDFS_S3_ACCESS_KEY",
   });
   readonly s3SecretKeyFile = Option.String("--s3-secret-key-file", {
-    description: "FILE read its secret from this file, instead of QDFS_S3_SECRET_KEY",
+    description: "FILE read the secret key from this file, instead of QDFS_S3_SECRET_KEY",
   });
   readonly publicMetrics = Option.Boolean("--public-metrics", false, {
     description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",

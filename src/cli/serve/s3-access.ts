@@ -102,7 +102,7 @@ export function formatAccess({ endpoint, accessKey, secretKey, region }: S3Acces
   return [
     `For S3 clients, at ${endpoint}:`,
     accessKey === ""
-      ? `  qdfs token create --s3 --role writer    # prints an access key; the region is ${region}`
+      ? `  qdfs key create --role writer    # prints an access key; the region is ${region}`
       : shellCommand`  export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${region}`,
     shellCommand`  aws --endpoint-url ${local} s3 mb s3://photos`,
     shellCommand`  rclone copy . ${`:s3,provider=Other,env_auth,endpoint="${local}":photos`}`,

@@ -15,10 +15,10 @@ export abstract class ServiceCommand extends QdfsCommand {
   /** The configuration file. It is read by entry/run.ts before the command runs. */
   readonly config = Option.String("--config", {
     description:
-      "FILE take flags from this TOML file. Variables work, too, as in QDFS_PORT (see docs/operations/configuration.md)",
+      "FILE read flags from this TOML file. Environment variables work, too, as in QDFS_PORT (see docs/operations/configuration.md)",
   });
   readonly healthFile = Option.String("--health-file", {
-    description: "FILE note here where `qdfs health` can check this server",
+    description: "FILE write the URL at which `qdfs health` checks this server to this file",
   });
   override readonly logFormat = logFormatOption();
 

@@ -27,7 +27,7 @@ export interface ConsoleReady {
 /** What S3 clients need. */
 export interface S3Access {
   readonly endpoint: string;
-  /** Empty in a secure cluster, where each client has its own key (`qdfs token create --s3`). */
+  /** Empty in a secure cluster, where each client has its own key (`qdfs key create`). */
   readonly accessKey: string;
   readonly secretKey: string;
   readonly region: string;

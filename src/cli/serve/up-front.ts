@@ -66,7 +66,7 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
   const pagePort = consolePort === undefined ? above(s3Port, 1) : parseCount(consolePort, "--console-port", 0, PORT_MAX);
   const hasPage = host !== undefined && !flags.noConsole;
   if (hasPage && pagePort === s3Port && s3Port !== 0)
-    throw new QdfsError("BAD_USAGE", `S3 and the page cannot both have port ${s3Port}`);
+    throw new QdfsError("BAD_USAGE", `S3 and the web console cannot both have port ${s3Port}`);
   const key = givenKey(flags) ?? (host === undefined ? undefined : minioKey());
   return {
     extraKey: key === undefined && host === undefined ? minioKeyOrProblem() : undefined,
@@ -127,7 +127,7 @@ export async function serveFront(
   try {
     const served =
       page &&
-      (await onPort(page.port, "--console-port", "other machines cannot see the page", async () => {
+      (await onPort(page.port, "--console-port", "other machines cannot reach the web console", async () => {
         const { serveSharedPage } = await import("../../console/serve.ts");
         return serveSharedPage({
           runtime,

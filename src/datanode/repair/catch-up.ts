@@ -130,7 +130,7 @@ export class CatchUp {
     const { map, self } = this.#maps;
     const left = map.nodes.flatMap(({ number }) => (followed.has(number) ? [] : [nodeName(number)])).join(", ");
     const name = nodeName(self);
-    return `${name} has moved. Before it serves, it copies what the others hold (still to do: ${left}). If this does not finish, make sure that the old process of ${name} has ended for good, then run: ${shellCommand`qdfs admit ${name}`}`;
+    return `${name} has moved. Before it serves, it copies what the others hold (still to do: ${left}). If this does not finish, make sure that the old process of ${name} has stopped permanently, then run: ${shellCommand`qdfs admit ${name}`}`;
   }
 
   /**

@@ -1,7 +1,7 @@
 /**
  * The access keys that a gateway accepts. It reads them again every second, because keys are added and removed elsewhere. There
  * are two kinds of clusters:
- * * A secure cluster has keys for different people and services (`qdfs token create --s3`). Their secrets stay at the SuperNode,
+ * * A secure cluster has keys for different people and services (`qdfs key create`). Their secrets stay at the SuperNode,
  *   except for keys that may sign with version 2.
  * * An open cluster has keys that allow everything (open-keys.ts).
  */

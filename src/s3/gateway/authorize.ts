@@ -168,7 +168,7 @@ export class Authorizer {
     if (signer.session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot change who has access.");
     const { rights, name } = signer.key;
     if (rights === undefined || (rights.policies && hasRight(signer.key, { action: "PutBucketPolicy", bucket }))) return;
-    const how = "An administrator makes a key that may: qdfs token create --s3 --role writer --policies";
+    const how = "An administrator makes a key that may: qdfs key create --role writer --policies";
     throw new S3Error("AccessDenied", `${name} may not change the policy of this bucket. ${how}`);
   }
 

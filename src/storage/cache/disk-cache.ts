@@ -112,7 +112,7 @@ export class DiskCache {
     this.#evict(0);
     const clear = (directory: string): void => {
       const left = namesIn(directory, ENTRY).filter((name) => !removeFile(join(directory, name)));
-      if (left.length > 0) this.#log.warn("cached chunks cannot be removed, and may be in clear", { directory });
+      if (left.length > 0) this.#log.warn("cached chunks cannot be removed, and may be unencrypted", { directory });
     };
     clear(this.#directory.path);
     this.#directory.forEachAbandoned(clear);

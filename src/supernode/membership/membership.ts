@@ -27,7 +27,7 @@ import { fenceOf, requireFence } from "./fencing.ts";
 import { type MapInForce, storedOrLogged } from "./map-in-force.ts";
 import { LivenessWatch, type NodeLiveness } from "./node-liveness.ts";
 
-const STANDING_LABELS = ["a member", "being drained", "being replaced while it is away", "dead for ever"] as const;
+const STANDING_LABELS = ["a member", "being drained", "being replaced while it is away", "permanently dead"] as const;
 
 /** The maximum number of node loads in a heartbeat reply. Without a limit, traffic would be quadratic in the DataNodes. */
 const HEARTBEAT_LOADS_MAX = 32;

@@ -16,8 +16,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     TERM: "`dumb` turns off progress bars and full screens",
   },
   S3: {
-    "QDFS_S3_ACCESS_KEY QDFS_S3_SECRET_KEY":
-      "the key that S3 clients use. `qdfs token create --s3 --access-key` reads the secret, too",
+    "QDFS_S3_ACCESS_KEY QDFS_S3_SECRET_KEY": "the key that S3 clients use. `qdfs key create --access-key` reads the secret, too",
     "QDFS_METRICS_TOKEN QDFS_METRICS_TOKEN_FILE":
       "the bearer token with which Prometheus reads the metrics of the cluster from a gateway, or a file with it",
     "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":

@@ -402,7 +402,7 @@ export const RECIPES: readonly Recipe[] = [
   {
     ...BASE,
     name: "members",
-    summary: "DataNodes join, leave, die for good and flap while the quorum changes: shrink, quorum, grow and flap combined",
+    summary: "DataNodes join, leave, fail permanently and flap while the quorum changes: shrink, quorum, grow and flap combined",
     weights: {
       quorum: 6,
       drain: 4,

@@ -32,7 +32,10 @@ const CONCEPTS: readonly Term[] = [
       suspect, and at 8 it is down.`,
   },
   { name: "flapping", text: "a DataNode keeps going down and coming back. Clients prefer others until it is steady again." },
-  { name: "version", text: "the result of one write. A file keeps its current version and 10 earlier ones, or as many as you choose." },
+  {
+    name: "version",
+    text: "the result of one write. A file keeps its current version and 10 earlier ones, or as many as you choose.",
+  },
   {
     name: "exact:/NAME",
     text: `a file or directory with exactly this stored name. Programs may store names that cannot be typed as a usual path,

@@ -141,7 +141,7 @@ function originOf(args: readonly string[]): Origin {
     command: shellCommand`qdfs ${args}`,
     machine: {
       cores: availableParallelism(),
-      cpu: cpus()[0]?.model.trim() || "unknown processor",
+      cpu: cpus()[0]?.model.trim() || "unknown CPU",
       memoryBytes: totalmem(),
       os: `${type()} ${release()}`,
     },
