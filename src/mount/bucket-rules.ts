@@ -12,7 +12,7 @@ import { Patience } from "./patience.ts";
 
 const BUCKETS_MAX = 10_000;
 /** How long a write waits for the bucket's settings before it uses the last known ones. */
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 
 /** The name of the bucket that a file or marker is in. Undefined: it is directly in the root of the cluster. */
 export function bucketOf(path: Path): string | undefined {
@@ -32,7 +32,7 @@ export class BucketRules {
   constructor(client: Client, runtime: Runtime) {
     this.#buckets = new Buckets(client, runtime);
     this.#log = runtime.log;
-    this.#patience = new Patience(runtime.timers, PATIENCE_MS);
+    this.#patience = new Patience(runtime.timers, TIMEOUT_MS);
     this.#recent = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
   }
 

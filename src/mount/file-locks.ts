@@ -49,7 +49,7 @@ export type Obstacle =
 const UNDECIDED: Obstacle = { by: "undecided" };
 const WHOLE_FILE: BlockingLock = { exclusive: true, first: 0n, last: LAST_BYTE, pid: 0 };
 
-export interface Try extends LockRequest {
+export interface LockAttempt extends LockRequest {
   /** The call blocks until the lock is granted. */
   readonly waits: boolean;
   /** The call has only just begun to wait, so mounts that were already waiting go first. */
@@ -119,7 +119,7 @@ export class FileLocks {
   // ------------------------------------------------------------------------------------------- calls of programs
 
   /** One attempt to take the lock. Returns undefined on success, and otherwise the obstacle. */
-  take(node: Node, request: Try): Promise<Obstacle | undefined> {
+  take(node: Node, request: LockAttempt): Promise<Obstacle | undefined> {
     const { lock } = request;
     const calledMs = this.#nowMs();
     return this.#change(async () => {
@@ -196,7 +196,7 @@ export class FileLocks {
   }
 
   /** Extends the lease to cover the lock, and refreshes the open nodes to the newest version. */
-  async #acquire(node: Node, request: Try, calledMs: number): Promise<Obstacle | undefined> {
+  async #acquire(node: Node, request: LockAttempt, calledMs: number): Promise<Obstacle | undefined> {
     const lease = this.#lease;
     this.#isShown &&= this.isSole;
     // Usually no other mount uses the file, so try for a sole lease before reading anything.
@@ -215,7 +215,7 @@ export class FileLocks {
     return isSplit ? { by: "another mount", lock: WHOLE_FILE } : undefined;
   }
 
-  async #extend(node: Node, { lock, waits, defers }: Try): Promise<Obstacle | undefined> {
+  async #extend(node: Node, { lock, waits, defers }: LockAttempt): Promise<Obstacle | undefined> {
     const lease = this.#lease;
     const { rivals } = lease.seen;
     const isFree = this.table.isEmpty && !rivals.some(holdsAnything);

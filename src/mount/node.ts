@@ -20,7 +20,7 @@ export interface Changes {
  * stored something that this node cannot follow; writes to the node are still committed. `unlinked`: a local program has removed
  * the file; writes stay local.
  */
-export type Standing = "named" | "displaced" | "unlinked";
+export type NameState = "named" | "displaced" | "unlinked";
 
 export class Node implements Place {
   readonly id: NodeId;
@@ -30,7 +30,7 @@ export class Node implements Place {
   /** Undefined for the root, whose `name` is its full path. */
   parent: Node | undefined;
   name: string;
-  standing: Standing = "named";
+  standing: NameState = "named";
   /** For a directory: the known nodes of its entries, by name. Displaced and unlinked nodes are not included. */
   readonly children: Map<string, Node> | undefined;
   /** Reference count, held by the kernel, open handles and child nodes. */

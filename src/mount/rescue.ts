@@ -14,10 +14,10 @@ const READ_TIMEOUT_MS = 5_000;
 
 /** Writes a rescue file. Ranges that the journal lacks are read from the spool, or from the cluster while it answers. */
 export async function rescue({ runtime, options, spool }: TreePorts, file: OpenFile): Promise<RescueReport> {
-  const patienceMs = Math.min(READ_TIMEOUT_MS, options.timeoutMs / 2);
+  const timeoutMs = Math.min(READ_TIMEOUT_MS, options.timeoutMs / 2);
   try {
     const begun = file.journal.rescue();
-    const filler = new Filler(begun, file.draft, runtime.timers, patienceMs, spool.sizeBytesMax);
+    const filler = new Filler(begun, file.draft, runtime.timers, timeoutMs, spool.sizeBytesMax);
     const lost = await filler.fill(begun.lost);
     const unchangedBytes = begun.unchanged.reduce((sum, { from, to }) => sum + to - from, 0);
     const unchanged = unchangedBytes > UNCHANGED_BYTES_MAX ? begun.unchanged : await filler.fill(begun.unchanged);
@@ -32,16 +32,16 @@ class Filler {
   readonly #rescue: Rescue;
   readonly #draft: Draft;
   readonly #timers: Timers;
-  readonly #patienceMs: number;
+  readonly #timeoutMs: number;
   /** How many more bytes may be read from the cluster. A failed read sets this to 0. */
   #remoteBytes: number;
   #hasRoom = true;
 
-  constructor(rescue: Rescue, draft: Draft, timers: Timers, patienceMs: number, remoteBytes: number) {
+  constructor(rescue: Rescue, draft: Draft, timers: Timers, timeoutMs: number, remoteBytes: number) {
     this.#rescue = rescue;
     this.#draft = draft;
     this.#timers = timers;
-    this.#patienceMs = patienceMs;
+    this.#timeoutMs = timeoutMs;
     this.#remoteBytes = remoteBytes;
   }
 
@@ -77,7 +77,7 @@ class Filler {
   /** Undefined: the read has failed, or takes too long. */
   #read(from: number, to: number): Promise<readonly Uint8Array[] | undefined> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#timers.after(this.#patienceMs, () => resolve(undefined));
+      const cancel = this.#timers.after(this.#timeoutMs, () => resolve(undefined));
       const failed = (error: unknown): void => (codeOf(error) === undefined ? reject(error) : resolve(undefined));
       void this.#draft
         .read(from, to - from)

@@ -18,7 +18,7 @@ import type { Version } from "../wire/messages.ts";
 import { BucketRules } from "./bucket-rules.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";
-import { Node, type Standing } from "./node.ts";
+import { type NameState, Node } from "./node.ts";
 import { PathLocks } from "./path-locks.ts";
 import { Quotas } from "./quotas.ts";
 import { Replacing } from "./replacing.ts";
@@ -260,7 +260,7 @@ export class Tree {
   }
 
   /** Removes a node from its parent's entries. The node keeps its `name`, which later commits need. */
-  detach(node: Node, standing: Standing): void {
+  detach(node: Node, standing: NameState): void {
     if (node.parent?.children?.get(node.name) === node) node.parent.children.delete(node.name);
     node.standing = standing;
     if (standing === "unlinked") node.file?.unlinked();

@@ -23,7 +23,7 @@ import type { Settler } from "./settler.ts";
 
 const BUCKETS_KNOWN_MAX = 10_000;
 /** The timeout for reading a bucket's settings while a change waits for them. */
-const PATIENCE_MS = 250;
+const TIMEOUT_MS = 250;
 /** When a change has assumed that a bucket has a trash, the settings are read after this delay to verify that. */
 const CHECK_MS = 10_000;
 
@@ -106,7 +106,7 @@ export class BucketSettings {
       reading = this.#look(bucket).finally(() => this.#reading.delete(bucket));
       this.#reading.set(bucket, reading);
     }
-    await Promise.race([reading, sleep(this.#runtime.timers, PATIENCE_MS)]);
+    await Promise.race([reading, sleep(this.#runtime.timers, TIMEOUT_MS)]);
     return this.#fresh(bucket)?.settings;
   }
 
@@ -142,8 +142,8 @@ export class BucketSettings {
     this.#onNoTrash(bucket);
   }
 
-  async #read(register: Path, patienceMs: number): Promise<Settings> {
-    const head = await this.#settler.settledHead(register, "settle", patienceMs);
+  async #read(register: Path, timeoutMs: number): Promise<Settings> {
+    const head = await this.#settler.settledHead(register, "settle", timeoutMs);
     if (!isLive(head)) return NONE;
     const { map } = this.#maps;
     const configuration = configurationOf(map, partitionOf(map, register));

@@ -112,7 +112,7 @@ export class AdoptedMap {
    * `generation` and `flaw`. NOT_ALLOWED if the SuperNode knows levels up to `storeLevel` only, and a higher one is in force
    */
   follow(claim: Followed, incarnations: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const again = claim.generation === this.#followed?.generation && claim.incarnation === this.#followed.incarnation;
       const problem = this.#validateLineage(claim.generation, incarnations);
       const succeeds = incarnations.length > 0 && problem === undefined;
@@ -163,7 +163,7 @@ export class AdoptedMap {
 
   /** Adopts a checked map if it is newer and allowed. Resolves when the newest map received so far is durable and in force. */
   adopt(map: ClusterMap): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       if (map.clusterId !== this.#map.clusterId) {
         throw new QdfsError(
           "WRONG_CLUSTER",
@@ -236,7 +236,7 @@ export class AdoptedMap {
     return joined;
   }
 
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
+  #serialized<T>(run: () => Promise<T>): Promise<T> {
     const done = this.#last.then(run);
     this.#last = done.catch(() => undefined);
     return done;

@@ -72,10 +72,10 @@ export class MapRefresh {
     await this.#newer(SEEK_PAUSE_MS);
   }
 
-  /** Resolves when a newer map is in force, or after `patienceMs`. */
-  #newer(patienceMs: number): Promise<void> {
+  /** Resolves when a newer map is in force, or after `timeoutMs`. */
+  #newer(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const cancel = this.#runtime.timers.after(patienceMs, resolve);
+      const cancel = this.#runtime.timers.after(timeoutMs, resolve);
       this.#found = () => {
         cancel();
         resolve();

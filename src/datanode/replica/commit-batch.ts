@@ -33,7 +33,7 @@ export interface Remembering {
 /** A request to erase a tombstone (P14). `configuration` is the number of the configuration in which it was sent. */
 export type Erasing = Erase & { readonly configuration: number };
 
-interface Asked<Kind extends string, Request> {
+interface QueuedRequest<Kind extends string, Request> {
   readonly kind: Kind;
   readonly request: Request;
   /** The request's `traceparent`, if it is traced. */
@@ -52,14 +52,14 @@ interface NodeWrite {
 }
 
 export type Entry =
-  | Asked<"accept", Accept>
-  | Asked<"prepare", Prepare>
-  | Asked<"read", Read>
-  | Asked<"fetch", Fetch>
-  | Asked<"erase", Erasing>
-  | Asked<"remember", Remembering>
-  | Asked<"learn", Learned>
-  | Asked<"fill", Filling>
+  | QueuedRequest<"accept", Accept>
+  | QueuedRequest<"prepare", Prepare>
+  | QueuedRequest<"read", Read>
+  | QueuedRequest<"fetch", Fetch>
+  | QueuedRequest<"erase", Erasing>
+  | QueuedRequest<"remember", Remembering>
+  | QueuedRequest<"learn", Learned>
+  | QueuedRequest<"fill", Filling>
   | NodeWrite;
 
 /** The entry for a prepare, accept, read or fetch. Undefined for any other request. */

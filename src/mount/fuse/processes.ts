@@ -10,7 +10,7 @@ import { type MountEntry, parseMountTable } from "./mount-table.ts";
 import type { Processes } from "./operations.ts";
 import { O } from "./requests.ts";
 
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 /** Only this many of a process's lowest file descriptors are inspected. Shell redirections use low numbers. */
 const DESCRIPTORS_MAX = 1024;
 const DESCRIPTORS_AT_ONCE = 16;
@@ -50,7 +50,7 @@ function isProcOfOurNamespace(): boolean {
 
 function orElse(unknown: boolean, answer: Promise<boolean>): Promise<boolean> {
   return new Promise((resolve) => {
-    const timer = setTimeout(resolve, PATIENCE_MS, unknown);
+    const timer = setTimeout(resolve, TIMEOUT_MS, unknown);
     void answer.then(resolve, () => resolve(unknown)).finally(() => clearTimeout(timer));
   });
 }

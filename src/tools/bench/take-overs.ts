@@ -19,7 +19,7 @@ const NODES = 4;
 const BUCKET = "bench";
 const PAUSE_MS = 50;
 /** Timeout for the cluster to become healthy again, and for the webhook to receive the last notification. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 /** The commands that are timed during a failover. Each of the last three changes the map. */
 export const COMMANDS = {
@@ -110,7 +110,7 @@ async function takeOver(
 
 /** Waits until the cluster can tolerate the failure of any one SuperNode, and returns the leader. */
 async function leaderOfWhole(cluster: LocalCluster, admin: Client): Promise<ServerProcess> {
-  for (const endMs = performance.now() + PATIENCE_MS; performance.now() < endMs; await Bun.sleep(PAUSE_MS)) {
+  for (const endMs = performance.now() + TIMEOUT_MS; performance.now() < endMs; await Bun.sleep(PAUSE_MS)) {
     const { supernodes = [], supernodesMayFail } = await admin.status({ eventual: true });
     const leader = cluster.supernodes.find(({ ready }) =>
       supernodes.some(({ leads, address }) => leads && address === ready.grpc),
@@ -175,7 +175,7 @@ async function startLoad(setup: Setup, cluster: LocalCluster, say: (text: string
       isOver = true;
       await running;
       const missed = (): number => keys.filter((key) => !notified.has(`${BUCKET}/${key}`)).length;
-      for (const endMs = performance.now() + PATIENCE_MS; missed() > 0 && performance.now() < endMs; ) await Bun.sleep(PAUSE_MS);
+      for (const endMs = performance.now() + TIMEOUT_MS; missed() > 0 && performance.now() < endMs; ) await Bun.sleep(PAUSE_MS);
       return { requests, notifications: { tried: keys.length, failed: missed() } };
     },
   };

@@ -17,9 +17,9 @@ const READS_IN_FLIGHT = 16;
 /** For a moment, a listing may report that something may be missing. */
 const LISTING_TIMEOUT_MS = 15_000;
 
-/** Resolves with undefined once the cluster is healthy, or with what is wrong after `patienceMs`. */
-export async function whole(client: ChaosClient, runtime: Runtime, patienceMs: number): Promise<string | undefined> {
-  const untilMs = runtime.clock.monotonicMs() + patienceMs;
+/** Resolves with undefined once the cluster is healthy, or with what is wrong after `timeoutMs`. */
+export async function whole(client: ChaosClient, runtime: Runtime, timeoutMs: number): Promise<string | undefined> {
+  const untilMs = runtime.clock.monotonicMs() + timeoutMs;
   for (;;) {
     const wrong = await whatIsWrong(client);
     if (wrong === undefined || runtime.clock.monotonicMs() > untilMs) return wrong;
@@ -42,23 +42,23 @@ async function whatIsWrong(client: ChaosClient): Promise<string | undefined> {
 }
 
 /** Has every DataNode scrub its data twice. The first pass repairs, so the second must find nothing. Returns what is wrong. */
-export async function badCopies(client: ChaosClient, runtime: Runtime, patienceMs: number): Promise<readonly string[]> {
+export async function badCopies(client: ChaosClient, runtime: Runtime, timeoutMs: number): Promise<readonly string[]> {
   const nodes = client.map.nodes.map(({ number }) => number);
-  await Promise.all(nodes.map((node) => scrubbed(client, runtime, node, patienceMs)));
-  const again = await Promise.all(nodes.map((node) => scrubbed(client, runtime, node, patienceMs)));
+  await Promise.all(nodes.map((node) => scrubbed(client, runtime, node, timeoutMs)));
+  const again = await Promise.all(nodes.map((node) => scrubbed(client, runtime, node, timeoutMs)));
   return again.filter((wrong) => wrong !== undefined);
 }
 
 /** Runs one scrub pass on one node. Returns what it found, in words. */
-async function scrubbed(client: ChaosClient, runtime: Runtime, node: number, patienceMs: number): Promise<string | undefined> {
-  const untilMs = runtime.clock.monotonicMs() + patienceMs;
+async function scrubbed(client: ChaosClient, runtime: Runtime, node: number, timeoutMs: number): Promise<string | undefined> {
+  const untilMs = runtime.clock.monotonicMs() + timeoutMs;
   const { pass } = await client.scrub(node, { start: true });
   for (;;) {
     const { node: name, running, pass: now, untried, found, unrepaired, findings } = await client.scrub(node);
     const example = findings.find(({ repaired }) => !repaired) ?? findings[0];
     const words = `${name} has ${unrepaired} bad or missing copies, and found ${found}: ${example?.what} ${example?.name} of ${example?.path}: ${example?.why}`;
     if (now >= pass && !running && untried === 0 && unrepaired === 0) return found === 0 ? undefined : words;
-    if (runtime.clock.monotonicMs() > untilMs) return `${patienceMs / 1000} s after the scrub began ${words}`;
+    if (runtime.clock.monotonicMs() > untilMs) return `${timeoutMs / 1000} s after the scrub began ${words}`;
     await sleep(runtime.timers, POLL_MS);
   }
 }

@@ -76,9 +76,9 @@ export class Recoding {
   }
 
   /** After the faults. Resolves with undefined once all chunks are stored with the code, or with what is wrong by then. */
-  async settle(patienceMs: number): Promise<string | undefined> {
+  async settle(timeoutMs: number): Promise<string | undefined> {
     const { client, runtime } = this.#ports;
-    const untilMs = runtime.clock.monotonicMs() + patienceMs;
+    const untilMs = runtime.clock.monotonicMs() + timeoutMs;
     await this.#set(this.#code);
     for (;;) {
       const { storage } = await client.status();

@@ -13,7 +13,7 @@ import { type ClusterMap, LeaveStep, NodeState, type StatusReply } from "../../w
 import type { ReportPorts } from "./ports.ts";
 import type { Probes } from "./probes.ts";
 
-const PATIENCE_MS = 180_000;
+const TIMEOUT_MS = 180_000;
 const POLL_MS = 500;
 const MAP_POLL_MS = 10;
 const COPIES: Code = { k: 0, m: 0 };
@@ -86,7 +86,7 @@ export class Commands {
     const node = this.#anyNode();
     await cluster.kill(nodeName(node));
     const isDown = ({ nodes }: ClusterMap) => nodes.some(({ number, state }) => number === node && state === NodeState.DOWN);
-    for (let waitedMs = 0; waitedMs < PATIENCE_MS && !isDown(await client.refreshMap()); waitedMs += POLL_MS) await this.#pause();
+    for (let waitedMs = 0; waitedMs < TIMEOUT_MS && !isDown(await client.refreshMap()); waitedMs += POLL_MS) await this.#pause();
     await this.#leave(node, LeaveStep.REMOVE_DEAD);
     await this.#await(`remove --dead ${nodeName(node)}`, replaced(node), (map) => this.#stillNeeded(map, node));
   }
@@ -129,9 +129,9 @@ export class Commands {
   /** @throws QdfsError DEADLINE */
   async #wait(goal: Goal): Promise<StatusReply> {
     const { client, runtime } = this.#ports;
-    const endMs = runtime.clock.monotonicMs() + PATIENCE_MS;
+    const endMs = runtime.clock.monotonicMs() + TIMEOUT_MS;
     const giveUpIfLate = (): void => {
-      if (runtime.clock.monotonicMs() > endMs) throw new QdfsError("DEADLINE", `it still waits after ${PATIENCE_MS / 1_000} s`);
+      if (runtime.clock.monotonicMs() > endMs) throw new QdfsError("DEADLINE", `it still waits after ${TIMEOUT_MS / 1_000} s`);
     };
     const status = () => client.status({ eventual: true });
     return await untilReached(goal, { status, runtime, onProgress: giveUpIfLate, onTrouble: giveUpIfLate });

@@ -58,7 +58,7 @@ export interface SuperNodeBoot {
 
 const SAVE_MS_MAX = 200;
 /** How long an operator lets a recovery wait before starting it again. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** The SuperNode on this disk, not started yet. Rejects as `serveSuperNode` does. */
 export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode> {
@@ -78,7 +78,7 @@ export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode
     alone: !disk.isCopy,
     early: boot.front,
     address,
-    patienceMs: PATIENCE_MS,
+    patienceMs: TIMEOUT_MS,
   });
   disk.isRestored = false;
   disk.withoutOthers = false;

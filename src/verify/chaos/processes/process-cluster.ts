@@ -130,11 +130,11 @@ export class ProcessCluster implements ClusterUnderTest {
   }
 
   kill(server: ServerName): Promise<void> {
-    return this.#inTurn(server, (child) => child.kill());
+    return this.#serialized(server, (child) => child.kill());
   }
 
   start(server: ServerName): Promise<void> {
-    return this.#inTurn(server, async (child) => {
+    return this.#serialized(server, async (child) => {
       if (child.pid === undefined) await child.start();
     });
   }
@@ -229,7 +229,7 @@ export class ProcessCluster implements ClusterUnderTest {
     return id;
   }
 
-  #inTurn(server: ServerName, work: (child: ChildServer) => Promise<unknown>): Promise<void> {
+  #serialized(server: ServerName, work: (child: ChildServer) => Promise<unknown>): Promise<void> {
     const member = this.#member(server);
     const done = member.last.then(() => work(member.child)).then(() => undefined);
     member.last = done.catch(() => undefined);
