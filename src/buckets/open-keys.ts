@@ -32,7 +32,7 @@ export function drawKey(random: Random): AccessKey {
 }
 
 /** Whether it has the form of a key that qdfs has generated, and not of one that a person has chosen. */
-export function isDrawnKey({ accessKey, secretKey }: AccessKey): boolean {
+export function isGeneratedKey({ accessKey, secretKey }: AccessKey): boolean {
   return /^QDFS[\dA-F]{16}$/.test(accessKey) && /^[\da-f]{40}$/.test(secretKey);
 }
 

@@ -15,7 +15,7 @@ import { getRow } from "../sync/transfer-rows.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import { followed } from "./locations/links.ts";
 import { onVersion, type TypedFile, versionThen } from "./locations/typed-files.ts";
-import { inTurn } from "./output/batch-report.ts";
+import { forEachItem } from "./output/batch-report.ts";
 import type { Output } from "./output/output.ts";
 import { startProgress } from "./output/progress.ts";
 import { printAside } from "./output/stderr.ts";
@@ -64,7 +64,7 @@ export class SingleFiles {
       this.#say(result, performance.now() - beganMs);
     };
     try {
-      return await inTurn(this.#output, files, save, FILES_AT_A_TIME);
+      return await forEachItem(this.#output, files, save, FILES_AT_A_TIME);
     } finally {
       adviseIfInterrupted(undefined);
       progress.stop();

@@ -20,7 +20,7 @@ import { adviseIfInterrupted } from "./entry/signals.ts";
 import { expanded, typedItems } from "./locations/patterns.ts";
 import { parseTarget, resolveDirectory, resolveTarget } from "./locations/targets.ts";
 import { onVersion, type TypedFile } from "./locations/typed-files.ts";
-import { BatchReport, inTurn, manyAtOnce } from "./output/batch-report.ts";
+import { BatchReport, forEachItem, manyAtOnce } from "./output/batch-report.ts";
 import { type Output, sayIncomplete } from "./output/output.ts";
 
 export abstract class TwoPathsCommand extends ClientCommand {
@@ -60,7 +60,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
       const areSeveral = sources.length > 1;
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
-      return await inTurn(output, sources, async (source) => {
+      return await forEachItem(output, sources, async (source) => {
         const from = await meant(client, source);
         const to = this.asNamed ? parseDirectoryPath(this.to) : await resolveTarget(client, output, target, baseName(from.path));
         await this.#carryAny(client, output, from, to, !this.asNamed && to === target.path);

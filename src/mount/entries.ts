@@ -47,7 +47,9 @@ export class Entries {
 
   makeDirectory(parent: Node, name: string, mode: number, caller: Caller): Promise<Stat> {
     const inherited = mode | (modeOf(parent) & SET_GROUP);
-    return this.#adding(parent, name, async () => this.#told(await this.#put(parent, name, "directory", inherited, caller)));
+    return this.#adding(parent, name, async () =>
+      this.#statAndCountLookup(await this.#put(parent, name, "directory", inherited, caller)),
+    );
   }
 
   makeLink(parent: Node, name: string, target: Uint8Array, caller: Caller): Promise<Stat> {
@@ -55,7 +57,7 @@ export class Entries {
     return this.#adding(parent, name, async () => {
       const node = await this.#put(parent, name, "link", 0o777, caller, copy);
       await this.#tree.retention.closed(node);
-      return this.#told(node);
+      return this.#statAndCountLookup(node);
     });
   }
 
@@ -162,7 +164,7 @@ export class Entries {
     return { uid, gid: modeOf(parent) & SET_GROUP ? (ownerOf(parent) ?? this.#tree.ports.options.owner).gid : gid };
   }
 
-  #told(node: Node): Stat {
+  #statAndCountLookup(node: Node): Stat {
     node.references += 1;
     return this.#tree.stat(node);
   }

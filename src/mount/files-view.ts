@@ -56,13 +56,13 @@ export class FilesView implements View {
     if (listedAs === "directory") {
       const marker = await this.#marker(path);
       // After a rename, what the listing has shown is outdated.
-      return await this.#directory(path, await this.#atRest(path, marker), marker === undefined);
+      return await this.#directory(path, await this.#finishPendingMove(path, marker), marker === undefined);
     }
     if (listedAs === "file") return await this.#file(path, withContent);
     const isFileLikely = was === "file" || was === "link";
     const [file, marker] = await Promise.all([this.#file(path, withContent), isFileLikely ? undefined : this.#marker(path)]);
     if (file !== undefined) return file;
-    const atRest = await this.#atRest(path, isFileLikely ? await this.#marker(path) : marker);
+    const atRest = await this.#finishPendingMove(path, isFileLikely ? await this.#marker(path) : marker);
     if (was === "directory") return await this.#directory(path, atRest, undefined);
     const isMissing =
       atRest === undefined && parent !== undefined && !(await this.#catalogue.mayBeDirectory(parent, baseName(path)));
@@ -97,7 +97,7 @@ export class FilesView implements View {
   /**
    * Waits for another mount's rename of the directory, or finishes one that was left half done. Returns the marker after that.
    */
-  async #atRest(directory: Path, marker: Version | undefined): Promise<Version | undefined> {
+  async #finishPendingMove(directory: Path, marker: Version | undefined): Promise<Version | undefined> {
     if (marker === undefined || !this.isWritable || !isMoving(marker)) return marker;
     try {
       await this.#client.finishMove(directory, { by: this.#options.by, isRename: true });

@@ -131,8 +131,8 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
         });
         return;
       }
-      const isOwn = isLoopback(socket.remoteAddress ?? "") || socket.remoteAddress === host;
-      if (url === METRICS_TARGET && isOwn && headers.authorization === undefined) {
+      const isFromThisHost = isLoopback(socket.remoteAddress ?? "") || socket.remoteAddress === host;
+      if (url === METRICS_TARGET && isFromThisHost && headers.authorization === undefined) {
         response.setHeader("content-type", "text/plain; charset=utf-8");
         response.end(ownMetrics());
         return;

@@ -26,7 +26,7 @@ const HEADER = /^(?:x-amz-.+|content-md5|content-type)$/i;
 const OWN = ["AWSAccessKeyId", "Expires", "Signature", "x-id"];
 
 /** A signature as the client sent it. */
-interface Claim {
+interface PresentedSignatureV2 {
   readonly accessKey: string;
   /** In base64. */
   readonly signature: string;
@@ -72,7 +72,7 @@ export function signV2(secret: Secret, text: string): string {
   throw new S3Error("AccessDenied", `This access key needs signatures of version 4. ${client}, or ${key}.`);
 }
 
-function claimOfHeaders(headers: S3Request["headers"], nowMs: number): Claim {
+function claimOfHeaders(headers: S3Request["headers"], nowMs: number): PresentedSignatureV2 {
   const [, accessKey, signature] = /^AWS +(\S+):([^\s:]+)$/.exec(headers.get("authorization") ?? "") ?? [];
   if (accessKey === undefined || signature === undefined)
     throw new S3Error("InvalidArgument", "For signature version 2, the header Authorization must be AWS KEY:SIGNATURE.");
@@ -91,7 +91,7 @@ function claimOfHeaders(headers: S3Request["headers"], nowMs: number): Claim {
   return { accessKey, signature, authType: "REST-HEADER", dates: headers.has("x-amz-date") ? ["", date] : [date] };
 }
 
-function claimOfQuery(query: S3Request["query"], nowMs: number): Claim {
+function claimOfQuery(query: S3Request["query"], nowMs: number): PresentedSignatureV2 {
   const expires = query.get("Expires") ?? "";
   if (!/^\d{1,11}$/.test(expires)) throw new S3Error("AccessDenied", "Expires must be a Unix time in seconds.");
   if (nowMs > Number(expires) * 1_000) throw new S3Error("AccessDenied", "Request has expired");

@@ -6,7 +6,7 @@ import { segmentsBelow } from "../../src/base/relative-path.ts";
 import { isoTime } from "../../src/base/units.ts";
 import { parseRange } from "../../src/cli/flags/options.ts";
 import { parseTarget } from "../../src/cli/locations/targets.ts";
-import { inTurn } from "../../src/cli/output/batch-report.ts";
+import { forEachItem } from "../../src/cli/output/batch-report.ts";
 import { Output, table } from "../../src/cli/output/output.ts";
 import { isLocalName } from "../../src/local/local-tree.ts";
 
@@ -79,7 +79,7 @@ test("what need not go in turn runs at the same time", async () => {
     if (running === 2) both.resolve();
     await both.promise;
   };
-  expect(await inTurn(output, [{ path: "a" }, { path: "b" }], work, 2)).toBe(0);
+  expect(await forEachItem(output, [{ path: "a" }, { path: "b" }], work, 2)).toBe(0);
 });
 
 test("the worst of several failures decides the exit code, and the first one if they are equal", () => {

@@ -11,7 +11,7 @@ setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 const RULES = `<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::index:webhook</Queue>
   <Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>`;
 
-// test/s3/turn.test.ts covers in virtual time how gateways take turns.
+// test/s3/webhook-lease.test.ts covers in virtual time how gateways hand over the lease.
 test.if(LONG)("a webhook learns of each acknowledged version, and in order, whoever is killed", async () => {
   using receiver = new Receiver();
   await using cluster = await startCluster({ superFlags: ["--keep-versions", "300"] });

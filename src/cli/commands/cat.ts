@@ -6,7 +6,7 @@ import { consistencyFlag, parseConsistency } from "../flags/options.ts";
 import { followed } from "../locations/links.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { onVersion, type TypedFile } from "../locations/typed-files.ts";
-import { inTurn } from "../output/batch-report.ts";
+import { forEachItem } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 
 export class CatCommand extends ClientCommand {
@@ -29,7 +29,7 @@ export class CatCommand extends ClientCommand {
     const wanted = typedItems(this.files, parseVersionedPath);
     const consistency = parseConsistency(this.consistency);
     return await this.withClient(async (client) => {
-      return await inTurn(output, await expanded(client, wanted), async (file) => {
+      return await forEachItem(output, await expanded(client, wanted), async (file) => {
         const get = (one: TypedFile) => onVersion(client, one, ({ path, version }) => client.get(path, { version, consistency }));
         const { passingBody } = await followed(await get(file), (path) => get({ path, version: 0 }));
         for await (const piece of passingBody) await output.bytes(piece);

@@ -9,7 +9,7 @@ import { RECLAIMABLE_COLUMNS } from "../../views/files.ts";
 import { ClientCommand } from "../base-command.ts";
 import { habitualFlag } from "../flags/options.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
-import { inTurn } from "../output/batch-report.ts";
+import { forEachItem } from "../output/batch-report.ts";
 import { type Output, sayIncomplete, table } from "../output/output.ts";
 
 export class DuCommand extends ClientCommand {
@@ -43,7 +43,7 @@ export class DuCommand extends ClientCommand {
     const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }));
     return await this.withClient(async (client) => {
       const share = await shareOnDisks(client);
-      return await inTurn(output, await expanded(client, wanted), ({ path }) => this.#count(client, output, path, share));
+      return await forEachItem(output, await expanded(client, wanted), ({ path }) => this.#count(client, output, path, share));
     });
   }
 

@@ -15,7 +15,7 @@ import { ClientCommand } from "../base-command.ts";
 import { atFlag, parseMoment, sayMoment } from "../flags/at-flag.ts";
 import { consistencyFlag, habitualFlag, parseConsistency, parseRange } from "../flags/options.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
-import { inTurn } from "../output/batch-report.ts";
+import { forEachItem } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { copyTree } from "../output/tree-report.ts";
 import { SingleFiles } from "../single-files.ts";
@@ -88,7 +88,7 @@ export class GetCommand extends ClientCommand {
       }
       const single = new SingleFiles(client, output, { ...options, atMs, instead: FOR_DIRECTORIES });
       return this.local === "-" || isStandardOutput(this.local)
-        ? await inTurn(output, files, (file) => single.print(file))
+        ? await forEachItem(output, files, (file) => single.print(file))
         : await single.save(files, this.local, isInto);
     });
   }
@@ -103,7 +103,7 @@ export class GetCommand extends ClientCommand {
     const keepsNames = this.local.endsWith("/") || trees.length > 1;
     const taken = new TakenNames(this.local);
     const sources = new Map<string, readonly Path[]>();
-    return await inTurn(output, trees, async ({ path }) => {
+    return await forEachItem(output, trees, async ({ path }) => {
       const name = baseName(path);
       const earlier = (sources.get(name) ?? []).filter((other) => other !== path);
       const copy = async (): Promise<void> => {

@@ -16,7 +16,7 @@ import { ClientCommand } from "../base-command.ts";
 import { atFlag, parseMoment, sayMoment } from "../flags/at-flag.ts";
 import { habitualFlag, parseConsistency, watchFlag } from "../flags/options.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
-import { BatchReport, inTurn } from "../output/batch-report.ts";
+import { BatchReport, forEachItem } from "../output/batch-report.ts";
 import { entryRow } from "../output/file-rows.ts";
 import { type Row, show } from "../output/live.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
@@ -84,7 +84,7 @@ export class LsCommand extends ClientCommand {
         return Exit.DONE;
       }
       if (atMs !== undefined) sayMoment(output, client, atMs);
-      return await inTurn(output, await expanded(client, wanted), async ({ path }) => {
+      return await forEachItem(output, await expanded(client, wanted), async ({ path }) => {
         if (atMs === undefined) await this.#list(client, output, path, options);
         else await this.#listPast(client, output, path, atMs, options);
       });

@@ -5,7 +5,7 @@ import { markerOf } from "../../base/register-name.ts";
 import { author } from "../../local/author.ts";
 import { refuseBelowFile } from "../../sync/collisions.ts";
 import { ClientCommand } from "../base-command.ts";
-import { inTurn } from "../output/batch-report.ts";
+import { forEachItem } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 
 export class MkdirCommand extends ClientCommand {
@@ -28,7 +28,7 @@ export class MkdirCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const directories = this.directories.map((text) => ({ path: parseDirectoryPath(text) }));
     return await this.withClient(async (client) =>
-      inTurn(output, directories, async ({ path: directory }) => {
+      forEachItem(output, directories, async ({ path: directory }) => {
         if (!this.force) await refuseBelowFile(client, markerOf(directory));
         try {
           const { path, version } = await client.makeDirectory(directory, { by: author() });

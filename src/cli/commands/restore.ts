@@ -14,7 +14,7 @@ import { adviseIfInterrupted } from "../entry/signals.ts";
 import { atFlag, parseMoment, sayMoment } from "../flags/at-flag.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { onVersion, type TypedFile, versionThen } from "../locations/typed-files.ts";
-import { BatchReport, inTurn, manyAtOnce } from "../output/batch-report.ts";
+import { BatchReport, forEachItem, manyAtOnce } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 
 const FOR_DIRECTORIES = "use -r to restore everything below it";
@@ -59,7 +59,7 @@ export class RestoreCommand extends ClientCommand {
       const files = await expanded(client, wanted, (directory, _, { version }) =>
         restorable(client, directory, version !== 0 || atMs !== undefined),
       );
-      return await inTurn(output, files, async ({ path, version }) => {
+      return await forEachItem(output, files, async ({ path, version }) => {
         const then = atMs === undefined ? version : await versionThen(client, path, atMs, FOR_DIRECTORIES);
         try {
           await restoreOne(client, output, { path, version: then });

@@ -11,7 +11,7 @@ import { ClientCommand } from "../base-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../flags/version-condition.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { onFile } from "../locations/typed-files.ts";
-import { BatchReport, inTurn, manyAtOnce } from "../output/batch-report.ts";
+import { BatchReport, forEachItem, manyAtOnce } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 
 export class RmCommand extends ClientCommand {
@@ -56,7 +56,7 @@ export class RmCommand extends ClientCommand {
       path: this.recursive && text !== "" ? parseDirectoryPath(text) : parseFilePath(text),
     }));
     return await this.withClient(async (client) =>
-      inTurn(output, discarded === undefined ? await expanded(client, wanted) : wanted, async ({ path }) => {
+      forEachItem(output, discarded === undefined ? await expanded(client, wanted) : wanted, async ({ path }) => {
         const removeOne = () =>
           discarded === undefined
             ? this.#removeFile(client, output, path, ifVersion)

@@ -12,7 +12,7 @@ import { ClientCommand } from "../base-command.ts";
 import { consistencyFlag, parseConsistency } from "../flags/options.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { onVersion } from "../locations/typed-files.ts";
-import { inTurn } from "../output/batch-report.ts";
+import { forEachItem } from "../output/batch-report.ts";
 import { type Output, table } from "../output/output.ts";
 
 export class StatCommand extends ClientCommand {
@@ -32,7 +32,7 @@ export class StatCommand extends ClientCommand {
     const wanted = typedItems(this.files, parseVersionedPath);
     const consistency = parseConsistency(this.consistency);
     return await this.withClient(async (client) => {
-      return await inTurn(output, await expanded(client, wanted), async (file) => {
+      return await forEachItem(output, await expanded(client, wanted), async (file) => {
         const stat = await onVersion(client, file, ({ path, version }) => client.stat(path, { version, consistency }));
         // An eventual read does not know which version is current, and earlier versions may have copies elsewhere.
         const isCurrent = stat.guarantee === "linearizable" && file.version === 0;

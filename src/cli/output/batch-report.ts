@@ -19,7 +19,7 @@ import { startProgress } from "./progress.ts";
 import { printAside } from "./stderr.ts";
 
 /** Does the work for each item in turn, or for `count` at a time. With a single item, its failure is that of the command. */
-export async function inTurn<Item extends { readonly path: string }>(
+export async function forEachItem<Item extends { readonly path: string }>(
   output: Output,
   items: readonly Item[],
   work: (item: Item) => Promise<void>,

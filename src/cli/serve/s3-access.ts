@@ -5,7 +5,7 @@ import { validateS3Key } from "../../access/s3-keys.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { unquoted } from "../../base/text.ts";
-import { type AccessKey, isDrawnKey } from "../../buckets/open-keys.ts";
+import { type AccessKey, isGeneratedKey } from "../../buckets/open-keys.ts";
 import { type Environment, readSecretFile, secretOfVariable } from "../../local/small-file.ts";
 import { localUrl } from "./service-command.ts";
 import type { S3Access } from "./serving.ts";
@@ -98,7 +98,7 @@ export function accessOf({ endpoint, accessKey, secretKey, region }: S3Access): 
  */
 export function formatAccess({ endpoint, accessKey, secretKey, region }: S3Access, isSecretShown: boolean): readonly string[] {
   const local = localUrl(endpoint);
-  const secret = isSecretShown && isDrawnKey({ accessKey, secretKey }) ? secretKey : "...";
+  const secret = isSecretShown && isGeneratedKey({ accessKey, secretKey }) ? secretKey : "...";
   return [
     `For S3 clients, at ${endpoint}:`,
     accessKey === ""

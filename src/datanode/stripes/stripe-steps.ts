@@ -73,7 +73,7 @@ export class StripeSteps {
     if (bytes === undefined || !code) return;
     const { stripe, shards } = encodeStripe(bytes, code);
     const wanted = holders.wantedFor(row.chunk, stripe);
-    const { vouching, failure } = await this.#supply(
+    const { vouching, failure } = await this.#ensureShardsStored(
       row.chunk,
       stripe,
       wanted,
@@ -95,7 +95,7 @@ export class StripeSteps {
     const answers = await holders.vouchAll(chunk, stripe, stripe.holders, isHome);
     if (answers.every((answer) => answer === "held"))
       await chunks.dropCopy(chunk, () => stripeRecords.write(attempt, { stripes: [{ ...recorded, hasCopy: false }] }));
-    else if ((await this.#strikeMissing(attempt, recorded, answers)) === 0)
+    else if ((await this.#unassignMissing(attempt, recorded, answers)) === 0)
       throw noAnswerError(stripe.holders[answers.indexOf("silent")]);
   }
 
@@ -116,7 +116,7 @@ export class StripeSteps {
     const { chunk, stripe } = recorded;
     const wanted = holders.wantedFor(chunk, stripe);
     let encoding: Promise<EncodedStripe> | undefined;
-    const { vouching, failure } = await this.#supply(chunk, stripe, wanted, places, async (place) => {
+    const { vouching, failure } = await this.#ensureShardsStored(chunk, stripe, wanted, places, async (place) => {
       const moved = await holders.fetch(stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place));
       if (moved !== undefined) return moved;
       encoding ??= this.#read(row, recorded).then((bytes) => encodeStripe(bytes, stripe));
@@ -135,7 +135,7 @@ export class StripeSteps {
    * Asks the nodes whether they have the shards at these positions of the stripe, and sends the missing ones. Returns the
    * positions whose shards are confirmed, and the last error.
    */
-  async #supply(
+  async #ensureShardsStored(
     chunk: ChunkId,
     stripe: Stripe,
     nodes: readonly NodeNumber[],
@@ -193,11 +193,11 @@ export class StripeSteps {
       const asked = stripe.holders.map((node) => (holders.isUp(node) ? node : NO_HOLDER));
       const answers = await holders.vouchAll(chunk, stripe, asked, verify);
       const known = answers.map((answer, place) => (asked[place] === NO_HOLDER ? "silent" : answer));
-      return await this.#strikeMissing(attempt, recorded, known);
+      return await this.#unassignMissing(attempt, recorded, known);
     });
   }
 
-  async #strikeMissing(attempt: Attempt, { stripe, hasCopy }: StripeRow, answers: readonly Vouched[]): Promise<number> {
+  async #unassignMissing(attempt: Attempt, { stripe, hasCopy }: StripeRow, answers: readonly Vouched[]): Promise<number> {
     const holders = stripe.holders.map((node, place) => (answers[place] === "missing" ? NO_HOLDER : node));
     const struck = holders.filter((node, place) => node !== stripe.holders[place]).length;
     if (struck > 0) await this.#record(attempt, { ...stripe, holders }, hasCopy);

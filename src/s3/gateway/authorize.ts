@@ -16,9 +16,9 @@ import type { FileVersion } from "../../client/types.ts";
 import { S3Error } from "../s3-error.ts";
 import { hasExpired, type KnownKey } from "./access-keys.ts";
 import { isPublicObject } from "./canned-acl.ts";
-import { type Circumstances, conditionValues } from "./condition-values.ts";
+import { type ConditionContext, conditionValues } from "./condition-values.ts";
 import { versionIfAny } from "./find-version.ts";
-import { type Asked, GUARDED_HEADERS, type Need, needOf, needsOf } from "./needs.ts";
+import { GUARDED_HEADERS, type OperationRequest, permissionFor, type RequiredPermission, requiredPermissions } from "./needs.ts";
 import type { Owners, Store } from "./owners.ts";
 import { nameOf, type Target, targetOf } from "./target.ts";
 
@@ -32,15 +32,18 @@ type Grantor = KnownKey | typeof GATEWAY;
 
 export class Authorizer {
   readonly #owners: Owners;
-  readonly #circumstances: Circumstances;
-  /** The versions whose tags or ACL were used for authorization, keyed by `judgedName`. Undefined: no such version existed. */
-  #judged: Map<string, FileVersion | undefined> | undefined;
+  readonly #conditionContext: ConditionContext;
+  /**
+   * The versions whose tags or ACL were used for authorization, keyed by `authorizedVersionKey`. Undefined: no such version
+   * existed.
+   */
+  #authorizedVersions: Map<string, FileVersion | undefined> | undefined;
   /** True if nothing allows the request. It then proceeds with the caller's own permissions, and the DataNodes reject it. */
   #isLeftToDataNodes = false;
 
-  constructor(owners: Owners, circumstances: Circumstances) {
+  constructor(owners: Owners, circumstances: ConditionContext) {
     this.#owners = owners;
-    this.#circumstances = circumstances;
+    this.#conditionContext = circumstances;
   }
 
   /**
@@ -50,30 +53,30 @@ export class Authorizer {
    * @throws S3Error AccessDenied
    */
   async permit(): Promise<Store> {
-    const needs = needsOf(this.#circumstances);
+    const needs = requiredPermissions(this.#conditionContext);
     const grantors: (Grantor | undefined)[] = [];
     for (const need of needs) grantors.push(await this.#grantorOf(need));
     const reachesAll = (one: Grantor | undefined) => one !== GATEWAY && one && needs.every((need) => hasRight(one, need));
     const chosen = grantors.includes(undefined) ? undefined : (grantors.find(reachesAll) ?? grantors[0]);
     if (chosen !== undefined) return chosen === GATEWAY ? this.#owners.nobody : this.#owners.storeFor(chosen.accessKey);
-    const { signer } = this.#circumstances;
+    const { signer } = this.#conditionContext;
     if (signer === undefined) throw notSigned();
     this.#isLeftToDataNodes = true;
     return this.#owners.storeFor(signer.key.accessKey);
   }
 
   /** An authorizer for a sub-request of this request, such as one delete of a batch. */
-  asIf(asked: Asked): Authorizer {
-    return new Authorizer(this.#owners, { ...this.#circumstances, ...asked });
+  asIf(asked: OperationRequest): Authorizer {
+    return new Authorizer(this.#owners, { ...this.#conditionContext, ...asked });
   }
 
   /** Checks a permission that turns out to be required only while the request runs. @throws S3Error AccessDenied */
-  async require(need: Need): Promise<void> {
+  async require(need: RequiredPermission): Promise<void> {
     if ((await this.#grantorOf(need)) === undefined && !this.#isLeftToDataNodes) throw denied("The policy of the bucket", need);
   }
 
   /** Whether the caller has this right. Use it for parts of an answer that are left out rather than refused. */
-  async allows(need: Need): Promise<boolean> {
+  async allows(need: RequiredPermission): Promise<boolean> {
     try {
       return (await this.#grantorOf(need)) !== undefined;
     } catch (error) {
@@ -83,9 +86,9 @@ export class Authorizer {
   }
 
   /** Like `allows`, but uses the tags and ACL of an already loaded version, which need not be the current one. */
-  async allowsFor(version: FileVersion, need: Need): Promise<boolean> {
-    this.#judged ??= new Map();
-    this.#judged.set(judgedName(need), version);
+  async allowsFor(version: FileVersion, need: RequiredPermission): Promise<boolean> {
+    this.#authorizedVersions ??= new Map();
+    this.#authorizedVersions.set(authorizedVersionKey(need), version);
     return await this.allows(need);
   }
 
@@ -95,12 +98,12 @@ export class Authorizer {
    * @throws S3Error AccessDenied
    */
   async requireInheritedTags(source: Target, inheritedTags: string): Promise<void> {
-    const { bucket, key } = this.#circumstances.request;
-    const informed = new Authorizer(this.#owners, { ...this.#circumstances, inheritedTags });
+    const { bucket, key } = this.#conditionContext.request;
+    const informed = new Authorizer(this.#owners, { ...this.#conditionContext, inheritedTags });
     informed.#isLeftToDataNodes = this.#isLeftToDataNodes;
     await informed.require({ action: "PutObject", bucket, key });
     if (inheritedTags === "") return;
-    await this.require(needOf("GetObjectTagging", source));
+    await this.require(permissionFor("GetObjectTagging", source));
     await informed.require({ action: "PutObjectTagging", bucket, key });
   }
 
@@ -108,7 +111,8 @@ export class Authorizer {
   async visibleHeaders(headers: Readonly<Record<string, string>> = {}): Promise<Readonly<Record<string, string>>> {
     let visible = headers;
     for (const [action, names] of GUARDED_HEADERS) {
-      if (!names.some((name) => name in headers) || (await this.allows(needOf(action, targetOf(this.#circumstances))))) continue;
+      if (!names.some((name) => name in headers) || (await this.allows(permissionFor(action, targetOf(this.#conditionContext)))))
+        continue;
       visible = Object.fromEntries(Object.entries(visible).filter(([name]) => !names.includes(name)));
     }
     return visible;
@@ -119,15 +123,15 @@ export class Authorizer {
    * @throws S3Error SlowDown: the object has been replaced since
    */
   requireJudged(target: Target, version: FileVersion): void {
-    if (!this.#judged?.has(judgedName(target))) return;
-    if (this.#judged.get(judgedName(target))?.operation.random !== version.operation.random)
+    if (!this.#authorizedVersions?.has(authorizedVersionKey(target))) return;
+    if (this.#authorizedVersions.get(authorizedVersionKey(target))?.operation.random !== version.operation.random)
       throw new S3Error("SlowDown", "The object has just been replaced. Please try again.");
   }
 
   /** The identity that grants the permission, or undefined if none does. @throws S3Error AccessDenied: it is explicitly denied */
-  async #grantorOf(need: Need): Promise<Grantor | undefined> {
+  async #grantorOf(need: RequiredPermission): Promise<Grantor | undefined> {
     const { action, bucket } = need;
-    const { signer } = this.#circumstances;
+    const { signer } = this.#conditionContext;
     const { nobody } = this.#owners;
     const key = signer?.key;
     const own = key !== undefined && hasRight(key, need) ? key : undefined;
@@ -137,18 +141,19 @@ export class Authorizer {
     if (own !== undefined && policy === undefined && signer?.session?.policy === undefined) return own;
 
     const session = signer?.session?.policy;
-    const version = need.key !== "" && (policy?.needsTags || signer?.session?.needsTags) ? await this.#judge(need) : undefined;
+    const version =
+      need.key !== "" && (policy?.needsTags || signer?.session?.needsTags) ? await this.#loadVersionOnce(need) : undefined;
     const question: Question = {
       caller: key,
       action,
       resource: need.key === "" ? bucket : `${bucket}/${need.key}`,
-      valuesOf: (name) => conditionValues(name, this.#circumstances, need, version),
+      valuesOf: (name) => conditionValues(name, this.#conditionContext, need, version),
     };
     if (session !== undefined && decide(session.statements, question) !== "Allow")
       throw denied("The policy of the session", need);
     if (policy !== undefined && decide(policy.denies, question) === "Deny") throw denied("The policy of the bucket", need);
     if (own !== undefined || bucket === "") return own;
-    if (key !== undefined && hasExpired(key, this.#circumstances.nowMs)) return undefined;
+    if (key !== undefined && hasExpired(key, this.#conditionContext.nowMs)) return undefined;
 
     const settings = await nobody.buckets.settings(bucket);
     const isRestricted = key === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;
@@ -162,7 +167,7 @@ export class Authorizer {
 
   /** @throws S3Error AccessDenied */
   requirePolicyRight(bucket: string): void {
-    const { signer } = this.#circumstances;
+    const { signer } = this.#conditionContext;
     if (signer === undefined) throw notSigned();
     // A policy stored by a temporary session would outlive that session.
     if (signer.session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot change who has access.");
@@ -178,43 +183,43 @@ export class Authorizer {
       return await this.#owners.nobody.policies.of(bucket);
     } catch (error) {
       if (codeOf(error) !== "ACCESS_DENIED") throw error;
-      const name = this.#circumstances.signer?.key.name;
+      const name = this.#conditionContext.signer?.key.name;
       throw name === undefined
         ? notSigned()
         : new S3Error("AccessDenied", `${name} has no access to ${JSON.stringify(`/${bucket}`)}`);
     }
   }
 
-  async #isOpen(need: Need, settings: BucketSettings, isRestricted: boolean): Promise<boolean> {
+  async #isOpen(need: RequiredPermission, settings: BucketSettings, isRestricted: boolean): Promise<boolean> {
     const acls = aclsInForce(settings);
     if (LISTINGS.includes(need.action)) return acls?.isListed === true;
     if (need.action === "GetObject" && settings.publicRead && !isRestricted) return true;
     if (!acls?.byObjects || (need.action !== "GetObject" && need.action !== "GetObjectVersion")) return false;
-    const version = await this.#judge(need);
+    const version = await this.#loadVersionOnce(need);
     return version !== undefined && isPublicObject(settings, version);
   }
 
   /** Loads the target's version once, so that all permission checks of a request see the same tags and ACL. */
-  async #judge(target: Target): Promise<FileVersion | undefined> {
-    const name = judgedName(target);
-    this.#judged ??= new Map();
-    if (!this.#judged.has(name)) this.#judged.set(name, await versionIfAny(this.#owners.nobody, target));
-    return this.#judged.get(name);
+  async #loadVersionOnce(target: Target): Promise<FileVersion | undefined> {
+    const name = authorizedVersionKey(target);
+    this.#authorizedVersions ??= new Map();
+    if (!this.#authorizedVersions.has(name)) this.#authorizedVersions.set(name, await versionIfAny(this.#owners.nobody, target));
+    return this.#authorizedVersions.get(name);
   }
 }
 
-function judgedName(target: Target): string {
+function authorizedVersionKey(target: Target): string {
   return JSON.stringify([nameOf(target), target.versionId]);
 }
 
 /** Whether the key's role and prefixes allow the action, as the DataNodes check it. An open cluster allows everything. */
-function hasRight({ rights }: KnownKey, { action, bucket }: Pick<Need, "action" | "bucket">): boolean {
+function hasRight({ rights }: KnownKey, { action, bucket }: Pick<RequiredPermission, "action" | "bucket">): boolean {
   if (rights === undefined || bucket === "") return true;
   const covers = rights.prefixes.includes("/") || rights.prefixes.includes(`/${bucket}`);
   return covers && (rights.role === "writer" || action.startsWith("Get") || action.startsWith("List"));
 }
 
-function denied(policy: string, { action }: Need): S3Error {
+function denied(policy: string, { action }: RequiredPermission): S3Error {
   return new S3Error("AccessDenied", `${policy} does not allow s3:${action} here.`);
 }
 

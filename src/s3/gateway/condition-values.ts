@@ -13,7 +13,7 @@ import type { XmlNode } from "../parse-xml.ts";
 import type { S3Request } from "../request.ts";
 import { parseTime } from "../values.ts";
 import { cannedAclIn } from "./canned-acl.ts";
-import { type Asked, inheritsTags, type Need, usedHeader, usedParameter } from "./needs.ts";
+import { inheritsTags, type OperationRequest, type RequiredPermission, usedHeader, usedParameter } from "./needs.ts";
 import type { Signer } from "./sessions.ts";
 import type { Origin } from "./source.ts";
 import { copySource, nameOf } from "./target.ts";
@@ -24,7 +24,7 @@ export interface Arrival extends Origin {
   readonly httpHeaders: S3Request["headers"];
 }
 
-export interface Circumstances extends Arrival, Asked {
+export interface ConditionContext extends Arrival, OperationRequest {
   /** Undefined: the request is not signed. */
   readonly signer: Signer | undefined;
   readonly nowMs: number;
@@ -34,7 +34,7 @@ export interface Circumstances extends Arrival, Asked {
   readonly inheritedTags?: string;
 }
 
-type Reader = (circumstances: Circumstances, need: Need) => string | readonly string[] | undefined;
+type Reader = (circumstances: ConditionContext, need: RequiredPermission) => string | readonly string[] | undefined;
 
 /** These operations add to an upload, whose object was described and authorized when the upload began. */
 const CONTINUING = ["UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
@@ -105,8 +105,8 @@ const READER_OF: ReadonlyMap<string, Reader> = new Map(Object.entries(READERS));
 /** The values of a condition key in this request (see Question.valuesOf). `version`: the object, if a policy needs its tags. */
 export function conditionValues(
   key: string,
-  circumstances: Circumstances,
-  need: Need,
+  circumstances: ConditionContext,
+  need: RequiredPermission,
   version: FileVersion | undefined,
 ): readonly string[] | undefined {
   if (!appliesTo(key, need.action)) return [];
@@ -121,7 +121,7 @@ export function conditionValues(
  * Whether the condition key is checked at another time: for the parts of a multipart upload, when the upload began; for the
  * inherited tags of a copy, once its source has been read.
  */
-function isCheckedElsewhere(key: string, circumstances: Circumstances): boolean {
+function isCheckedElsewhere(key: string, circumstances: ConditionContext): boolean {
   if (CONTINUING.includes(circumstances.operation.name)) return DESCRIBING.test(key);
   return key.startsWith("s3:requestobjecttag") && circumstances.inheritedTags === undefined && inheritsTags(circumstances);
 }
@@ -134,7 +134,7 @@ function retainUntil(format: (untilMs: number, nowMs: number) => string): Reader
   };
 }
 
-function requestTags(circumstances: Circumstances): Tags {
+function requestTags(circumstances: ConditionContext): Tags {
   const { document, inheritedTags } = circumstances;
   if (document !== undefined) return tagsIn(document.first("TagSet"));
   return [...tagsOf(inheritedTags ?? usedHeader(circumstances, TAGGING) ?? "")];

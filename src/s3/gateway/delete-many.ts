@@ -7,13 +7,13 @@ import { isTrue } from "../values.ts";
 import { type XmlElements, xml } from "../xml.ts";
 import { notSigned } from "./authorize.ts";
 import { BYPASS, type Call, type S3Response } from "./call.ts";
-import type { Asked } from "./needs.ts";
+import type { OperationRequest } from "./needs.ts";
 import { deleteObject } from "./objects.ts";
 import { header } from "./target.ts";
 
 const KEYS_MAX = 1_000;
 /** Each object is authorized like a single delete. */
-const operation: Asked["operation"] = {
+const operation: OperationRequest["operation"] = {
   name: "DeleteObject",
   action: "DeleteObject",
   query: new Set(["versionId"]),

@@ -9,7 +9,7 @@ import { headersOf, TAGGING, tagsOf } from "../attributes.ts";
 import { isTrue } from "../values.ts";
 import type { XmlElements } from "../xml.ts";
 import type { Call } from "./call.ts";
-import { type Asked, needOf } from "./needs.ts";
+import { type OperationRequest, permissionFor } from "./needs.ts";
 import { nameOf } from "./target.ts";
 
 export interface ListedObject {
@@ -21,7 +21,7 @@ export interface ListedObject {
 }
 
 /** The right to list a bucket does not reveal metadata, so each object is authorized like a HeadObject. */
-const operation: Asked["operation"] = {
+const operation: OperationRequest["operation"] = {
   name: "HeadObject",
   action: "GetObject",
   query: new Set(["versionId"]),
@@ -50,8 +50,8 @@ async function elementsOf(call: Call, { key, versionId, version: number }: Liste
   const authorizer = call.authorizer.asIf({ request, operation });
   const [version] = await keptVersions(call, nameOf(target), { below: number + 1, limit: 1 });
   if (version?.version !== number) return {}; // the version was deleted after it was listed
-  if (!(await authorizer.allowsFor(version, needOf("GetObject", target)))) return {};
-  const showsTags = await authorizer.allowsFor(version, needOf("GetObjectTagging", target));
+  if (!(await authorizer.allowsFor(version, permissionFor("GetObject", target)))) return {};
+  const showsTags = await authorizer.allowsFor(version, permissionFor("GetObjectTagging", target));
   const headers = Object.entries(headersOf(request, version)).filter(([name]) => SHOWN.test(name));
   const tags = new URLSearchParams([...tagsOf(version.headers[TAGGING] ?? "")]);
   return {

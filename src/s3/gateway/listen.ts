@@ -10,7 +10,7 @@ import { eventNameOf, type ObjectChange, recordOf, storedVersionOf } from "../we
 import { EVENTS, isAboutEvent, isAboutKey } from "../webhooks/rules.ts";
 import type { Call, S3Response } from "./call.ts";
 import type { Listener, Read } from "./listeners.ts";
-import { needOf } from "./needs.ts";
+import { permissionFor } from "./needs.ts";
 
 const READ_EVENTS = ["Get", "Head", "*"].map((how) => `s3:ObjectAccessed:${how}`);
 /**
@@ -112,7 +112,7 @@ async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): 
   const key = happened.path.slice(bucket.length + 2);
   if (!isAboutKey(filter, key)) return undefined;
   const stored: FileVersion | undefined = happened.kind === "read" ? happened.stored : await storedVersionOf(call, happened);
-  const need = needOf("GetObject", { bucket, key, versionId: happened.kind === "read" ? happened.versionId : undefined });
+  const need = permissionFor("GetObject", { bucket, key, versionId: happened.kind === "read" ? happened.versionId : undefined });
   const mayRead = stored !== undefined && (await (await call.currentAuthorizer()).allowsFor(stored, need));
   if (happened.kind === "read" && !mayRead) return undefined;
   const watched = happened.kind === "read" ? watchedVersionOf(happened.path, happened.stored) : happened;

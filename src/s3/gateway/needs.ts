@@ -12,45 +12,45 @@ import type { SupportedOptions } from "./demands.ts";
 import { copySource, type Target } from "./target.ts";
 
 /** One permission that a request requires. For an action on a bucket, `key` is "". */
-export interface Need extends Target {
+export interface RequiredPermission extends Target {
   readonly action: Action;
 }
 
 /** A request and its operation. */
-export interface Asked {
+export interface OperationRequest {
   readonly request: S3Request;
   readonly operation: SupportedOptions & { readonly name: string; readonly action: Action };
 }
 
 /** The value of a header, or undefined if the operation ignores it: an ignored header must not influence authorization. */
-export function usedHeader({ request, operation }: Asked, name: string): string | undefined {
+export function usedHeader({ request, operation }: OperationRequest, name: string): string | undefined {
   return operation.headers.has(name) ? request.headers.get(name) : undefined;
 }
 
 /** As usedHeader, for a parameter of the query. */
-export function usedParameter({ request, operation }: Asked, name: string): string | undefined {
+export function usedParameter({ request, operation }: OperationRequest, name: string): string | undefined {
   return operation.query.has(name) ? request.query.get(name) : undefined;
 }
 
 /** Whether the request is a copy that keeps the tags of its source, and therefore ignores `x-amz-tagging`. */
-export function inheritsTags(asked: Asked): boolean {
+export function inheritsTags(asked: OperationRequest): boolean {
   const name = "x-amz-tagging-directive";
   return asked.operation.headers.has(name) && oneOf(name, usedHeader(asked, name), ["COPY", "REPLACE"]) !== "REPLACE";
 }
 
-export function needOf(action: Action, target: Target): Need {
+export function permissionFor(action: Action, target: Target): RequiredPermission {
   return { ...target, action: target.versionId === undefined ? action : (OF_VERSION[action] ?? action) };
 }
 
-export function needsOf(asked: Asked): readonly Need[] {
+export function requiredPermissions(asked: OperationRequest): readonly RequiredPermission[] {
   const { request, operation } = asked;
   const { action } = operation;
   const target = { bucket: request.bucket, key: request.key, versionId: usedParameter(asked, "versionId") };
-  const needs = [action, ...impliedActions(asked)].map((one) => needOf(one, target));
-  return operation.headers.has("x-amz-copy-source") ? [...needs, needOf("GetObject", copySource(asked))] : needs;
+  const needs = [action, ...impliedActions(asked)].map((one) => permissionFor(one, target));
+  return operation.headers.has("x-amz-copy-source") ? [...needs, permissionFor("GetObject", copySource(asked))] : needs;
 }
 
-function impliedActions(asked: Asked): readonly Action[] {
+function impliedActions(asked: OperationRequest): readonly Action[] {
   const sent = (name: string): string => usedHeader(asked, name) ?? "";
   const isOn = (name: string): boolean => isTrue(name, sent(name));
   // The result of a write that is conditional on an ETag reveals the ETag, so it also requires GetObject.

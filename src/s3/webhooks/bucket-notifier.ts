@@ -13,10 +13,10 @@ import { watchedVersionOf } from "../../client/files/watch.ts";
 import type { FileVersion, WatchEvent, WatchedVersion } from "../../client/types.ts";
 import type { Runtime } from "../../ports.ts";
 import { InOrder } from "./in-order.ts";
+import type { Progress } from "./lease.ts";
 import { eventNameOf, notificationOf, storedVersionOf } from "./notification.ts";
 import { type Mark, RefusedObjects, type RetryPorts } from "./refused.ts";
 import { isAboutEvent, isAboutKey, rulesFor } from "./rules.ts";
-import type { Progress } from "./turn.ts";
 import type { Webhook } from "./webhook.ts";
 
 export interface NotifierParts {

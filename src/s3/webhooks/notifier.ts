@@ -1,4 +1,4 @@
-/** Sends one webhook the events of all buckets that subscribe to it, while this gateway holds the webhook's lease (turn.ts). */
+/** Sends one webhook the events of all buckets that subscribe to it, while this gateway holds the webhook's lease (lease.ts). */
 
 import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
@@ -7,8 +7,8 @@ import { ROOT } from "../../base/path.ts";
 import { pause } from "../../base/sleep.ts";
 import { withoutBookmarks } from "../../cluster/position.ts";
 import { BucketNotifier, type NotifierParts, WARNED_MS } from "./bucket-notifier.ts";
+import { BEAT_MS, type Progress, type ProgressByBucket, WebhookLease } from "./lease.ts";
 import { rulesFor } from "./rules.ts";
-import { BEAT_MS, type Progress, type ProgressByBucket, WebhookLease } from "./turn.ts";
 import type { Webhook } from "./webhook.ts";
 
 /** The buckets' positions, about 150 bytes each, must fit into a register without chunks. Gateways may not store chunks. */

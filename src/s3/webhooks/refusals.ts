@@ -4,9 +4,9 @@ import { BucketError } from "../../buckets/bucket-error.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
+import { readLease } from "./lease.ts";
 import type { RefusedObject } from "./refused.ts";
 import { webhookIn } from "./rules.ts";
-import { readLease } from "./turn.ts";
 
 export interface Refusals {
   readonly webhook: string;

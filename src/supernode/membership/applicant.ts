@@ -15,7 +15,7 @@ import { refuseOlderServer, storeLevelOf } from "../../cluster/store-level.ts";
 import { ZONE_CHARS_MAX } from "../../limits.ts";
 import type { JoinRequest } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
-import { declaredDead, removedForGood, requireCluster } from "./membership.ts";
+import { declaredDead, permanentlyRemoved, requireCluster } from "./membership.ts";
 
 /** An upper bound on the node numbers that a SuperNode can have assigned, unknown to other servers, before losing its disk. */
 const NODE_NUMBERS_LOST_MAX = 1_000;
@@ -72,7 +72,7 @@ function refuseOld(map: ClusterMap, request: JoinRequest): void {
  */
 function refuseGone(map: ClusterMap, { number, diskId }: JoinRequest): void {
   const gone = map.gone?.find((one) => one.number === number || one.diskId === diskId);
-  if (gone !== undefined) throw removedForGood(gone.number);
+  if (gone !== undefined) throw permanentlyRemoved(gone.number);
 }
 
 /** The member that the request belongs to; undefined: none. */

@@ -174,7 +174,7 @@ export class Membership {
     requireCluster(map, request.clusterId);
     const number = request.load.number;
     const node = map.nodes.find((candidate) => candidate.number === number);
-    if (node === undefined && map.gone?.some((gone) => gone.number === number)) throw removedForGood(number);
+    if (node === undefined && map.gone?.some((gone) => gone.number === number)) throw permanentlyRemoved(number);
     if (node === undefined) throw new QdfsError("NOT_ALLOWED", `${nodeName(number)} is not a member of cluster ${map.clusterId}`);
     if (standingOf(node) === Standing.DEAD) throw declaredDead(number);
     if (request.run !== "" && node.run && request.run !== node.run.id) {
@@ -360,7 +360,7 @@ function isFull({ full }: Node): boolean {
   return full ?? false;
 }
 
-export function removedForGood(number: NodeNumber): QdfsError {
+export function permanentlyRemoved(number: NodeNumber): QdfsError {
   return new QdfsError(
     "DISK_REFUSED",
     `${nodeName(number)} was removed from the cluster. Start it with an empty data directory: it then joins as a new DataNode`,

@@ -22,7 +22,7 @@ export class LeaderLine {
   /** Switches to the leader at `address` (HOST:PORT), or to none if undefined. Calls to the previous leader fail. */
   connect(address: string | undefined): void {
     if (address === this.#address) return;
-    for (const fail of this.#calls) fail(this.#standsBy("the leader has fallen silent"));
+    for (const fail of this.#calls) fail(this.#standbyError("the leader has fallen silent"));
     this.#calls.clear();
     this.#connection?.close();
     this.#address = address;
@@ -32,16 +32,16 @@ export class LeaderLine {
   /** @throws QdfsError SUPERSEDED: no leader answers, so the caller should try another member; or the leader's error */
   call<T>(ask: (leader: ControlConnection) => Promise<T>): Promise<T> {
     const connection = this.#connection;
-    if (connection === undefined) return Promise.reject(this.#standsBy("no SuperNode leads now"));
+    if (connection === undefined) return Promise.reject(this.#standbyError("no SuperNode leads now"));
     return new Promise((resolve, fail) => {
       this.#calls.add(fail);
       void ask(connection)
-        .then(resolve, (error: unknown) => fail(isAway(error) ? this.#standsBy(messageOf(error)) : error))
+        .then(resolve, (error: unknown) => fail(isAway(error) ? this.#standbyError(messageOf(error)) : error))
         .finally(() => this.#calls.delete(fail));
     });
   }
 
-  #standsBy(why: string): QdfsError {
+  #standbyError(why: string): QdfsError {
     return new QdfsError("SUPERSEDED", `${this.#name} stands by, and ${why}`);
   }
 }

@@ -57,7 +57,7 @@ export class Leadership implements Majority {
   /** Replication state, keyed by member number. */
   readonly #links = new Map<number, Link>();
   readonly #answers: Pauses;
-  #needs: readonly MajorityWaiter[] = [];
+  #majorityWaiters: readonly MajorityWaiter[] = [];
   #serial = 0;
   #proposed: ClusterMap | undefined;
   #cancelTick: Cancel | undefined;
@@ -96,12 +96,12 @@ export class Leadership implements Majority {
     }
     if (!isAccepted) throw this.end("it has promised a later term");
     this.#proposed = proposed;
-    await this.#need(proposed);
+    await this.#waitForMajority(proposed);
     this.#proposed = undefined;
   }
 
   confirm(): Promise<void> {
-    return this.#need(this.#parts.known.map);
+    return this.#waitForMajority(this.#parts.known.map);
   }
 
   /** Sends the committed map to the other members. */
@@ -145,18 +145,21 @@ export class Leadership implements Majority {
     const error = new QdfsError("SUPERSEDED", `${superNodeName(this.#parts.peers.number)} leads no more: ${why}`);
     this.#ended = error;
     this.#cancelTick?.();
-    for (const { fail } of this.#needs) fail(error);
-    this.#needs = [];
+    for (const { fail } of this.#majorityWaiters) fail(error);
+    this.#majorityWaiters = [];
     this.#answers.end();
     this.#parts.onEnd(error);
     return error;
   }
 
-  #need(map: ClusterMap, isRegular = false): Promise<void> {
+  #waitForMajority(map: ClusterMap, isRegular = false): Promise<void> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
     return new Promise((met, fail) => {
       this.#serial += 1;
-      this.#needs = [...this.#needs, { serial: this.#serial, map, sinceMs: this.#parts.runtime.clock.monotonicMs(), met, fail }];
+      this.#majorityWaiters = [
+        ...this.#majorityWaiters,
+        { serial: this.#serial, map, sinceMs: this.#parts.runtime.clock.monotonicMs(), met, fail },
+      ];
       this.#callAll(isRegular);
       this.#count();
     });
@@ -166,20 +169,20 @@ export class Leadership implements Majority {
     const own = this.#parts.peers.number;
     const isMet = ({ serial, map }: MajorityWaiter): boolean =>
       isMajority(map, (number) => number === own || (this.#links.get(number)?.agreed ?? 0) >= serial);
-    const met = this.#needs.filter(isMet);
-    this.#needs = this.#needs.filter((need) => !isMet(need));
+    const met = this.#majorityWaiters.filter(isMet);
+    this.#majorityWaiters = this.#majorityWaiters.filter((need) => !isMet(need));
     for (const need of met) need.met();
   }
 
   #tick(): void {
     const { runtime, known } = this.#parts;
     this.#cancelTick = undefined;
-    const [oldest] = this.#needs;
+    const [oldest] = this.#majorityWaiters;
     if (oldest !== undefined && runtime.clock.monotonicMs() - oldest.sinceMs >= MAJORITY_MS) {
       this.end("no majority of the SuperNodes answers");
       return;
     }
-    this.#need(known.map, true).catch(() => undefined); // it fails only if the term ends
+    this.#waitForMajority(known.map, true).catch(() => undefined); // it fails only if the term ends
     this.#onTick();
   }
 

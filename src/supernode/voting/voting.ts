@@ -77,7 +77,7 @@ export class Voting {
     this.#parts = parts;
     this.#voter = new Voter(store, known, onFatal);
     this.#line = new LeaderLine(control, superNodeName(peers.number));
-    const [onSilence, onElected] = [() => this.#silence(), (first: ClusterMap) => void this.#takeOver(first)];
+    const [onSilence, onElected] = [() => this.#onLeaderSilent(), (first: ClusterMap) => void this.#takeOver(first)];
     this.#election = new Election({ ...parts, voter: this.#voter, onSilence, onElected });
     known.onChange(() => this.#mapChanged());
   }
@@ -211,7 +211,7 @@ export class Voting {
     this.#standBy(0);
   }
 
-  #silence(): void {
+  #onLeaderSilent(): void {
     const { known, peers, onRemoved } = this.#parts;
     this.#heard = undefined;
     this.#line.connect(undefined);

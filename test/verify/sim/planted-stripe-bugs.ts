@@ -79,7 +79,10 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     name: "holder-left-empty",
     wrong: "a place moves to a holder that has not got its shard (P43)",
     edits: [
-      steps("await this.#supply(chunk, stripe, wanted, places,", "await this.#supply(chunk, stripe, stripe.holders, places,"),
+      steps(
+        "await this.#ensureShardsStored(chunk, stripe, wanted, places,",
+        "await this.#ensureShardsStored(chunk, stripe, stripe.holders, places,",
+      ),
     ],
     recipe: "shard-moves",
     seed: 4,

@@ -33,9 +33,9 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/supernode/voting/leadership.ts",
-        find: "await this.#need(proposed);",
+        find: "await this.#waitForMajority(proposed);",
         replace: `await Promise.race([
-          this.#need(proposed),
+          this.#waitForMajority(proposed),
           sleep(this.#parts.runtime.timers, LEAD_MS).then(() => Promise.reject(new QdfsError("SUPERSEDED", "no majority"))),
         ]);`,
       },

@@ -40,7 +40,7 @@ const BROKEN_CODE =
 let idle = availableParallelism();
 const waiting: (() => void)[] = [];
 
-async function inTurn<T>(run: () => Promise<T>): Promise<T> {
+async function forEachItem<T>(run: () => Promise<T>): Promise<T> {
   if (idle === 0) await new Promise<void>((resolve) => waiting.push(resolve));
   else idle -= 1;
   try {
@@ -108,12 +108,12 @@ test("every rule of the protocol has a planted bug that breaks it, and all names
 });
 
 test.concurrent.each(PLANTED_BUGS.filter(isUsual))("finds $name: $wrong", async (bug) => {
-  const found = await inTurn(() => find(bug));
+  const found = await forEachItem(() => find(bug));
   expect(isViolation(found), JSON.stringify(found)).toBe(true);
 });
 
 test.concurrent.each(PART_BUGS.filter(isUsual))("$test finds $name: $wrong", async (bug) => {
-  const output = await inTurn(() => failureOf(bug));
+  const output = await forEachItem(() => failureOf(bug));
   expect(isFailedExpectation(output), output).toBe(true);
 });
 
@@ -127,10 +127,13 @@ const BROKEN: readonly Mistake[] = ["return noSuchName;", "return a.noSuchField.
 test.concurrent.each(LONG ? [...BROKEN] : [])(
   "an edit that only breaks the code does not count as found: $name",
   async (broken) => {
-    const output = await inTurn(() => failureOf({ ...broken, test: "test/register/acceptor.test.ts" }));
+    const output = await forEachItem(() => failureOf({ ...broken, test: "test/register/acceptor.test.ts" }));
     expect(output).toMatch(/error/i);
     expect(isFailedExpectation(output)).toBe(false);
-    const found = await inTurn(() => hunt({ ...broken, recipe: "hot", seed: 1 }, 1, 1)).catch(() => ({ seeds: 0, of: "crash" }));
+    const found = await forEachItem(() => hunt({ ...broken, recipe: "hot", seed: 1 }, 1, 1)).catch(() => ({
+      seeds: 0,
+      of: "crash",
+    }));
     expect([found.of !== undefined, isViolation(found)]).toEqual([true, false]);
   },
 );
@@ -138,12 +141,12 @@ test.concurrent.each(LONG ? [...BROKEN] : [])(
 // A field that is gone throws nothing, and an error may be caught. Either could lead to some other violation.
 test.concurrent.if(LONG)("no edit uses a name that its source does not have", async () => {
   const silent = { name: "silent", wrong: "", edits: [{ ...BROKEN[0].edits[0], replace: "return a.noSuchField - b.node;" }] };
-  const errors = await inTurn(() => unknownNames([...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS, silent]));
+  const errors = await forEachItem(() => unknownNames([...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS, silent]));
   expect(errors).toEqual([expect.stringMatching(/^silent: .*noSuchField/)]);
 });
 
 test.concurrent.each(LONG ? [...HARMLESS] : [])("finds nothing wrong with the harmless change $name", async (bug) => {
-  expect(await inTurn(() => hunt(bug, bug.seed, SEEDS_HARMLESS))).toEqual({ seeds: SEEDS_HARMLESS });
+  expect(await forEachItem(() => hunt(bug, bug.seed, SEEDS_HARMLESS))).toEqual({ seeds: SEEDS_HARMLESS });
 });
 
 test("every edit fits its source, so no planted bug is lost unnoticed", () => {

@@ -1,6 +1,6 @@
 /** Which of several gateways notifies a webhook. Time is virtual. */
 import { beforeEach, expect, test } from "bun:test";
-import { encodeLease, type ProgressByBucket, WebhookLease } from "../../src/s3/webhooks/turn.ts";
+import { encodeLease, type ProgressByBucket, WebhookLease } from "../../src/s3/webhooks/lease.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 const NEVER = new AbortController().signal;
@@ -17,7 +17,7 @@ beforeEach(async () => {
   expect(await cluster.until(first.take(NEVER))).toEqual({});
 });
 
-/** Lets the second gateway wait for its turn. */
+/** Lets the second gateway wait for the lease. */
 function waitForLease(): { places: ProgressByBucket | undefined } {
   const waiting: { places: ProgressByBucket | undefined } = { places: undefined };
   void second.take(NEVER).then((places) => {
@@ -55,7 +55,7 @@ test("if it stops in good order, another one goes on at once", async () => {
   expect(waiting.places).toEqual(at("log-7"));
 });
 
-test("it goes on while the cluster cannot store anything, and keeps its turn afterwards", async () => {
+test("it goes on while the cluster cannot store anything, and keeps its lease afterwards", async () => {
   for (const node of [1, 2]) cluster.crash(node);
   expect(await cluster.until(first.keep(at("log-7")))).toBe(true);
   for (const node of [1, 2]) cluster.restart(node);
