@@ -127,6 +127,11 @@ export function codeOf(error: unknown): ErrorCode | undefined {
   return error instanceof QdfsError ? error.code : undefined;
 }
 
+/** A predicate for errors with this code, as a retry policy takes it. */
+export function hasCode(code: ErrorCode): (error: unknown) => boolean {
+  return (error) => codeOf(error) === code;
+}
+
 /** For `promise.catch(ignoreFailure)`: an operating failure becomes undefined, and a bug is thrown again. */
 export function ignoreFailure(error: unknown): undefined {
   if (codeOf(error) === undefined) throw error;

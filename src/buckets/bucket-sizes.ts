@@ -1,5 +1,5 @@
 /** The sizes of the buckets that have a quota. The SuperNode counts their bytes. */
-import { codeOf } from "../base/errors.ts";
+import { ignoreFailure } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
 import type { Runtime } from "../ports.ts";
@@ -38,11 +38,6 @@ export class BucketSizes {
 
   async #count(bucket: string): Promise<UsageReply | undefined> {
     const tooLate = sleep(this.#timers, SIZE_PATIENCE_MS).then(() => undefined);
-    try {
-      return await Promise.race([this.#client.usage(`/${bucket}`), tooLate]);
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-      return undefined;
-    }
+    return await Promise.race([this.#client.usage(`/${bucket}`), tooLate]).catch(ignoreFailure);
   }
 }

@@ -1,5 +1,5 @@
 /** Waits for a change of the cluster (client/admin/goals.ts), and reports the progress on stderr. */
-import { codeOf } from "../base/errors.ts";
+import { ignoreFailure } from "../base/errors.ts";
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatCount } from "../base/units.ts";
@@ -53,10 +53,7 @@ export async function waitFor(client: WaitingClient, output: Output, goal: Goal,
 
 /** Names the files with too few shards, because their chunks can be neither moved nor turned into copies. */
 async function unreadableFiles(client: WaitingClient): Promise<readonly string[]> {
-  const observations = await client.examine(SEARCHED_FILES_MAX).catch((error: unknown) => {
-    if (codeOf(error) === undefined) throw error;
-    return undefined;
-  });
+  const observations = await client.examine(SEARCHED_FILES_MAX).catch(ignoreFailure);
   const { fewShards = [], isAll = false } = observations?.files ?? {};
   const advice = "Chunks with too few shards stay as they are. Start the DataNodes that are down";
   const [first] = fewShards;

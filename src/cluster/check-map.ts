@@ -1,5 +1,6 @@
 /** Checks a map that comes from outside (a server's answer, a file) before it is used. The rest of the program relies on this. */
 
+import type { DetailsOf } from "../base/error-details.ts";
 import { QdfsError } from "../base/errors.ts";
 import { VERSION } from "../base/version.ts";
 import { CHUNK_BYTES_MAX, INLINE_BYTES_MAX, PARTITIONS, REPLICAS_MAX } from "../limits.ts";
@@ -19,7 +20,10 @@ const SETS_MAX = 2;
 export function checkedMap(map: ClusterMap): ClusterMap {
   const { clusterId, policy, nodes, partitions } = map;
   if (!CLUSTER_ID.test(clusterId)) throw bad(`${JSON.stringify(clusterId.slice(0, 80))} is not a cluster id`);
-  if (levelOf(map) > FORMAT_LEVEL) throw new QdfsError("CLIENT_TOO_OLD", formatTooOld(map, VERSION, FORMAT_LEVEL), { clusterId });
+  if (levelOf(map) > FORMAT_LEVEL)
+    throw new QdfsError("CLIENT_TOO_OLD", formatTooOld(map, VERSION, FORMAT_LEVEL), {
+      clusterId,
+    } satisfies DetailsOf<"CLIENT_TOO_OLD">);
   if (!isPolicy(policy)) throw bad(`invalid policy ${JSON.stringify(policy)}`);
   const numbers = new Set(nodes.map(({ number }) => number));
   if (numbers.size !== nodes.length || numbers.has(0)) throw bad("its node numbers are not unique, or one is 0");

@@ -3,12 +3,17 @@
  * is behind, it looks for the newer map itself, and the sender may ask other replicas. Otherwise the sender must look for
  * a newer map.
  */
+import { type DetailsOf, detailsOf } from "../base/error-details.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 
 /** `map`: the map of the server that refuses. `behind`: this server has the older map. */
 export function staleError(why: string, map: ClusterMap, behind: boolean): QdfsError {
-  return new QdfsError("CONFIGURATION_STALE", why, { mapGeneration: map.generation, mapVersion: map.version, behind });
+  return new QdfsError("CONFIGURATION_STALE", why, {
+    mapGeneration: map.generation,
+    mapVersion: map.version,
+    behind,
+  } satisfies DetailsOf<"CONFIGURATION_STALE">);
 }
 
 /** True if the other side has a newer map. */
@@ -18,5 +23,5 @@ export function isOvertaken(error: unknown): boolean {
 
 /** True if the other side has an older map. */
 export function isBehind(error: unknown): boolean {
-  return error instanceof QdfsError && error.code === "CONFIGURATION_STALE" && error.details.behind === true;
+  return detailsOf(error, "CONFIGURATION_STALE").behind === true;
 }

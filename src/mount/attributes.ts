@@ -1,7 +1,9 @@
 /** Modes, owners, times and extended attributes. They change in place, or with the commit of a file that is being written. */
+
 import { textBytes } from "../base/bytes.ts";
-import { codeOf } from "../base/errors.ts";
+import { codeOf, lostRace } from "../base/errors.ts";
 import { ROOT } from "../base/path.ts";
+import { retry } from "../base/retry.ts";
 import { endOfMs, TIME_SET_AFTER } from "../client/files/directory-time.ts";
 import type { VersionId } from "../client/objects.ts";
 import { DATE_MS_MAX, METADATA_BYTES_MAX, OVERTAKEN_TRIES_MAX } from "../limits.ts";
@@ -104,7 +106,11 @@ async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
     return;
   }
   const { mode, owner, modified } = changes;
-  for (let tries = 1; ; tries += 1) {
+  const between = async (): Promise<void> => {
+    await tree.refresh(node);
+    if (node.standing !== "named") throw new MountError("ESTALE");
+  };
+  await retry({ limit: OVERTAKEN_TRIES_MAX, on: lostRace, between }, async () => {
     const { stored, register } = node;
     try {
       if (stored === undefined) return await putMarker(tree, node, changes);
@@ -124,15 +130,10 @@ async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
         metadata: metadataOf({ stored, pending: changes }),
         headers: { ...stored.headers, ...headers },
       };
-      return;
     } catch (error) {
-      const code = codeOf(error);
-      if (code === "BAD_USAGE" && changes.metadata !== undefined) throw new MountError("ENOSPC");
-      if ((code !== "VERSION_DIFFERS" && code !== "ALREADY_EXISTS") || tries === OVERTAKEN_TRIES_MAX) throw error;
-      await tree.refresh(node);
-      if (node.standing !== "named") throw new MountError("ESTALE");
+      throw codeOf(error) === "BAD_USAGE" && changes.metadata !== undefined ? new MountError("ENOSPC") : error;
     }
-  }
+  });
 }
 
 /**

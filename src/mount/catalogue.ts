@@ -1,10 +1,9 @@
 /** What a mount asks the SuperNodes: the names in a directory, and when they last changed. */
 
-import { backoffMs } from "../base/backoff.ts";
 import { codeOf, messageOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { markerOf } from "../base/register-name.ts";
-import { sleep } from "../base/sleep.ts";
+import { again, backoff, deadline, retry } from "../base/retry.ts";
 import type { Client } from "../client/client.ts";
 import { REACH_SUPERNODE_MS } from "../client/cluster/super-node.ts";
 import type { NamesOptions } from "../client/objects.ts";
@@ -71,16 +70,13 @@ export class Catalogue {
 
   /** Lists a page that reflects every acknowledged change, retrying until it does. `rsync --delete` must never miss a name. */
   async #complete(prefix: Path, options: NamesOptions): Promise<NamePage> {
-    const { clock, random, timers } = this.#runtime;
-    const untilMs = clock.monotonicMs() + this.#timeoutMs;
-    for (let tries = 0; ; tries += 1) {
+    const limit = deadline(this.#runtime.clock, this.#timeoutMs);
+    return await retry({ limit, between: backoff(this.#runtime, RETRY_BASE_MS, RETRY_MAX_MS) }, async () => {
       const page = await this.#client.names(prefix, options);
       this.#absentUntilMs = Number.NEGATIVE_INFINITY;
       if (page.incomplete === "") return page;
-      if (clock.monotonicMs() >= untilMs)
-        throw new MountError("EIO", `the listing of ${prefix} is incomplete: ${page.incomplete}`);
-      await sleep(timers, backoffMs(random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
-    }
+      return again(new MountError("EIO", `the listing of ${prefix} is incomplete: ${page.incomplete}`));
+    });
   }
 
   /** The number of names directly in the directory, its marker included, up to `limit`. Undefined: no SuperNode can tell. */

@@ -9,8 +9,11 @@
  *
  * A version takes the place of the one before it if both belong to one save (P49). The caller must hold the lock on the path.
  */
+
 import { backoffMs } from "../base/backoff.ts";
-import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { detailsOf, leaseRefusalOf } from "../base/error-details.ts";
+import { assert, codeOf, hasCode, lostRace, messageOf, QdfsError } from "../base/errors.ts";
+import { retry } from "../base/retry.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Base } from "../client/files/draft.ts";
 import { createAlone, isLostToRival } from "../client/files/one-winner.ts";
@@ -48,10 +51,10 @@ export async function commit(tree: Tree, node: Node, reason: CommitReason = "syn
   try {
     file.committed(await store(tree, node, file, reason), reason);
   } catch (error) {
-    const isFinal = reason !== "write-back" || (error instanceof QdfsError && error.details.lease === "gone");
+    const isFinal = reason !== "write-back" || leaseRefusalOf(error) === "gone";
     if (isFinal) throw await giveUp(tree, node, file, error);
-    const operation = error instanceof QdfsError && error.code === "OUTCOME_UNKNOWN" ? error.details.operation : undefined;
-    if (typeof operation === "string") file.doubt(operation);
+    const { operation } = detailsOf(error, "OUTCOME_UNKNOWN");
+    if (operation !== undefined) file.doubt(operation);
     if (cache.generation !== generation) void kernel.invalidate(node.id, true);
     throw error;
   }
@@ -175,7 +178,7 @@ async function storeOver(
   } catch (error) {
     const code = codeOf(error);
     if (isLostToRival(error)) return "directory";
-    if (code === "ALREADY_EXISTS" || code === "VERSION_DIFFERS") return undefined;
+    if (lostRace(error)) return undefined;
     const stored = code === "OUTCOME_UNKNOWN" ? await madeBy(tree, node, error) : undefined;
     if (stored === undefined) throw error;
     return stored;
@@ -184,7 +187,7 @@ async function storeOver(
 
 /** After OUTCOME_UNKNOWN, searches the recent versions for the one that the operation created. */
 async function madeBy({ ports: { client } }: Tree, { path }: Node, unknown: unknown): Promise<Base | undefined> {
-  const operation = unknown instanceof QdfsError ? unknown.details.operation : undefined;
+  const { operation } = detailsOf(unknown);
   try {
     const versions = await client.versions(path, { limit: 64, timeoutMs: QUORUM_PATIENCE_MS });
     const version = versions.find((one) => one.operation.random === operation);
@@ -229,21 +232,16 @@ async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<undef
   const { parent, path } = node;
   assert(parent !== undefined, "a file is in a directory");
   const attributes = { ...attributesOf(node), fileId: runtime.random.hex(16), ifAbsent: true, by };
-  for (let tries = 1; ; tries += 1) {
+  await retry({ limit: OVERTAKEN_TRIES_MAX, on: hasCode("ALREADY_EXISTS") }, async (tries) => {
     const name = conflictName(node, options.host, runtime.clock.wallMs() + tries - 1);
-    try {
-      const stored = await file.draft.putWhole(parent.pathOf(name), attributes);
-      tree.detach(node, "displaced");
-      node.name = name;
-      noteStored(tree, node, stored.version);
-      tree.rebase(node, stored);
-      file.lostConflict();
-      runtime.log.warn("another writer was faster, so the changes are in a conflict file", { path, conflict: node.path });
-      return;
-    } catch (error) {
-      if (codeOf(error) !== "ALREADY_EXISTS" || tries === OVERTAKEN_TRIES_MAX) throw error;
-    }
-  }
+    const stored = await file.draft.putWhole(parent.pathOf(name), attributes);
+    tree.detach(node, "displaced");
+    node.name = name;
+    noteStored(tree, node, stored.version);
+    tree.rebase(node, stored);
+    file.lostConflict();
+    runtime.log.warn("another writer was faster, so the changes are in a conflict file", { path, conflict: node.path });
+  });
 }
 
 /** `NAME.conflict-HOST-20261201T090030.123Z`. A long name is cut, so that it fits. */

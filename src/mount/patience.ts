@@ -1,5 +1,5 @@
 /** A timeout for optional requests, such as those for the mtime of a directory or the size of a bucket. */
-import { codeOf } from "../base/errors.ts";
+import { ignoreFailure } from "../base/errors.ts";
 import type { Runtime } from "../ports.ts";
 
 export class Patience {
@@ -16,10 +16,7 @@ export class Patience {
   /** Returns undefined on failure or timeout. While a timed-out request is still running, further calls return at once. */
   async ask<T>(request: () => Promise<T>): Promise<T | undefined> {
     if (this.#late.size > 0) return undefined;
-    const answer = request().catch((error: unknown) => {
-      if (codeOf(error) === undefined) throw error;
-      return undefined;
-    });
+    const answer = request().catch(ignoreFailure);
     const tooLate = Promise.withResolvers<undefined>();
     const cancel = this.#timers.after(this.#limitMs, () => {
       this.#late.add(answer);

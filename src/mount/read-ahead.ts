@@ -1,5 +1,5 @@
 /** Fetches the next chunks into the client's cache while a program reads a file in order. */
-import { codeOf } from "../base/errors.ts";
+import { ignoreFailure } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
 import type { Draft } from "../client/files/draft.ts";
@@ -44,9 +44,7 @@ export class ReadAhead {
       this.#fetches += 1;
       this.#client
         .readChunk(path, chunk, { start: 0, end: 0, isStreamed })
-        .catch((error: unknown) => {
-          if (codeOf(error) === undefined) throw error; // the program's own read will report the failure
-        })
+        .catch(ignoreFailure) // the program's own read will report the failure
         .finally(() => {
           this.#fetches -= 1;
         });

@@ -1,9 +1,11 @@
 /** Renames. The client moves files and directories so that one mount wins, and a crash leaves both names, never none. */
-import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { detailsOf } from "../base/error-details.ts";
+import { assert, codeOf, ignoreFailure, messageOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { several } from "../base/parallel.ts";
 import { joinPath } from "../base/path.ts";
 import { markerOf } from "../base/register-name.ts";
+import { again, retry } from "../base/retry.ts";
 import { checkBucketRename } from "../buckets/bucket-rename.ts";
 import { isLostToRival } from "../client/files/one-winner.ts";
 import type { ObjectMoveOptions } from "../client/objects.ts";
@@ -72,7 +74,7 @@ class Renaming {
     // Commit open files first, because the chunks that they have already uploaded belong to the old path.
     await several(tree.dirtyWithin(this.#fromPath), FILES_IN_FLIGHT, (node) => commit(tree, node));
 
-    for (let tries = 1; ; tries += 1) {
+    await retry({ limit: OVERTAKEN_TRIES_MAX }, async (tries) => {
       const known = tries === 1 ? parent.children?.get(name) : undefined;
       if (known !== undefined) known.references += 1;
       const node = known ?? (await tree.find(parent, name));
@@ -84,11 +86,11 @@ class Renaming {
         if (node.type === "directory") return await this.#moveDirectory(node);
         if (node.isExclusive && this.#mayReplace) await inherit(tree, node, replaced);
         if (await this.#moveFile(node)) return await this.#retain(node);
-        if (tries === OVERTAKEN_TRIES_MAX) throw new MountError("EBUSY", `${this.#fromPath} keeps changing while it is renamed`);
+        return again(new MountError("EBUSY", `${this.#fromPath} keeps changing while it is renamed`));
       } finally {
         tree.release(node);
       }
-    }
+    });
   }
 
   /**
@@ -141,9 +143,8 @@ class Renaming {
       if (!options.trash) await this.#discardTemporary(node, source);
       return true;
     } catch (error) {
-      const code = codeOf(error);
-      if (!(error instanceof QdfsError) || (code !== "VERSION_DIFFERS" && code !== "NOT_FOUND")) throw error;
-      if (error.details.to === undefined) return false;
+      if (codeOf(error) !== "VERSION_DIFFERS" && codeOf(error) !== "NOT_FOUND") throw error;
+      if (detailsOf(error, "VERSION_DIFFERS").to === undefined) return false;
       // The target has the old version. If another writer has changed the source since, that version must be moved too.
       const current = await client.head(this.#fromPath);
       this.#mayReplace = true;
@@ -176,7 +177,7 @@ class Renaming {
       if (codeOf(error) === "ALREADY_EXISTS") throw new MountError(this.#mayReplace ? "ENOTEMPTY" : "EEXIST");
       // Not ESTALE. The kernel would try again, and report a target that is not empty.
       if (codeOf(error) === "VERSION_DIFFERS") throw new MountError("EIO", messageOf(error));
-      throw error instanceof QdfsError && error.details.entries !== undefined ? new MountError("EXDEV") : error;
+      throw detailsOf(error, "BAD_USAGE").entries !== undefined ? new MountError("EXDEV") : error;
     }
     this.#moved(node);
     // Refresh the open files below the directory. Other nodes are refreshed when they are next used.
@@ -199,9 +200,7 @@ class Renaming {
   async #catchUp(node: Node): Promise<void> {
     const { stored, file } = node;
     if (stored === undefined || file?.failure !== undefined) return;
-    const copy = await this.#tree.ports.client.head(node.path).catch((error: unknown) => {
-      if (codeOf(error) === undefined) throw error;
-    });
+    const copy = await this.#tree.ports.client.head(node.path).catch(ignoreFailure);
     this.#tree.rebase(node, { version: copy && isCopy(copy, stored) ? copy : stored, inline: file?.draft.inline });
   }
 }

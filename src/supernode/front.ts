@@ -7,6 +7,7 @@
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
 import { audited, CONTROL_CALLS, isForLeader } from "../access/control-calls.ts";
 import { requireSight, requireSightOfNames, wayThrough } from "../access/visible.ts";
+import type { DetailsOf } from "../base/error-details.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Caller, Handlers, Log } from "../ports.ts";
@@ -109,7 +110,9 @@ export class SuperNodeFront {
   /** @throws QdfsError CLUSTER_WAITING, SUPERSEDED, DATA_DIR_UNUSABLE */
   #served(): SuperNodeCalls {
     if (this.#superNode === undefined)
-      throw new QdfsError("CLUSTER_WAITING", "this SuperNode is still starting, or recovering its map", { diskId: this.#diskId });
+      throw new QdfsError("CLUSTER_WAITING", "this SuperNode is still starting, or recovering its map", {
+        diskId: this.#diskId,
+      } satisfies DetailsOf<"CLUSTER_WAITING">);
     this.#superNode.requireNotReplaced();
     return this.#superNode;
   }

@@ -5,7 +5,8 @@ import type { AuditLog, AuditOptions } from "../access/audit-log.ts";
 import { serverCredentials } from "../access/credentials.ts";
 import type { Founded } from "../access/founding.ts";
 import { Gatekeeper } from "../access/gatekeeper.ts";
-import { codeOf, QdfsError } from "../base/errors.ts";
+import { hasCode, QdfsError } from "../base/errors.ts";
+import { retry } from "../base/retry.ts";
 import { formatAddress, isLoopback, parseAddress } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import type { QuorumSpec } from "../cluster/quorum-spec.ts";
@@ -102,14 +103,8 @@ export interface ServedSuperNode {
  * replaced it), BAD_USAGE (a recovery needs an address that others can reach), or any error of beginMap
  */
 export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedSuperNode> {
-  for (let tries = 1; ; tries += 1) {
-    try {
-      return await serveOnce(options);
-    } catch (error) {
-      // Another SuperNode has joined at the same moment, and has got the name that is in our certificate.
-      if (codeOf(error) !== "ALREADY_EXISTS" || tries === SUPERNODES_MAX) throw error;
-    }
-  }
+  // ALREADY_EXISTS: another SuperNode has joined at the same moment, and has got the name that is in our certificate.
+  return await retry({ limit: SUPERNODES_MAX, on: hasCode("ALREADY_EXISTS") }, () => serveOnce(options));
 }
 
 async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {

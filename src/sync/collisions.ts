@@ -2,7 +2,7 @@
  * A file and a directory may have the same name, as in S3. But no local disk can hold both, so commands refuse to create such a
  * pair if they can see it coming.
  */
-import { codeOf, QdfsError } from "../base/errors.ts";
+import { ignoreFailure, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { directoriesAbove, isMarker } from "../base/register-name.ts";
 import type { Reporter } from "../base/reporter.ts";
@@ -38,10 +38,5 @@ export async function refuseCollision(client: Client, output: Reporter, path: Pa
 
 /** Whether a file exists. Returns false if no replica answers, because that must not block a put to another path. */
 export async function looksLikeFile(client: Client, path: Path): Promise<boolean> {
-  try {
-    return await exists(client, path);
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return false;
-  }
+  return (await exists(client, path).catch(ignoreFailure)) ?? false;
 }

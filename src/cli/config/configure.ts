@@ -1,4 +1,5 @@
 /** Completes the command line of a server with the settings from its environment and from its configuration file. */
+import { detailsOf } from "../../base/error-details.ts";
 import { assert, Exit, QdfsError } from "../../base/errors.ts";
 import { unquoted } from "../../base/text.ts";
 import type { Environment } from "../../local/small-file.ts";
@@ -47,7 +48,7 @@ export function asArguments({ flag, value }: Configured): readonly string[] {
  * and so do those that have an `origin` in their details.
  */
 export function withOrigins(error: unknown, configured: readonly Configured[]): unknown {
-  if (!(error instanceof QdfsError) || error.exit !== Exit.USAGE || error.details.origin !== undefined) return error;
+  if (!(error instanceof QdfsError) || error.exit !== Exit.USAGE || detailsOf(error).origin !== undefined) return error;
   const { code, message, details } = error;
   // Find the flags that the message names, ignoring any inside quoted user input.
   const named: readonly string[] = message.replace(/"(?:[^"\\]|\\.)*"/g, "").match(/--[a-z\d-]+/g) ?? [];

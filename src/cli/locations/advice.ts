@@ -1,6 +1,7 @@
 /** What the user probably meant, when a command does not find what it was given. */
 
 import { existsSync } from "node:fs";
+import { detailsOf } from "../../base/error-details.ts";
 import { type ErrorCode, QdfsError } from "../../base/errors.ts";
 import { isExact } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
@@ -13,7 +14,7 @@ const TAKE_NO_PATHS: readonly string[] = ["admit", "drain", "quorum", "remove", 
 
 /** Adds a hint to the error, if there is one. `locations` are the arguments as they were typed, without flags. */
 export function withAdvice(error: unknown, verb: string, locations: readonly string[]): unknown {
-  if (!(error instanceof QdfsError) || !MISTAKES.includes(error.code) || error.details.hint !== undefined) return error;
+  if (!(error instanceof QdfsError) || !MISTAKES.includes(error.code) || detailsOf(error).hint !== undefined) return error;
   const hint = (error.code === "BAD_USAGE" ? OTHER_MEANINGS[verb] : undefined) ?? adviceOn(verb, locations);
   return hint === undefined ? error : new QdfsError(error.code, error.message, { ...error.details, hint });
 }

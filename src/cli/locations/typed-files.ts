@@ -1,6 +1,7 @@
 /** Files as people name them: with a version after `@`, and sometimes a directory by mistake. */
 
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { detailsOf } from "../../base/error-details.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { typedName } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
@@ -21,7 +22,7 @@ export async function onFile<Result>(
     return await work();
   } catch (error) {
     // If the error lists kept versions, the user meant a file of this name, not a directory.
-    const neverExisted = error instanceof QdfsError && error.code === "NOT_FOUND" && error.details.kept === undefined;
+    const neverExisted = codeOf(error) === "NOT_FOUND" && detailsOf(error, "NOT_FOUND").kept === undefined;
     if (!neverExisted || !(await isKnownDirectory(client, path))) throw error;
     throw new QdfsError("BAD_USAGE", `${path} is a directory: ${instead}`, { path });
   }
@@ -34,12 +35,7 @@ export async function versionThen(client: Client, path: Path, atMs: number, inst
 
 /** Whether a path is a directory. Returns false if no SuperNode answers, because files can be read without one. */
 async function isKnownDirectory(client: Client, path: Path): Promise<boolean> {
-  try {
-    return await isDirectory(client, path);
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return false;
-  }
+  return (await isDirectory(client, path).catch(ignoreFailure)) ?? false;
 }
 
 export interface TypedFile {

@@ -1,5 +1,6 @@
 /** Reports failures to the user: one line on stderr and an exit code. QDFS_DEBUG=1 adds the stack trace. */
 
+import { detailsOf } from "../../base/error-details.ts";
 import { ERRORS, type ErrorCode, Exit, type QdfsError } from "../../base/errors.ts";
 import { asFailure, failureLine } from "../../base/failure.ts";
 import { logLine } from "../../base/log-line.ts";
@@ -44,8 +45,7 @@ export function reportFailure(error: unknown, format: FailureFormat): Exit {
   } else if (format === "json") {
     process.stderr.write(`${failureLine(failure)}\n`);
   } else {
-    const hint = typeof failure.details.hint === "string" ? failure.details.hint : HINTS[failure.code];
-    const { operation, trace } = failure.details;
+    const { hint = HINTS[failure.code], operation, trace } = detailsOf(failure);
     const ids = Object.entries({ operation, trace }).flatMap(([what, id]) =>
       typeof id === "string" ? `${what} ${oneLine(id)}` : [],
     );

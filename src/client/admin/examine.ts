@@ -2,7 +2,7 @@
  * Collects the observations for the doctor (doctor/observations.ts): asks every server directly, the SuperNode about the cluster,
  * and replicas about files. Changes nothing.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
+import { codeOf, ignoreFailure, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { withHealth } from "../../cluster/health.ts";
 import { isNewerMap } from "../../cluster/map.ts";
@@ -126,12 +126,7 @@ async function files(
 
 /** Resolves to undefined if the request fails with a QdfsError, such as an unreachable server or denied access. */
 async function ifKnown<T>(answer: Promise<T>): Promise<T | undefined> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return undefined;
-  }
+  return await answer.catch(ignoreFailure);
 }
 
 /** Fetches a server's map several times, because the fastest reply gives the most exact clock offset. A string is an error. */

@@ -1,5 +1,6 @@
 /** `qdfs explain`: performs a get and says how it went, or says what a put would do and why. */
 
+import { isArchivedVersion } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
@@ -150,7 +151,7 @@ async function explainedRead(ports: ReadPorts, path: Path, number: number): Prom
     };
     return { answers, head, version, told };
   } catch (error) {
-    if (!(error instanceof QdfsError) || error.details.archived === true) throw error;
+    if (!(error instanceof QdfsError) || isArchivedVersion(error)) throw error;
     return { answers, head, failure: error };
   }
 }

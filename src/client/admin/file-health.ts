@@ -4,11 +4,11 @@
  * write. Writes nothing.
  */
 
-import { backoffMs } from "../../base/backoff.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
+import { again, backoff, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
 import { isJoining } from "../../cluster/moves.ts";
@@ -242,7 +242,8 @@ type AnswerOf = <T>(called: Promise<T>) => Promise<T | undefined>;
 
 /** Runs a round of questions. If a node uses another map, the round is repeated, so that a rebalance hides no file. */
 async function withNewestMap<T>({ holder, runtime }: ReadPorts, round: (answerOf: AnswerOf) => Promise<T>): Promise<T> {
-  for (let tries = 0; ; tries += 1) {
+  const between = (tries: number) => backoff(runtime, RETRY_BASE_MS, RETRY_MAX_MS)(tries).then(() => holder.refresh());
+  return await retry<T>({ limit: STALE_TRIES_MAX + 1, between }, async (tries) => {
     let isStale = false;
     const found = await round((called) =>
       called.catch((error) => {
@@ -251,8 +252,6 @@ async function withNewestMap<T>({ holder, runtime }: ReadPorts, round: (answerOf
         return undefined;
       }),
     );
-    if (!isStale || tries === STALE_TRIES_MAX) return found;
-    await sleep(runtime.timers, backoffMs(runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
-    await holder.refresh();
-  }
+    return isStale && tries <= STALE_TRIES_MAX ? again() : found;
+  });
 }

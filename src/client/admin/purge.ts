@@ -1,6 +1,8 @@
 /** Leads all DataNodes through the steps of a purge (datanode/garbage/purge.ts), and adds up what they report. */
-import { codeOf, messageOf } from "../../base/errors.ts";
+
+import { codeOf, hasCode, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
+import { retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
 import { RETRY_MAX_MS } from "../../limits.ts";
@@ -81,16 +83,15 @@ function withResolver(): { readonly promise: Promise<void>; readonly resolve: ()
 /** Sends one purge request to a DataNode. Returns the reply, or a string that says why there is none. */
 async function ask({ holder, runtime }: ReadPorts, node: NodeNumber, request: PurgeRequest): Promise<PurgeReply | string> {
   // The BEGIN step is not retried, because all other DataNodes would have to wait for one that is down.
-  for (let tries = request.step === PurgeStep.BEGIN ? TRIES_MAX : 1; ; tries += 1) {
-    try {
-      return await holder.server(nodeOf(holder.map, node).grpc).purge(request);
-    } catch (error) {
-      const code = codeOf(error);
-      if (code === undefined || code === "ACCESS_DENIED") throw error;
-      if (code === "NOT_ALLOWED") return "its version of qdfs cannot purge, and has to be upgraded";
-      if (code !== "CLUSTER_UNREACHABLE" || tries >= TRIES_MAX) return messageOf(error);
-      await sleep(runtime.timers, RETRY_MAX_MS);
-    }
+  const limit = request.step === PurgeStep.BEGIN ? 1 : TRIES_MAX;
+  try {
+    return await retry({ limit, on: hasCode("CLUSTER_UNREACHABLE"), between: () => sleep(runtime.timers, RETRY_MAX_MS) }, () =>
+      holder.server(nodeOf(holder.map, node).grpc).purge(request),
+    );
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === undefined || code === "ACCESS_DENIED") throw error;
+    return code === "NOT_ALLOWED" ? "its version of qdfs cannot purge, and has to be upgraded" : messageOf(error);
   }
 }
 

@@ -3,8 +3,10 @@
  * when a node cannot be reached. It is never replaced by an older one (P17). If no given address answers, the map cached on disk
  * names other servers to ask: any DataNode hands out the newest map that it knows.
  */
+
 import { validatePathAccess } from "../../access/table.ts";
 import { otherCluster } from "../../access/token.ts";
+import { detailsOf, isUntrustedServer } from "../../base/error-details.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
@@ -309,10 +311,10 @@ export class MapHolder {
 
   /** Records a server's refusal. CLIENT_TOO_OLD is ignored if it comes from another cluster that has taken over the address. */
   #refused(error: QdfsError, address: string): void {
-    const isOurs = this.#map === undefined || this.#map.clusterId === error.details.clusterId;
+    const isOurs = this.#map === undefined || this.#map.clusterId === detailsOf(error, "CLIENT_TOO_OLD").clusterId;
     if (error.code === "CLIENT_TOO_OLD" && isOurs) this.#tooOld = error;
     if (error.code === "ACCESS_DENIED") this.#denied = error;
-    if (error.details.isUntrusted === true) this.#denied = otherCluster(address);
+    if (isUntrustedServer(error)) this.#denied = otherCluster(address);
   }
 
   /** Adopts the map if it is newer. Returns false if it belongs to another cluster, which may now use one of our addresses. */

@@ -3,8 +3,10 @@
  * DataNodes. If the cluster has several SuperNodes, it does not wait for a silent one, and begins with the one that answered
  * last.
  */
+
 import { otherCluster } from "../../access/token.ts";
 import { backoffMs } from "../../base/backoff.ts";
+import { detailsOf, isUntrustedServer } from "../../base/error-details.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
@@ -42,7 +44,7 @@ const LEADERLESS: ReadonlySet<ErrorCode> = new Set(["SUPERSEDED", "CONFIGURATION
  * one that is still starting does not.
  */
 function isDecision(error: unknown): boolean {
-  return error instanceof QdfsError && error.code === "CLUSTER_WAITING" && error.details.need !== undefined;
+  return detailsOf(error, "CLUSTER_WAITING").need !== undefined;
 }
 
 type Ask<Answer> = (server: SuperNodeApi) => Promise<Answer>;
@@ -171,7 +173,7 @@ class Failures {
   /** Builds the final error. `silent` lists the servers that have not answered the last request. */
   error(silent: ReadonlySet<string>, isSeveral: boolean): QdfsError {
     const failed = [...this.#errors].filter(([address]) => !silent.has(address));
-    const [untrusted] = failed.findLast(([, { details }]) => details.isUntrusted) ?? [];
+    const [untrusted] = failed.findLast(([, error]) => isUntrustedServer(error)) ?? [];
     if (untrusted !== undefined) return otherCluster(untrusted);
     const said = failed.map(([address, error]) =>
       codeOf(error) === "NOT_ALLOWED" ? `${address} is a DataNode` : messageOf(error),

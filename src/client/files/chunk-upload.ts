@@ -2,8 +2,10 @@
  * Writes a version chunk by chunk, in any order. The version may keep chunks of the one that it replaces, so only what has
  * changed is sent. Nothing is visible before `commit`, which is one put.
  */
+
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
+import type { DetailsOf } from "../../base/error-details.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { uploadName } from "../../base/register-name.ts";
@@ -114,7 +116,7 @@ export class ChunkUpload {
     const extents = extentsOf(chunks, ports.holder.map.policy.chunkSizeBytes);
     if (extents.length > EXTENTS_MAX) {
       const message = `${path} would consist of ${extents.length} extents, but at most ${EXTENTS_MAX} are allowed: write it anew`;
-      throw new QdfsError("BAD_USAGE", message, { path, extents: extents.length });
+      throw new QdfsError("BAD_USAGE", message, { path, extents: extents.length } satisfies DetailsOf<"BAD_USAGE">);
     }
     if (checksum === "" || extents.length > 1) await requireLevel(ports, OBJECTS_LEVEL, `${path} can be changed in place`);
     const headers = checksum === "" ? () => ({ ...options.headers?.(), etag: etagOf(chunks) }) : options.headers;

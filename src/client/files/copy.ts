@@ -1,5 +1,6 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
+import { again, retry } from "../../base/retry.ts";
 import { OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
 import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { checkedHeaders, checkedOptions } from "../check-options.ts";
@@ -31,7 +32,7 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
   await requireLevel(ports, level, "files can be copied and moved like this");
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
-  for (let tries = 1; ; tries += 1) {
+  return await retry<PutResult>({ limit: OVERTAKEN_TRIES_MAX }, async () => {
     const source = versionIn(
       await readStrong(ports, { path: from, version: number, want: "head", budgetMs }),
       from,
@@ -51,7 +52,8 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
       return { ...put, guarantee: "linearizable" };
     } catch (error) {
       // The source was overwritten meanwhile, and the version that we read is in the archive, or not kept any more.
-      if (codeOf(error) !== "NOT_FOUND" || tries === OVERTAKEN_TRIES_MAX) throw error;
+      if (codeOf(error) !== "NOT_FOUND") throw error;
+      return again(error);
     }
-  }
+  });
 }

@@ -3,7 +3,9 @@
  * split as draft-layout.ts decides. Chunks that were written from beginning to end are uploaded while the writer goes on. Reads
  * may run at any time, but the caller must serialize changes and commits.
  */
+
 import { NO_BYTES } from "../../base/bytes.ts";
+import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { assert, codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
@@ -183,7 +185,7 @@ export class Draft {
         this.#zeros.clear();
       }
       // The version has too many extents even with the largest chunks, so upload the whole file again.
-      if (!(error instanceof QdfsError) || error.details.extents === undefined) throw error;
+      if (detailsOf(error, "BAD_USAGE").extents === undefined) throw error;
       return await this.putWhole(this.#path, options);
     }
   }
@@ -301,7 +303,9 @@ export class Draft {
   }
 
   #tooLarge(sizeBytesMax: number): QdfsError {
-    return new QdfsError("BAD_USAGE", `${this.#path} cannot grow beyond ${sizeBytesMax} bytes`, { sizeBytesMax });
+    return new QdfsError("BAD_USAGE", `${this.#path} cannot grow beyond ${sizeBytesMax} bytes`, {
+      sizeBytesMax,
+    } satisfies DetailsOf<"BAD_USAGE">);
   }
 
   #within(from: number, to: number): readonly Block[] {

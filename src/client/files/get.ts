@@ -1,5 +1,7 @@
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import type { DetailsOf } from "../../base/error-details.ts";
+import { codeOf, hasCode, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
+import { retry } from "../../base/retry.ts";
 import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { fromArchive } from "../../register/archived.ts";
 import { isInline } from "../../register/head.ts";
@@ -35,13 +37,7 @@ export async function get(ports: GetPorts, path: Path, options: GetOptions): Pro
 
 /** Like `get`, but returns all bytes at once. If the file is overwritten meanwhile, reads the newest version instead. */
 export async function readWhole(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
-  for (let tries = 1; ; tries += 1) {
-    try {
-      return await readOnce(ports, path, options);
-    } catch (error) {
-      if (codeOf(error) !== "CONFLICT" || tries === OVERTAKEN_TRIES_MAX) throw error;
-    }
-  }
+  return await retry({ limit: OVERTAKEN_TRIES_MAX, on: hasCode("CONFLICT") }, () => readOnce(ports, path, options));
 }
 
 async function readOnce(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
@@ -117,7 +113,7 @@ async function checkStillKept(ports: GetPorts, path: Path, version: Version): Pr
   if (await isStillKept(ports, path, version)) return;
   const archived = await isInArchive(ports, path, version.version);
   const what = `${path}@${version.version} was ${archived ? "archived" : "removed by retention"} while it was being read`;
-  throw new QdfsError("NOT_FOUND", what, { path, archived });
+  throw new QdfsError("NOT_FOUND", what, { path, archived } satisfies DetailsOf<"NOT_FOUND">);
 }
 
 export async function isStillKept(ports: GetPorts, path: Path, version: Version): Promise<boolean> {

@@ -5,15 +5,16 @@
  *
  * A directory is not moved while one above its source or its target is (P56).
  */
-import { backoffMs } from "../../base/backoff.ts";
+
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import type { DetailsOf } from "../../base/error-details.ts";
+import { codeOf, lostRace, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
 import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
-import { sleep } from "../../base/sleep.ts";
+import { again, backoff, deadline, retry } from "../../base/retry.ts";
 import { OBJECTS_LEVEL } from "../../cluster/format-level.ts";
 import { FILES_IN_FLIGHT, LIST_PAGE_MAX, OVERTAKEN_TRIES_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { asNewFile, claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
@@ -58,15 +59,15 @@ export async function moveDirectory(ports: MovePorts, from: Path, to: Path, opti
   await requireLevel(ports, OBJECTS_LEVEL, "directories can be moved");
   await requireFileSystemLevel(ports, "directories can be moved");
   const steps = new MoveSteps(ports, options);
-  for (let tries = 1; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
-    const ending = await new DirectoryMove(steps, source, target).begin(entriesMax, tries);
-    if (ending === undefined) continue;
-    if (ending === "moved") return;
-    if (ending === "overtaken" && (await wasFinished(steps, source, target))) return;
-    const message = `files were written while ${from} was being moved to ${to}, so some may still be in ${from}`;
-    throw new QdfsError("VERSION_DIFFERS", message, { from, to });
-  }
-  throw new QdfsError("CONFLICT", `${from} keeps changing, so it was not moved`, { path: from });
+  const exhausted = () => new QdfsError("CONFLICT", `${from} keeps changing, so it was not moved`, { path: from });
+  const ending = await retry(
+    { limit: OVERTAKEN_TRIES_MAX, exhausted },
+    async (tries) => (await new DirectoryMove(steps, source, target).begin(entriesMax, tries)) ?? again(),
+  );
+  if (ending === "moved") return;
+  if (ending === "overtaken" && (await wasFinished(steps, source, target))) return;
+  const message = `files were written while ${from} was being moved to ${to}, so some may still be in ${from}`;
+  throw new QdfsError("VERSION_DIFFERS", message, { from, to });
 }
 
 /** See FileClient.finishMove. */
@@ -87,19 +88,20 @@ async function wasFinished(steps: MoveSteps, from: Path, to: Path): Promise<bool
 
 /** Waits for or finishes any move of a directory, and returns its marker. An abandoned claim on the marker alone may remain. */
 async function markerAtRest(steps: MoveSteps, path: Path): Promise<Version | undefined> {
-  for (let tries = 0; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
+  const exhausted = () => new QdfsError("CONFLICT", `${path} is moved again and again`, { path });
+  return await retry({ limit: OVERTAKEN_TRIES_MAX + 1, exhausted }, async () => {
     const marker = await steps.read(path);
     if (!marker?.claim) return marker;
     const from = marker.claim.from || path;
     if (from !== path && (await steps.read(from))?.claim?.to !== path) {
       await unlessOvertaken(steps.setClaim(path, marker, null)); // only this last step is left
-      continue;
+      return again();
     }
     const source = await steps.readWhenFree(from);
     if (source?.claim?.to) await new DirectoryMove(steps, from, source.claim.to).takeOver(source);
     else if (from === path && (source === undefined || !isMoving(source))) return source;
-  }
-  throw new QdfsError("CONFLICT", `${path} is moved again and again`, { path });
+    return again();
+  });
 }
 
 /**
@@ -122,16 +124,13 @@ async function namesBelow(steps: MoveSteps, marker: Path, most: number, times?: 
 
 /** Retries an incomplete listing page for as long as the client would wait for a quorum. */
 async function completePage({ ports, budgetMs }: MoveSteps, request: NamesRequest): Promise<NamePage> {
-  const { clock, random, timers } = ports.runtime;
-  const untilMs = clock.monotonicMs() + Math.min(budgetMs, ports.holder.patienceMs);
+  const limit = deadline(ports.runtime.clock, Math.min(budgetMs, ports.holder.patienceMs));
   const { prefix: path } = request;
-  for (let tries = 0; ; tries += 1) {
+  return await retry({ limit, between: backoff(ports.runtime, RETRY_BASE_MS, RETRY_MAX_MS) }, async () => {
     const page = await ports.superNodes.call((server) => server.names(request), { isIncomplete });
     if (page.incomplete === "") return page;
-    if (clock.monotonicMs() >= untilMs)
-      throw new QdfsError("QUORUM_UNAVAILABLE", `the listing of ${path} is incomplete: ${page.incomplete}`, { path });
-    await sleep(timers, backoffMs(random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
-  }
+    return again(new QdfsError("QUORUM_UNAVAILABLE", `the listing of ${path} is incomplete: ${page.incomplete}`, { path }));
+  });
 }
 
 function occupied(marker: Path): QdfsError {
@@ -269,7 +268,10 @@ class DirectoryMove {
     const names = await namesBelow(this.#steps, this.#from, entriesMax, this.#changedAtUs);
     if (marker === undefined && names.length === 0) throw new QdfsError("NOT_FOUND", `there is no directory ${path}`, { path });
     if (names.length > entriesMax)
-      throw new QdfsError("BAD_USAGE", `${path} has more than ${entriesMax} entries`, { path, entries: names.length });
+      throw new QdfsError("BAD_USAGE", `${path} has more than ${entriesMax} entries`, {
+        path,
+        entries: names.length,
+      } satisfies DetailsOf<"BAD_USAGE">);
     for (const name of names) checkedName(this.#targetOf(name));
     return names;
   }
@@ -304,9 +306,8 @@ class DirectoryMove {
     try {
       return (await this.#steps.copy(this.#from, marker, this.#to, target ? ifCurrent(target) : IF_ABSENT, arriving)).copy;
     } catch (error) {
-      const code = codeOf(error);
-      if (code === "NOT_FOUND") return undefined;
-      throw code === "ALREADY_EXISTS" || code === "VERSION_DIFFERS" ? occupied(this.#to) : error;
+      if (codeOf(error) === "NOT_FOUND") return undefined;
+      throw lostRace(error) ? occupied(this.#to) : error;
     }
   }
 

@@ -1,8 +1,8 @@
 /** The steps of which moves consist (P47): claim the source, copy it, remove it. Each is one conditional change of one file. */
-import { backoffMs } from "../../base/backoff.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { isBeingMoved } from "../../base/error-details.ts";
+import { codeOf, ignoreFailure, lostRace, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
+import { again, backoff, deadline, retry } from "../../base/retry.ts";
 import { formatDuration } from "../../base/units.ts";
 import { FILE_SYSTEM_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
 import { claimIdOf } from "../../register/file-id.ts";
@@ -36,9 +36,7 @@ export function isSameVersion(a: Version | undefined, b: Version | undefined): b
 
 /** Whether a step was refused because somebody else has changed the file, or has claimed it. */
 function isOvertaken(error: unknown): boolean {
-  const code = codeOf(error);
-  if (code === "VERSION_DIFFERS" || code === "NOT_FOUND" || code === "ALREADY_EXISTS") return true;
-  return error instanceof QdfsError && error.details.claimed === true;
+  return lostRace(error) || codeOf(error) === "NOT_FOUND" || isBeingMoved(error);
 }
 
 /** Resolves to undefined if the step lost a race with another client's change or claim. */
@@ -115,11 +113,7 @@ export class MoveSteps {
   /** Gives up a claim. Never rejects with an operating failure. */
   async release(path: Path, version: Version): Promise<void> {
     if (!version.claim) return;
-    try {
-      await this.setClaim(path, version, null, Math.min(this.budgetMs, RELEASE_MS));
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-    }
+    await this.setClaim(path, version, null, Math.min(this.budgetMs, RELEASE_MS)).catch(ignoreFailure);
   }
 
   /**
@@ -127,20 +121,21 @@ export class MoveSteps {
    * @throws QdfsError CONFLICT: the time is up
    */
   async readWhenFree(path: Path, meanwhile?: () => Promise<void>): Promise<Version | undefined> {
-    const { clock, random, timers } = this.ports.runtime;
-    const startedMs = clock.monotonicMs();
-    let watched = { id: "", sinceMs: startedMs };
-    for (let tries = 0; ; tries += 1) {
+    const { runtime } = this.ports;
+    const { clock } = runtime;
+    const limit = deadline(clock, this.budgetMs);
+    const between = (tries: number) => backoff(runtime, POLL_BASE_MS, POLL_MAX_MS)(tries).then(() => meanwhile?.());
+    const exhausted = () =>
+      new QdfsError("CONFLICT", `somebody else is still moving ${path} after ${formatDuration(this.budgetMs)}`, { path });
+    let watched = { id: "", sinceMs: clock.monotonicMs() };
+    return await retry({ limit, between, exhausted }, async () => {
       const version = await this.read(path);
       if (!version?.claim) return version;
       const nowMs = clock.monotonicMs();
       if (version.claim.id !== watched.id) watched = { id: version.claim.id, sinceMs: nowMs };
       if (nowMs - watched.sinceMs >= CLAIM_WATCHED_MS || clock.wallMs() - version.claim.atMs >= CLAIM_AGE_MS) return version;
-      if (nowMs - startedMs >= this.budgetMs)
-        throw new QdfsError("CONFLICT", `somebody else is still moving ${path} after ${formatDuration(this.budgetMs)}`, { path });
-      await sleep(timers, backoffMs(random, POLL_BASE_MS, tries, POLL_MAX_MS));
-      await meanwhile?.();
-    }
+      return again();
+    });
   }
 
   /** @throws QdfsError NOT_FOUND: `source` is not current, or has another claim; and the refusals of `precondition` */

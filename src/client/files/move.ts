@@ -2,8 +2,10 @@
  * Moves one file (P47): claims it, copies it, and removes it if it is still what was copied. Whoever does not get the claim has
  * copied nothing, so there is nothing to take back. A crash leaves the old name or both, never none.
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { DetailsOf } from "../../base/error-details.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
+import { again, deadline, retry } from "../../base/retry.ts";
 import { SHARING_LEVEL } from "../../cluster/format-level.ts";
 import { FILE_SYSTEM_LEVEL, serversBelow } from "../../cluster/store-level.ts";
 import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
@@ -65,25 +67,25 @@ class FileMove {
     if (moved !== undefined) return moved;
     const [from, to] = [this.#from, this.#to];
     const message = `${from} was changed or removed while it was being moved; ${to} has its earlier content`;
-    throw new QdfsError("VERSION_DIFFERS", message, { from, to });
+    throw new QdfsError("VERSION_DIFFERS", message, { from, to } satisfies DetailsOf<"VERSION_DIFFERS">);
   }
 
   async #claimAndCopy(): Promise<Copied> {
     const steps = this.#steps;
-    const { clock } = steps.ports.runtime;
-    const startedMs = clock.monotonicMs();
+    const isLate = deadline(steps.ports.runtime.clock, steps.budgetMs);
     const { source: given } = this.#options;
     let source = given && steps.hasClaims ? given : await this.#read();
     await this.#raiseLevel();
     source = unclaimed(source); // a claim is taken over only after it has been watched
-    for (let tries = 1; ; tries += 1) {
+    const limit = (tries: number) => tries >= OVERTAKEN_TRIES_MAX && isLate();
+    const exhausted = () => new QdfsError("CONFLICT", `${this.#from} keeps changing, so it was not moved`, { path: this.#from });
+    return await retry({ limit, exhausted }, async () => {
       const claimed = steps.hasClaims ? await this.#claim(source) : source;
       const copied = claimed && (await this.#copy(claimed));
       if (copied !== undefined) return copied;
       source = this.#checked((await steps.readWhenFree(this.#from)) ?? unclaimed(await this.#read()));
-      if (tries >= OVERTAKEN_TRIES_MAX && clock.monotonicMs() - startedMs >= steps.budgetMs)
-        throw new QdfsError("CONFLICT", `${this.#from} keeps changing, so it was not moved`, { path: this.#from });
-    }
+      return again();
+    });
   }
 
   /** @throws QdfsError NOT_FOUND with the versions that are kept; VERSION_DIFFERS */
@@ -103,11 +105,7 @@ class FileMove {
   async #raiseLevel(): Promise<void> {
     const { ports, hasClaims } = this.#steps;
     if (hasClaims || serversBelow(ports.holder.map, FILE_SYSTEM_LEVEL).length > 0) return;
-    try {
-      await requireStoreLevel(ports, FILE_SYSTEM_LEVEL, "a move can claim its file", RAISE_REACH_MS);
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-    }
+    await requireStoreLevel(ports, FILE_SYSTEM_LEVEL, "a move can claim its file", RAISE_REACH_MS).catch(ignoreFailure);
   }
 
   /** Claims the source. Returns undefined if the file has changed, or another client has claimed it. */
@@ -150,15 +148,15 @@ class FileMove {
       const source = await steps.read(this.#from);
       if (source === undefined || !isSameVersion(source, first.source) || claimIdOf(source) !== claimIdOf(first.source))
         return undefined;
-      const again =
+      const recopied =
         tries < OVERTAKEN_TRIES_MAX
           ? await unlessOvertaken(steps.copy(this.#from, source, this.#to, ifCurrent(copied.copy)))
           : undefined;
-      if (again === undefined) {
+      if (recopied === undefined) {
         await steps.release(this.#from, source);
         return undefined;
       }
-      copied = again;
+      copied = recopied;
     }
     return copied;
   }

@@ -2,10 +2,13 @@
  * Gives a name one winner when a file and a directory are created under it at the same time (P55). They are two registers, so no
  * precondition can decide between them. Instead, each creator writes its own register first, and then reads the other one.
  */
+
 import { backoffMs } from "../../base/backoff.ts";
+import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
+import { again, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Version } from "../../wire/messages.ts";
@@ -38,15 +41,19 @@ export async function createAlone<Made>(
   create: () => Promise<Made>,
   versionOf: (made: Made) => Version,
 ): Promise<Made> {
-  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+  const exhausted = () =>
+    new QdfsError("CONFLICT", `others keep creating and removing ${unmarked(name)}`, { path: unmarked(name) });
+  return await retry<Made>({ limit: TRIES_MAX, between: (tries) => pauseForRival(runtime, tries - 1), exhausted }, async () => {
     const made = await create();
     if (await staysAlone(registers, name, versionOf(made))) return made;
     // The other creator may have seen our version, too. If both withdraw, at least one finds the other gone by now.
     if (await hasRival(registers, name))
-      throw new QdfsError("ALREADY_EXISTS", `${unmarked(name)} exists`, { path: unmarked(name), rival: true });
-    await pauseForRival(runtime, tries);
-  }
-  throw new QdfsError("CONFLICT", `others keep creating and removing ${unmarked(name)}`, { path: unmarked(name) });
+      throw new QdfsError("ALREADY_EXISTS", `${unmarked(name)} exists`, {
+        path: unmarked(name),
+        rival: true,
+      } satisfies DetailsOf<"ALREADY_EXISTS">);
+    return again();
+  });
 }
 
 /**
@@ -68,7 +75,7 @@ async function staysAlone(registers: Registers, name: Path, version: Version): P
 
 /** Whether the error says that the name went to a directory instead of a file, or the other way round. */
 export function isLostToRival(error: unknown): boolean {
-  return error instanceof QdfsError && error.details.rival === true;
+  return detailsOf(error, "ALREADY_EXISTS").rival === true;
 }
 
 /** For a file, whether there is a marker of that name. For a marker, whether there is a file. */

@@ -3,12 +3,11 @@
  * it was made from, so the edits of two writers never undo each other: the slower one begins again.
  */
 
-import { backoffMs } from "../../base/backoff.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { isMarker } from "../../base/register-name.ts";
-import { sleep } from "../../base/sleep.ts";
+import { again, backoff, deadline, retry } from "../../base/retry.ts";
 import { FILE_SYSTEM_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
 import { CHUNKS_IN_FLIGHT, CHUNKS_MAX, RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
 import { lastingHeaders } from "../../register/file-attributes.ts";
@@ -52,13 +51,16 @@ export async function patch(
   edits: readonly Edit[],
   options: PatchOptions,
 ): Promise<PutResult> {
-  const { clock, random, timers } = ports.runtime;
+  const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
   const spentMs = () => clock.monotonicMs() - startedMs;
   checkPatch(path, edits, options);
   const precondition = preconditionOf({ ifVersion: options.ifVersion });
   const left = () => (options.timeoutMs === undefined ? {} : { timeoutMs: Math.max(1, options.timeoutMs - spentMs()) });
-  for (let tries = 0; ; tries += 1) {
+  const limit = deadline(clock, options.timeoutMs ?? ports.holder.budgetMs);
+  const exhausted = () =>
+    new QdfsError("CONFLICT", `${path} was changed again and again while it was being patched; nothing was done`, { path });
+  return await retry<PutResult>({ limit, exhausted }, async (tries) => {
     const base: Base = await find(ports, path, left());
     if (precondition !== undefined) checkPrecondition(path, base.version, precondition);
     try {
@@ -68,12 +70,10 @@ export async function patch(
       const isDropped = codeOf(error) === "CORRUPT" && !(await isStillKept(ports, path, base.version));
       if (!isDropped && codeOf(error) !== "VERSION_DIFFERS") throw error;
     }
-    await sleep(timers, backoffMs(random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
-    if (spentMs() >= (options.timeoutMs ?? ports.holder.budgetMs))
-      throw new QdfsError("CONFLICT", `${path} was changed again and again while it was being patched; nothing was done`, {
-        path,
-      });
-  }
+    // Pause before the deadline is checked, so that no attempt starts without time left.
+    await backoff(ports.runtime, RETRY_BASE_MS, RETRY_MAX_MS)(tries);
+    return again();
+  });
 }
 
 function checkPatch(path: Path, edits: readonly Edit[], { sizeBytes }: PatchOptions): void {

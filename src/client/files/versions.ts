@@ -1,4 +1,5 @@
 /** Every version of a file that is kept: in the file's head, or in the archive (datanode/coordinator/archive.ts). */
+import { isArchivedVersion } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
@@ -69,7 +70,7 @@ export async function whereKept<T>(
   try {
     return await read(path, version);
   } catch (error) {
-    if (!(error instanceof QdfsError) || error.details.archived !== true) throw error;
+    if (!isArchivedVersion(error)) throw error;
     return await read(archivedName(path, version), 0);
   }
 }

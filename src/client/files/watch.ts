@@ -1,9 +1,8 @@
 /** Follows the new versions of files. supernode/catalogue/watching.ts says what a position means. */
 
-import { backoffMs } from "../../base/backoff.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { pause, sleep } from "../../base/sleep.ts";
+import { backoff, NEVER_GIVE_UP, retry } from "../../base/retry.ts";
 import { RETRY_BASE_MS, WATCH_WAIT_MS } from "../../limits.ts";
 import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
 import type { WatchedFile } from "../../wire/messages.ts";
@@ -103,16 +102,12 @@ async function patiently<T>(
   { signal, onTrouble }: WatchOptions,
   work: () => Promise<T>,
 ): Promise<T | undefined> {
-  const { random, timers } = ports.runtime;
-  for (let tries = 0; !signal?.aborted; tries += 1) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!(error instanceof QdfsError) || error.retry !== "later") throw error;
-      if (tries === 0) onTrouble?.(error);
-      const pauseMs = backoffMs(random, RETRY_BASE_MS, tries, RETRY_MS_MAX);
-      await (signal ? pause(timers, pauseMs, signal) : sleep(timers, pauseMs));
-    }
-  }
-  return undefined;
+  const on = (error: unknown): boolean => error instanceof QdfsError && error.retry === "later";
+  const between = (tries: number, error: unknown): Promise<void> => {
+    if (tries === 1 && error instanceof QdfsError) onTrouble?.(error);
+    return backoff(ports.runtime, RETRY_BASE_MS, RETRY_MS_MAX, signal)(tries);
+  };
+  return await retry<T | undefined>({ limit: NEVER_GIVE_UP, on, between }, async () =>
+    signal?.aborted ? undefined : await work(),
+  );
 }

@@ -2,7 +2,9 @@
  * One change of a file for a client, from the first ballot to the known outcome. Phase 1 shows the current head, which is settled
  * if it is not known to be chosen. Then the change is computed from it and proposed.
  */
+
 import { NO_BYTES } from "../../base/bytes.ts";
+import type { DetailsOf } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { archivedName, isWritableWhenFull } from "../../base/register-name.ts";
@@ -308,7 +310,7 @@ export class FileChange implements WaitingChange {
       return new QdfsError(
         "OUTCOME_UNKNOWN",
         `cannot tell whether ${path} was changed: the record of the operation was dropped`,
-        { forgotten: true },
+        { forgotten: true } satisfies DetailsOf<"OUTCOME_UNKNOWN">,
       );
     const { stamp } = this.#mutate.operation;
     return new QdfsError("STALE_STAMP", `the operation's stamp ${stamp} is older than the records of ${path}; nothing was done`);

@@ -1,6 +1,7 @@
 /** How a DataNode is admitted to its cluster. */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { isAwaitingFence } from "../../base/error-details.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
 import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
@@ -73,7 +74,7 @@ async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Adm
   } catch (error) {
     if (!isAway(error)) throw error;
     // A start at another address may have changed the map, and ended before it could store it.
-    if (error instanceof QdfsError && error.details.moved) return (await join(runtime, supernodes, request, known)).map;
+    if (isAwaitingFence(error)) return (await join(runtime, supernodes, request, known)).map;
     runtime.log.warn("no SuperNode answers; serving with the stored cluster map");
     void patiently(runtime, () => supernodes.call(joinTentatively)).catch(admission.onFatal);
     return known;

@@ -1,7 +1,7 @@
 /**
  * Chooses the host name or IP address that a DataNode advertises. Other servers and all clients must be able to reach it there.
  */
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { isLoopback } from "../../base/units.ts";
 import { candidatesFor, hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
 import { NO_ADDRESS } from "../../cluster/map.ts";
@@ -56,9 +56,8 @@ export async function requireReachableHost(
 ): Promise<void> {
   if (member !== undefined || advertise !== undefined || !isLoopback(host)) return;
   if (supernodes.some((address) => isLocalOnly(hostOf(address)))) return;
-  const route = await firstRoute(own, supernodes).catch((error) => {
-    if (codeOf(error) === undefined) throw error; // if the name is known later, the SuperNode reports what it cannot reach
-  });
+  // If the name does not resolve yet, the SuperNode reports later what it cannot reach.
+  const route = await firstRoute(own, supernodes).catch(ignoreFailure);
   if (route === undefined || route.from === route.to || isLoopback(route.to) || own.all().includes(route.to)) return;
   const why = `the SuperNode is on another machine (${route.to}), and cannot connect to ${host}`;
   throw new QdfsError("BAD_USAGE", `${why}. Start this DataNode with --host ${route.from}, or behind a proxy with --advertise`);

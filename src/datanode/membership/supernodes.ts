@@ -1,7 +1,9 @@
 /** How a DataNode calls a SuperNode. There may be several, and one may have moved or been rebuilt elsewhere. */
 
+import { detailsOf, isAwaitingFence } from "../../base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
+import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
@@ -100,7 +102,7 @@ export class SuperNodes {
       (await inquiry.round(addresses, hedgeMs, endMs)) ??
       (await inquiry.wait(endMs, () => inquiry.open.size > 0 && !isLeaderless()));
     if (answered === undefined) {
-      const decided = failures.find((error) => error instanceof QdfsError && error.details.moved);
+      const decided = failures.find(isAwaitingFence);
       throw (
         decided ??
         new QdfsError("CLUSTER_UNREACHABLE", [...new Set(failures.map(messageOf))].join("; ") || "no SuperNode answers")
@@ -178,7 +180,7 @@ export function knownSuperNodes(store: NodeStore): readonly string[] {
 export function isForeignServer(error: unknown): boolean {
   if (!(error instanceof QdfsError)) return false;
   const isRefusal = error.code === "NOT_ALLOWED" || error.code === "ACCESS_DENIED";
-  return error.code === "WRONG_CLUSTER" || (isRefusal && error.details.address !== undefined);
+  return error.code === "WRONG_CLUSTER" || (isRefusal && detailsOf(error).address !== undefined);
 }
 
 /** Whether an error means that this SuperNode cannot decide now, so that the call should be retried later or elsewhere. */
@@ -199,18 +201,15 @@ export async function patiently<T>(
   search: () => Promise<unknown> = async () => undefined,
 ): Promise<T> {
   let toldAtMs = Number.NEGATIVE_INFINITY;
-  for (let delayMs = RECONNECT_BASE_MS; ; delayMs = Math.min(RECONNECT_MAX_MS, delayMs * 2)) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!isAway(error)) throw error;
-      const nowMs = runtime.clock.monotonicMs();
-      if (delayMs === RECONNECT_MAX_MS && nowMs - toldAtMs >= JOIN_REMINDER_MS) {
-        toldAtMs = nowMs;
-        runtime.log.warn("no SuperNode has admitted this DataNode yet", { why: messageOf(error) });
-      }
+  const between = async (tries: number, error: unknown): Promise<void> => {
+    const delayMs = Math.min(RECONNECT_MAX_MS, RECONNECT_BASE_MS * 2 ** (tries - 1));
+    const nowMs = runtime.clock.monotonicMs();
+    if (delayMs === RECONNECT_MAX_MS && nowMs - toldAtMs >= JOIN_REMINDER_MS) {
+      toldAtMs = nowMs;
+      runtime.log.warn("no SuperNode has admitted this DataNode yet", { why: messageOf(error) });
     }
     await search();
     await sleep(runtime.timers, delayMs);
-  }
+  };
+  return await retry<T>({ limit: NEVER_GIVE_UP, on: isAway, between }, call);
 }

@@ -1,4 +1,5 @@
 /** One mount's lease for one file (P50). This class creates it, renews it, follows it through moves, and notices its loss. */
+import { detailsOf, leaseRefusalOf } from "../../base/error-details.ts";
 import { codeOf, isDefinite, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { Semaphore } from "../../base/semaphore.ts";
@@ -167,8 +168,8 @@ export class OwnLease {
       await leases.set(this.path, { lease, release, evicted: [...evicted, ...this.#abandoned] }, timeoutMs);
       return "done";
     } catch (error) {
-      const refusal = error instanceof QdfsError ? error.details.lease : undefined;
-      if (refusal === "blocked" || refusal === "full" || refusal === "gone") return refusal;
+      const refusal = leaseRefusalOf(error);
+      if (refusal !== undefined) return refusal;
       throw error;
     }
   }
@@ -207,6 +208,6 @@ export class OwnLease {
 
 /** Swallows the error of a change too old for the head to remember its outcome (P12). Resending the same terms is harmless. */
 function unlessForgotten(error: unknown): undefined {
-  if (error instanceof QdfsError && error.details.forgotten === true) return undefined;
+  if (detailsOf(error, "OUTCOME_UNKNOWN").forgotten) return undefined;
   throw error;
 }

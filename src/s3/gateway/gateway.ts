@@ -1,6 +1,7 @@
 /** Authenticates S3 requests, carries them out, and turns failures into S3 errors. The HTTP server is in serve.ts. */
 
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { detailsOf } from "../../base/error-details.ts";
+import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
@@ -120,8 +121,8 @@ export class Gateway {
     const { status } = error;
     const path = target.split("?", 1)[0] ?? "";
     // The DataNodes log the id of the trace, or that of a failed change. So one id is enough to find the request in all logs.
-    const { operation, trace } = thrown instanceof QdfsError ? thrown.details : {};
-    const id = trace === undefined && typeof operation === "string" ? operation : requestId;
+    const { operation, trace } = detailsOf(thrown);
+    const id = trace === undefined && operation !== undefined ? operation : requestId;
     const headers = { ...error.headers, "x-amz-request-id": id };
     if (status >= FAULT_STATUS && status !== NOT_IMPLEMENTED) this.#log(error, { method, path, status, request: id });
     if (method === "HEAD" || status === 304) return { status, headers };

@@ -2,11 +2,13 @@
  * Sends signed requests to another S3 service, and retries transient failures. It uses node:http, because the path must be sent
  * exactly as it was signed. Redirects are never followed.
  */
+
 import { isUtf8 } from "node:buffer";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { sign } from "aws4";
 import { backoffMs } from "../../base/backoff.ts";
+import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { type Details, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
@@ -57,6 +59,11 @@ export class TransientError extends QdfsError {
 /** For an answer with the status 200 that is not what was asked for. */
 export function wrongAnswer(message: string, code: ErrorCode = "NODE_UNREACHABLE"): TransientError {
   return new TransientError(code, message, {}, WRONG_ANSWER_TRIES_MAX);
+}
+
+/** The HTTP status and S3 error code of a request that the service has refused. */
+export function refusalIn(error: unknown): Pick<DetailsOf<"NOT_ALLOWED">, "status" | "s3Code"> {
+  return detailsOf(error, "NOT_FOUND", "NOT_ALLOWED", "NODE_UNREACHABLE");
 }
 
 export class Connection {

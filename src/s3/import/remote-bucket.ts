@@ -1,10 +1,10 @@
 /** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
 import type { IncomingMessage } from "node:http";
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { codeOf } from "../../base/errors.ts";
 import { uriEncoded } from "../../base/uri.ts";
 import { taggingIn } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
-import { Connection, type ConnectionOptions, TransientError, wrongAnswer } from "./connection.ts";
+import { Connection, type ConnectionOptions, refusalIn, TransientError, wrongAnswer } from "./connection.ts";
 import {
   brokenListing,
   groupByKey,
@@ -95,8 +95,7 @@ export class RemoteBucket {
       answer.destroy();
       return true;
     } catch (error) {
-      if (!(error instanceof QdfsError)) throw error;
-      const { status, s3Code } = error.details;
+      const { status, s3Code } = refusalIn(error);
       if (status === 416) return true; // it is empty
       if (status === 404 && s3Code !== undefined && s3Code !== "NoSuchBucket") return false;
       throw error;

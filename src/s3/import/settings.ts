@@ -11,6 +11,7 @@ import { rulesIn } from "../gateway/lifecycle.ts";
 import { objectLockIn } from "../gateway/object-lock.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { S3Error } from "../s3-error.ts";
+import { refusalIn } from "./connection.ts";
 import { pathOf, type Scope } from "./pairing.ts";
 import type { RemoteBucket, SettingName } from "./remote-bucket.ts";
 
@@ -99,9 +100,9 @@ export class SettingsImport {
       return await this.#parts.remote.setting(name);
     } catch (error) {
       // Some services lack this setting, and some access keys may not read it. Any other failure would happen again.
-      if (!(error instanceof QdfsError) || ![403, 405, 501].includes(Number(error.details.status))) throw error;
-      if (WRONG_KEY_CODES.includes(error.details.s3Code)) throw error;
-      this.#parts.onSkipped(`${why}: ${error.message}`);
+      const { status = 0, s3Code } = refusalIn(error);
+      if (![403, 405, 501].includes(status) || WRONG_KEY_CODES.includes(s3Code)) throw error;
+      this.#parts.onSkipped(`${why}: ${messageOf(error)}`);
       return undefined;
     }
   }

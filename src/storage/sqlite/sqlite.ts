@@ -8,6 +8,7 @@
 
 import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
+import type { DetailsOf } from "../../base/error-details.ts";
 import { assert, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
@@ -92,7 +93,10 @@ function storageFailure(error: unknown, path: string): unknown {
 
 /** The error for a database that contains impossible values. */
 export function damaged(path: string, why: string): QdfsError {
-  return new QdfsError("DATA_DIR_UNUSABLE", `the database is damaged: ${path} (${why})`, { path, damaged: true });
+  return new QdfsError("DATA_DIR_UNUSABLE", `the database is damaged: ${path} (${why})`, {
+    path,
+    damaged: true,
+  } satisfies DetailsOf<"DATA_DIR_UNUSABLE">);
 }
 
 /**

@@ -3,7 +3,7 @@
  * makes our catalogue complete. The other one had listed only chosen heads, and a complete catalogue has these or later ones
  * (P20). So from then on, whoever reads our log to its end has seen all that the other log had at that time.
  */
-import { codeOf } from "../../base/errors.ts";
+import { ignoreFailure } from "../../base/errors.ts";
 import { ROOT } from "../../base/path.ts";
 import { pause } from "../../base/sleep.ts";
 import { type Bookmark, bookmarkAt, findBookmark, type Position, parsePosition } from "../../cluster/position.ts";
@@ -98,11 +98,7 @@ export class Bookmarks {
   async #follow(member: Member): Promise<void> {
     const { signal } = member.ended;
     while (!signal.aborted) {
-      try {
-        await this.#cover(member);
-      } catch (error) {
-        if (codeOf(error) === undefined) throw error;
-      }
+      await this.#cover(member).catch(ignoreFailure);
       await pause(this.#parts.runtime.timers, BOOKMARK_MS, signal);
     }
   }

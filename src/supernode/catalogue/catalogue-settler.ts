@@ -9,7 +9,7 @@
  * new appears in that replica's log. So the next settle is at a new ballot (Coordinator.settleAnew). It also ends the wait for
  * a value that only a former replica accepted, which nobody else will ever hold.
  */
-import { codeOf } from "../../base/errors.ts";
+import { codeOf, ignoreFailure } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { configurationOf, replicasOf } from "../../cluster/map.ts";
 import { QUORUM_PATIENCE_MS } from "../../limits.ts";
@@ -85,7 +85,7 @@ export class CatalogueSettler {
     const configuration = this.#configuration(pending);
     for (const node of this.#order([...candidate.reporters])) {
       const body = { read: { path: pending.path, want: Want.HEAD, version: 0 } };
-      const answer = await this.#nodes.call(node, configuration.number, body, QUORUM_PATIENCE_MS).catch(operatingFailure);
+      const answer = await this.#nodes.call(node, configuration.number, body, QUORUM_PATIENCE_MS).catch(ignoreFailure);
       const held = answer?.held;
       if (held) this.#catalogue.learn(pending.path, node, held.ballot, held.chosen, held.head);
       if (pending.headless !== candidate) return; // the head has arrived, or a newer ballot
@@ -119,9 +119,4 @@ function pauseMs({ tries }: PendingFile, hurried: boolean): number {
   if (tries === 0) return 0;
   const mostMs = hurried ? UNSETTLED_AFTER_MS : SETTLE_BACKOFF_MAX_MS;
   return Math.min(mostMs, UNSETTLED_AFTER_MS * 2 ** Math.min(tries - 1, 10));
-}
-
-/** Ignores the failure of one node, because another one is asked next. Rethrows bugs. */
-function operatingFailure(error: unknown): undefined {
-  if (codeOf(error) === undefined) throw error;
 }

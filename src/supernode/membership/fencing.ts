@@ -5,6 +5,7 @@
  * hold (CatchUp.enter), and votes.
  */
 
+import type { DetailsOf } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
@@ -48,7 +49,7 @@ export function fenceOf(map: ClusterMap, node: NodeNumber, adopted: ReadonlySet<
 /** @throws QdfsError CLUSTER_WAITING: the fence is not complete. The message says what an operator can do. */
 export function requireFence(node: Node, fence: Fence): void {
   if (!fence.isPossible || fence.waitsFor.length > 0)
-    throw new QdfsError("CLUSTER_WAITING", formatWaiting(node, fence), { moved: true });
+    throw new QdfsError("CLUSTER_WAITING", formatWaiting(node, fence), { moved: true } satisfies DetailsOf<"CLUSTER_WAITING">);
 }
 
 function formatWaiting({ number, grpc }: Node, { waitsFor, isPossible }: Fence): string {

@@ -17,7 +17,7 @@
  * signed map proves it. Otherwise this SuperNode goes on if as many DataNodes follow it as a recovery needs, and ends if they do
  * not.
  */
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { andList } from "../../base/text.ts";
@@ -177,9 +177,7 @@ function refusal(map: ClusterMap, { code, details: { generation, issued, flaw } 
 
 /** @throws QdfsError SUPERSEDED, DATA_DIR_UNUSABLE: the map of this DataNode proves that this SuperNode must end */
 async function requireNoProof(dataNode: ControlConnection, own: ClusterMap): Promise<void> {
-  const reply = await dataNode.getMap().catch((error) => {
-    if (codeOf(error) === undefined) throw error;
-  });
+  const reply = await dataNode.getMap().catch(ignoreFailure);
   const proof = reply && replacedBy(own, reply.map);
   if (proof !== undefined) throw proof;
 }

@@ -1,6 +1,8 @@
 /** The SuperNode's view of the DataNodes: the map, and a session to each. */
-import { codeOf } from "../../base/errors.ts";
+
+import { codeOf, ignoreFailure } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
+import { deadline, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
 import { NO_ADDRESS } from "../../cluster/map.ts";
@@ -65,16 +67,9 @@ export class DialedNodes implements Nodes {
 
   async callStarting(number: NodeNumber, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const { clock, timers } = this.#runtime;
-    const endMs = clock.monotonicMs() + RECONNECT_PATIENCE_MS;
-    for (;;) {
-      try {
-        return await this.call(number, 0, body, timeoutMs);
-      } catch (error) {
-        const mayReturn = codeOf(error) === "NODE_UNREACHABLE" && this.isUp(number) && clock.monotonicMs() < endMs;
-        if (!mayReturn) throw error;
-        await sleep(timers, RECONNECT_BASE_MS);
-      }
-    }
+    const on = (error: unknown): boolean => codeOf(error) === "NODE_UNREACHABLE" && this.isUp(number);
+    const policy = { limit: deadline(clock, RECONNECT_PATIENCE_MS), on, between: () => sleep(timers, RECONNECT_BASE_MS) };
+    return await retry(policy, () => this.call(number, 0, body, timeoutMs));
   }
 
   async newerMap(number: NodeNumber, timeoutMs: number): Promise<ClusterMap | undefined> {
@@ -91,11 +86,7 @@ export class DialedNodes implements Nodes {
     const { generation, version } = map;
     const body = { map: { generation, version, map: mapCodec.encode(map) } };
     const told = async (number: NodeNumber): Promise<void> => {
-      try {
-        await this.callStarting(number, body, QUORUM_PATIENCE_MS);
-      } catch (error) {
-        if (codeOf(error) === undefined) throw error;
-      }
+      await this.callStarting(number, body, QUORUM_PATIENCE_MS).catch(ignoreFailure);
     };
     await Promise.all(numbers.map(told));
   }

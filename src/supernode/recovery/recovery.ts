@@ -15,7 +15,7 @@
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
+import { again, backoff, deadline, retry } from "../../base/retry.ts";
 import { andList } from "../../base/text.ts";
 import { followNeed, GENERATION_MAX, openGeneration } from "../../cluster/generation.ts";
 import { isNewerMap } from "../../cluster/map.ts";
@@ -103,8 +103,12 @@ class Recovery {
 
   async run(): Promise<ClusterMap> {
     const { runtime, control, patienceMs, address } = this.#parts;
-    const endMs = runtime.clock.monotonicMs() + patienceMs;
-    for (;;) {
+    const between = (tries: number, failure: unknown): Promise<void> => {
+      this.#say(messageOf(failure));
+      // Jitter, so that two concurrent recoveries do not keep colliding.
+      return backoff(runtime, RECOVERY_RETRY_MS, RECOVERY_RETRY_MS)(tries);
+    };
+    return await retry({ limit: deadline(runtime.clock, patienceMs - RECOVERY_RETRY_MS), between }, async () => {
       await this.#findMaps();
       const newest = this.#newest;
       if (newest !== undefined) refuseOlderServer(newest, "this SuperNode", STORE_LEVEL);
@@ -118,12 +122,8 @@ class Recovery {
         runtime.log.info("the cluster map is recovered", { generation: map.generation, mapVersion: map.version });
         return map;
       }
-      if (runtime.clock.monotonicMs() + RECOVERY_RETRY_MS > endMs) throw this.#failure();
-      this.#say(this.#failure().message);
-      // Jitter, so that two concurrent recoveries do not keep colliding.
-      const pauseMs = RECOVERY_RETRY_MS * (0.5 + runtime.random.unit() / 2);
-      await sleep(runtime.timers, pauseMs);
-    }
+      return again(this.#failure());
+    });
   }
 
   /** Asks all known DataNodes for their maps, and then those that these maps name, until there are no new ones. */

@@ -1,5 +1,7 @@
 /** How a SuperNode asks to be a member of a cluster. Any member passes the request on to the leader (members.ts). */
+import { detailsOf } from "../../base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { again, deadline, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { KEEP_VERSIONS_MAX, type Retention } from "../../cluster/retention.ts";
@@ -60,25 +62,27 @@ export async function joinMembers(applying: Applying): Promise<JoinSuperNodeRepl
  */
 export async function askInTurn<T>(asking: Asking, ask: (address: string) => Promise<T>): Promise<T> {
   const { runtime, addresses, patienceMs, isOver } = asking;
-  const endMs = runtime.clock.monotonicMs() + patienceMs;
-  for (let tries = 1; ; tries += 1) {
+  const between = async (tries: number, failure: unknown): Promise<void> => {
+    // A short wait is normal when servers start together.
+    if (tries % 20 === 8) runtime.log.warn(`still waiting: ${messageOf(failure)}`);
+    await sleep(runtime.timers, LEAD_MS / 2);
+    if (isOver?.()) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");
+  };
+  return await retry<T>({ limit: deadline(runtime.clock, patienceMs), between }, async () => {
     const causes: string[] = [];
-    let unreached: QdfsError | undefined;
+    let unreached: unknown;
     for (const address of addresses) {
       try {
         return await ask(address);
       } catch (error) {
-        if (error instanceof QdfsError && error.details.isSilent === true) unreached = error;
+        if (detailsOf(error, "WRONG_STATE").isSilent) unreached = error;
         else if (!UNDECIDED.has(codeOf(error))) throw error;
         causes.push(messageOf(error));
       }
     }
-    const why = unreached?.message ?? `no SuperNode that leads has answered (${causes.join("; ")})`;
-    if (runtime.clock.monotonicMs() >= endMs) throw unreached ?? new QdfsError("CLUSTER_UNREACHABLE", why, { causes });
-    if (tries % 20 === 8) runtime.log.warn(`still waiting: ${why}`); // a short wait is normal when servers start together
-    await sleep(runtime.timers, LEAD_MS / 2);
-    if (isOver?.()) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");
-  }
+    const why = `no SuperNode that leads has answered (${causes.join("; ")})`;
+    return again(unreached ?? new QdfsError("CLUSTER_UNREACHABLE", why, { causes }));
+  });
 }
 
 function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs }: Retention): RetentionFlags {

@@ -1,4 +1,5 @@
 /** The leader admits and removes SuperNodes, and changes the voters to match (P29). */
+import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
 import { parseAddress } from "../../base/units.ts";
@@ -142,7 +143,7 @@ export class Members {
       await connection.getMap();
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      if (error.details.diskId === diskId) return;
+      if (detailsOf(error, "CLUSTER_WAITING").diskId === diskId) return;
       if (codeOf(error) !== "CLUSTER_WAITING") why = messageOf(error);
       isSilent = codeOf(error) === "CLUSTER_UNREACHABLE";
     } finally {
@@ -151,7 +152,7 @@ export class Members {
     const advice = "Check its --host and --advertise, and that a firewall lets both of its ports through";
     throw new QdfsError("WRONG_STATE", `the leader cannot reach the new SuperNode at ${address} (${why}). ${advice}`, {
       isSilent,
-    });
+    } satisfies DetailsOf<"WRONG_STATE">);
   }
 
   /**

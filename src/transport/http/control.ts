@@ -4,6 +4,7 @@
  */
 
 import { isSuperNode } from "../../access/server-names.ts";
+import type { DetailsOf } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { formatDuration } from "../../base/units.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, CONTROL_REPLY_BYTES_MAX, MIB } from "../../limits.ts";
@@ -91,7 +92,10 @@ class Connection {
       const { reason, isUntrusted } = httpFailure(error);
       const why = error instanceof HttpTimeout ? `timed out after ${formatDuration(error.afterMs)}` : reason;
       const address = this.#address;
-      throw new QdfsError("CLUSTER_UNREACHABLE", `no server answers at ${address}: ${why}`, { address, isUntrusted });
+      throw new QdfsError("CLUSTER_UNREACHABLE", `no server answers at ${address}: ${why}`, {
+        address,
+        isUntrusted,
+      } satisfies DetailsOf<"CLUSTER_UNREACHABLE">);
     }
   }
 

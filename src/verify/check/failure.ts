@@ -1,5 +1,6 @@
 /** What a checker learns from the failure of a change. */
-import { codeOf, type ErrorCode, isDefinite, QdfsError } from "../../base/errors.ts";
+import { detailsOf } from "../../base/error-details.ts";
+import { codeOf, type ErrorCode, isDefinite } from "../../base/errors.ts";
 import type { RecordedOperation, Refusal } from "./history.ts";
 
 const REFUSALS: Partial<Readonly<Record<ErrorCode, Refusal>>> = {
@@ -15,6 +16,5 @@ export function failedChange(error: unknown): FailedChange {
   const code = codeOf(error) ?? "BUG";
   const refusal = REFUSALS[code];
   if (refusal === undefined) return { outcome: isDefinite(code) ? "fail" : "unknown", version: null };
-  const version = error instanceof QdfsError ? error.details.version : null;
-  return { outcome: "fail", refusal, version: typeof version === "number" ? version : null };
+  return { outcome: "fail", refusal, version: detailsOf(error).version ?? null };
 }

@@ -1,6 +1,6 @@
 /** DataNodes that leave during a run: they are drained, removed, declared dead, or down for so long that they are replaced. */
 
-import { codeOf } from "../../base/errors.ts";
+import { codeOf, ignoreFailure } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
@@ -156,9 +156,7 @@ export class Departures {
       commits,
       ...sizes,
     };
-    superHost.control?.heartbeat(said, { address: "", node: 0 }).catch((error) => {
-      if (codeOf(error) === undefined) throw error;
-    });
+    superHost.control?.heartbeat(said, { address: "", node: 0 }).catch(ignoreFailure);
   }
 
   /** `done` gets undefined, or the code of a final refusal. */

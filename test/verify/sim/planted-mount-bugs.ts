@@ -134,7 +134,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     114,
     "mount/catalogue.ts",
     'if (page.incomplete === "") return page;',
-    "if (tries >= 0) return page;",
+    "if (page.entries.length >= 0) return page;",
   ),
   bug(
     "listed-nodes-kept",

@@ -1,6 +1,6 @@
 /** One run of `qdfs chaos` in its own directory: starts the processes and clients, writes the history, ends everything. */
 import { join } from "node:path";
-import { codeOf, QdfsError } from "../../../base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../../base/errors.ts";
 import { formatDuration, formatMany } from "../../../base/units.ts";
 import { type Client, connect } from "../../../client/connect.ts";
 import { CLUSTER_START_MS } from "../../../limits.ts";
@@ -83,7 +83,7 @@ export class ChaosRun {
         incidents: () => this.#cluster.incidents,
       });
     } finally {
-      await Promise.all(clients.map((client) => client.close().catch(ignoreOperatingFailure)));
+      await Promise.all(clients.map((client) => client.close().catch(ignoreFailure)));
       await this.#cluster.stop();
       this.#history.close();
       this.#servers.close();
@@ -110,8 +110,4 @@ export class ChaosRun {
   #elapsed(): string {
     return formatDuration(performance.now() - this.#startedMs).padStart(12);
   }
-}
-
-function ignoreOperatingFailure(error: unknown): void {
-  if (codeOf(error) === undefined) throw error;
 }
