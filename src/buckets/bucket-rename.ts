@@ -1,12 +1,11 @@
 /** A bucket's settings belong to its name. They stay behind when its directory is renamed. */
+
 import { QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { bucketName, policyName } from "../base/register-name.ts";
 import { andList } from "../base/text.ts";
 import type { Client } from "../client/client.ts";
-import { levelOf, OBJECTS_LEVEL } from "../cluster/format-level.ts";
-import { storeLevelOf } from "../cluster/store-level.ts";
-import { POLICY_LEVEL } from "./policy/policies.ts";
+import { hasFeature } from "../cluster/features.ts";
 import { type BucketSettings, decodeSettings } from "./settings.ts";
 
 /**
@@ -17,8 +16,8 @@ export async function checkBucketRename(client: Client, directory: Path): Promis
   if (!/^\/[^/]+$/.test(directory)) return undefined;
   // Older DataNodes know neither register. Any read brings the client's map up to date if a level has risen.
   await client.head(directory);
-  const stored = levelOf(client.map) >= OBJECTS_LEVEL ? await client.head(bucketName(directory)) : undefined;
-  const policy = storeLevelOf(client.map) >= POLICY_LEVEL ? await client.head(policyName(directory)) : undefined;
+  const stored = hasFeature(client.map, "objects") ? await client.head(bucketName(directory)) : undefined;
+  const policy = hasFeature(client.map, "bucketPolicies") ? await client.head(policyName(directory)) : undefined;
   const settings = stored && decodeSettings((await client.read(bucketName(directory))).bytes);
   const protection = named({
     "object lock": settings?.objectLock,

@@ -19,8 +19,7 @@ import { shellCommand } from "../base/shell.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
 import type { NamesOptions, VersionId } from "../client/objects.ts";
-import { VERSIONS_LEVEL } from "../cluster/format-level.ts";
-import { storeLevelOf } from "../cluster/store-level.ts";
+import { hasFeature } from "../cluster/features.ts";
 import type { Periods } from "../cluster/versioning.ts";
 import { SETTINGS_KNOWN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
@@ -118,7 +117,7 @@ export class Buckets {
   #stored(name: string): StoredValue<BucketSettings> {
     const encode = async (settings: BucketSettings): Promise<Uint8Array> => {
       const { bytes, isPacked } = encodeSettings(settings);
-      if (isPacked) await this.#client.requireStoreLevel(1, "a bucket can have so many rules");
+      if (isPacked) await this.#client.requireFeature("packedBucketSettings", "a bucket can have so many rules");
       return bytes;
     };
     return new StoredValue(this.#client, bucketName(`/${name}`), { encode, decode: decodeSettings });
@@ -195,7 +194,7 @@ export class Buckets {
         },
       );
     if ((await this.#directory(name)) !== undefined) throw alreadyOwned(name);
-    if (hasLock) await this.#requireLevel();
+    if (hasLock) await this.#requireVersioning();
     const left = await this.#stored(name).read();
     const settings = await this.#firstSettings(name, left?.value, hasLock);
     try {
@@ -260,14 +259,14 @@ export class Buckets {
    * @throws BucketError NoSuchBucket; QdfsError WRONG_STATE: some DataNodes are too old
    */
   async changeEverywhere(name: string, changed: Change, by: string): Promise<BucketSettings> {
-    await this.#requireLevel();
+    await this.#requireVersioning();
     const after = await this.change(name, changed, by);
     await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
     return after;
   }
 
-  async #requireLevel(): Promise<void> {
-    await this.#client.requireLevel(VERSIONS_LEVEL, "a bucket can have versions, locks and lifecycle rules");
+  async #requireVersioning(): Promise<void> {
+    await this.#client.requireFeature("versioning", "a bucket can have versions, locks and lifecycle rules");
   }
 
   /** Other gateways see the change within a second. @throws BucketError NoSuchBucket, InvalidRequest: too many rules */
@@ -306,7 +305,8 @@ export class Buckets {
     const marker = markerOf(`/${name}`);
     const notEmpty = new BucketError("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
     if (await this.hasVersions(settings.versioned, marker, marker)) throw notEmpty;
-    const policy = storeLevelOf(this.#client.map) > 0 && (await currentVersion({ client: this.#client }, policyName(`/${name}`)));
+    const policy =
+      hasFeature(this.#client.map, "bucketPolicies") && (await currentVersion({ client: this.#client }, policyName(`/${name}`)));
     await this.#abortUploads(marker);
     for (const register of [bucketName(`/${name}`), marker]) await this.#removeIfThere(register, { by });
     this.#settings.forget(name);

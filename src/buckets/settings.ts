@@ -235,7 +235,7 @@ export function decodeSettings(bytes: Uint8Array): BucketSettings {
 }
 
 /**
- * `isPacked`: they need store level 1.
+ * `isPacked`: they need the feature `packedBucketSettings`.
  * @throws BucketError InvalidRequest: DataNodes read only the inline bytes of the register
  */
 export function encodeSettings(settings: BucketSettings): { readonly bytes: Uint8Array; readonly isPacked: boolean } {

@@ -5,8 +5,9 @@ import { QdfsError } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import { ROOT } from "../base/path.ts";
 import { checkedDirectory, checkedName, markerOf } from "../base/register-name.ts";
+import type { Feature } from "../cluster/features.ts";
 import { requireMember } from "../cluster/leave.ts";
-import { STORAGE_LEVEL, validateStorage } from "../cluster/storage-plan.ts";
+import { validateStorage } from "../cluster/storage-plan.ts";
 import { requireMembersKnow } from "../cluster/store-level.ts";
 import type { KnownAccount, Observations } from "../doctor/observations.ts";
 import type { NamedChunk } from "../wire/extents.ts";
@@ -50,7 +51,7 @@ import { remove } from "./files/change.ts";
 import { readChunkAt } from "./files/chunk-at.ts";
 import { ChunkUpload } from "./files/chunk-upload.ts";
 import { copy } from "./files/copy.ts";
-import { requireEncryption, requireLevel, requireStoreLevel } from "./files/format.ts";
+import { requireEncryption, requireFeature } from "./files/format.ts";
 import { type FoundFile, get, readWhole } from "./files/get.ts";
 import { Leases } from "./files/leases.ts";
 import { isIncomplete, Listing, type ListingOptions } from "./files/listing.ts";
@@ -171,13 +172,6 @@ export class Client implements FileClient {
   async refreshMap(): Promise<ClusterMap> {
     await this.#ports.holder.refresh();
     return this.map;
-  }
-
-  /**
-   * Checks the cluster's format level. `what` starts the error message. @throws QdfsError WRONG_STATE: some DataNodes are too old
-   */
-  async requireLevel(level: number, what: string): Promise<void> {
-    await requireLevel(this.#ports, level, what);
   }
 
   async put(path: string, content: Content, options: ObjectPutOptions = {}): Promise<PutResult> {
@@ -393,7 +387,7 @@ export class Client implements FileClient {
   async setStorage(storage: SetStorageRequest): Promise<SetStorageReply> {
     validateStorage(storage);
     await this.#ports.holder.refreshAnew();
-    requireMembersKnow(this.map, STORAGE_LEVEL, "the storage can be set"); // an older SuperNode does not know the call
+    requireMembersKnow(this.map, "erasureCoding", "the storage can be set"); // an older SuperNode does not know the call
     return await command(this.#ports, (server, ticket) => server.setStorage({ ...storage, ticket }));
   }
 
@@ -458,13 +452,14 @@ export class Client implements FileClient {
   }
 
   /**
-   * Called before something is written that older servers would lose (P45). Raises the store level unless it is in force, after
-   * which no server can go back to an older release. `what` begins the refusal, as in "a bucket can have a policy".
+   * Called before something is written that older servers would lose (P45). Checks that the feature may be used, and raises
+   * the store level if the feature needs that, after which no server can go back to an older release.
+   * `what` begins the error message, as in "a bucket can have a policy".
    * `reachMs`: how long to look for a SuperNode.
    * @throws QdfsError WRONG_STATE: a server must be upgraded first; CLUSTER_UNREACHABLE, ACCESS_DENIED
    */
-  async requireStoreLevel(level: number, what: string, reachMs?: number): Promise<void> {
-    await requireStoreLevel(this.#ports, level, what, reachMs);
+  async requireFeature(feature: Feature, what: string, reachMs?: number): Promise<void> {
+    await requireFeature(this.#ports, feature, what, reachMs);
   }
 
   /**

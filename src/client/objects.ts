@@ -21,9 +21,9 @@ export interface ObjectPutOptions extends PutOptions {
   readonly headers?: () => Readonly<Record<string, string>>;
   /** The id of the file that this version continues (`fileIdOf`). Default: it is a new file. */
   readonly fileId?: string;
-  /** With `ifVersion`: the new version takes the place of that one, unless something keeps it (P49). Needs REPLACING_LEVEL. */
+  /** With `ifVersion`: the new version replaces that one, unless something keeps it (P49). Needs `replacingVersions`. */
   readonly replaces?: boolean;
-  /** The put only appends to a file that is still open, so the history drops its version first (P49). Needs REPLACING_LEVEL. */
+  /** The put only appends to an open file, so the history drops its version first (P49). Needs `replacingVersions`. */
   readonly unclosed?: boolean;
 }
 

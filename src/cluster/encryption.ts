@@ -3,16 +3,14 @@
  * is marked so when a client first relies on encryption. A directory is encrypted from its creation or never, so a member cannot
  * become unencrypted. The functions here are pure.
  */
+
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
 import { renumbered } from "./moves.ts";
 import { standingOf } from "./standing.ts";
-import { requireMembersKnow, serversBelow, withStoreLevel } from "./store-level.ts";
-
-/** The store level of `ClusterMap.encrypted`. */
-const ENCRYPTION_LEVEL = 1;
+import { requireMembersKnow, serversWithout, withFeature } from "./store-level.ts";
 
 /** The DataNodes whose directories are unencrypted, including those that are down or draining, but not those declared dead. */
 function unencryptedMembers({ nodes }: ClusterMap): readonly Node[] {
@@ -21,7 +19,7 @@ function unencryptedMembers({ nodes }: ClusterMap): readonly Node[] {
 
 /** @throws QdfsError WRONG_STATE: a member is not encrypted, or too old to tell */
 export function requireMembersEncrypted(map: ClusterMap): void {
-  requireMembersKnow(map, ENCRYPTION_LEVEL, "clients can ask for encryption");
+  requireMembersKnow(map, "encryption", "clients can ask for encryption");
   const names = unencryptedMembers(map).map(({ number }) => nodeName(number));
   if (names.length === 0) return;
   const why = `clients can ask for encryption once all DataNodes are encrypted, and ${andList(names)} ${names.length === 1 ? "is" : "are"} not`;
@@ -38,12 +36,12 @@ export function requireMembersEncrypted(map: ClusterMap): void {
 export function withEncryption(map: ClusterMap): ClusterMap {
   if (map.encrypted) return map;
   requireMembersEncrypted(map);
-  return { ...withStoreLevel(map, ENCRYPTION_LEVEL), encrypted: true, partitions: map.partitions.map(renumbered) };
+  return { ...withFeature(map, "encryption"), encrypted: true, partitions: map.partitions.map(renumbered) };
 }
 
 /** Whether `withEncryption` would change the map. */
 export function canRequireEncryption(map: ClusterMap): boolean {
-  return !map.encrypted && unencryptedMembers(map).length === 0 && serversBelow(map, ENCRYPTION_LEVEL).length === 0;
+  return !map.encrypted && unencryptedMembers(map).length === 0 && serversWithout(map, "encryption").length === 0;
 }
 
 /** @throws QdfsError NOT_ALLOWED */

@@ -3,18 +3,14 @@
  * program drops the fields that it does not know when it changes a file, and the chunks that they name are then deleted. So the
  * level rises only when every member can write the next one, and never falls. Pure.
  */
+
 import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
+import { highestLevel } from "./features.ts";
 import { renumbered } from "./moves.ts";
 import { standingOf } from "./standing.ts";
 
 /** The highest level that this program reads and writes. */
-export const FORMAT_LEVEL = 4;
-/** The level from which files can share chunks, and a version can have several extents. */
-export const SHARING_LEVEL = 2;
-/** The level from which names are kept exactly, and versions have headers: what S3 needs. */
-export const OBJECTS_LEVEL = 3;
-/** The level from which a bucket can keep every version, and single versions can be discarded. */
-export const VERSIONS_LEVEL = 4;
+export const FORMAT_LEVEL = highestLevel("format");
 
 /**
  * The level in force, at least 1. Nothing of a higher level may be written. But this program must read every level that it knows,

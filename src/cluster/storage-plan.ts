@@ -1,4 +1,5 @@
 /** The space cost and fault tolerance of a storage policy, and which cluster changes an erasure code rules out. Pure. */
+
 import { QdfsError } from "../base/errors.ts";
 import { formatMany } from "../base/units.ts";
 import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../limits.ts";
@@ -7,10 +8,8 @@ import { isCode } from "../wire/stripe.ts";
 import { countDomains, type Domain, domainOf, fillablePlaces, largestDomain, whyCodeDoesNotFit } from "./domains.ts";
 import { withHolders } from "./holders.ts";
 import { type Code, DROP_COPIES_AFTER_MS, formatCode, isSameCode, shardHoldersOf } from "./storage.ts";
-import { withStoreLevel } from "./store-level.ts";
+import { withFeature } from "./store-level.ts";
 
-/** The store level that knows `ClusterMap.storage`. */
-export const STORAGE_LEVEL = 1;
 export const DROP_COPIES_AFTER_MS_MAX = 365 * 24 * 3_600_000;
 
 type Wish = Pick<SetStorageRequest, "k" | "m" | "dropCopiesAfterMs">;
@@ -41,7 +40,7 @@ export function withStorage(map: ClusterMap, wish: Wish): ClusterMap {
   const why = map.partitions.length === 0 ? map.waitingFor : whyCodeDoesNotFit(map, wish);
   if (why !== undefined)
     throw new QdfsError("CLUSTER_WAITING", `${why}; nothing was changed`, { need: k + m, got: fillablePlaces(map, wish) });
-  return withHolders({ ...withStoreLevel(map, STORAGE_LEVEL), storage: { k, m, dropCopiesAfterMs, holders: [] } });
+  return withHolders({ ...withFeature(map, "erasureCoding"), storage: { k, m, dropCopiesAfterMs, holders: [] } });
 }
 
 /**

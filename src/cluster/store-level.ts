@@ -3,7 +3,7 @@
  * neither, and pass over fields that they do not know. Level 0 has no such fields. Pure.
  *
  * The level rises when a feature first needs it, so until then the servers can go back to the release before.
- * A new feature calls `requireStoreLevel` of the client, or `withStoreLevel` within a change of the map, before it writes.
+ * features.ts lists which feature needs which level.
  */
 
 import { QdfsError } from "../base/errors.ts";
@@ -11,18 +11,13 @@ import { nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import type { SuperNodeMember } from "../wire/messages.ts";
 import { type ClusterMap, type Node, Standing } from "../wire/messages.ts";
+import { highestLevel, levelFor, type StoreFeature } from "./features.ts";
 import { renumbered } from "./moves.ts";
 import { standingOf } from "./standing.ts";
 import { superNodeName } from "./supernodes.ts";
 
 /** The highest store level that this program knows. */
-export const STORE_LEVEL = 2;
-/** The store level from which versions can have a file ID, an owner and a claim, and attributes can be set one by one. */
-export const FILE_SYSTEM_LEVEL = 1;
-/** The store level from which a file can have leases, which mounts use for `flock` and `fcntl`. */
-export const LEASE_LEVEL = 2;
-/** The store level from which a put can replace the current version instead of adding one (P49). */
-export const REPLACING_LEVEL = 2;
+export const STORE_LEVEL = highestLevel("storeLevel");
 
 /** The store level in force, given a map; or the highest level that a server supports, given the server or its message. */
 export function storeLevelOf({ storeLevel = 0 }: { readonly storeLevel?: number | undefined }): number {
@@ -32,7 +27,7 @@ export function storeLevelOf({ storeLevel = 0 }: { readonly storeLevel?: number 
 /**
  * The names of the servers that do not know this level. Those that are down count with their last report. The dead do not return.
  */
-export function serversBelow({ nodes, members = [] }: ClusterMap, level: number): readonly string[] {
+function serversBelow({ nodes, members = [] }: ClusterMap, level: number): readonly string[] {
   const isBelow = (server: Node | SuperNodeMember): boolean => storeLevelOf(server) < level;
   return [
     ...members.filter(isBelow).map(({ number }) => superNodeName(number)),
@@ -40,11 +35,20 @@ export function serversBelow({ nodes, members = [] }: ClusterMap, level: number)
   ];
 }
 
+/** The names of the servers that must be upgraded before the feature can be used. */
+export function serversWithout(map: ClusterMap, feature: StoreFeature): readonly string[] {
+  return serversBelow(map, levelFor(feature));
+}
+
 /**
- * Throws unless all servers support this store level. `what` begins the message, as in "a bucket can have a policy".
+ * Throws unless all servers support the feature. `what` begins the message, as in "a bucket can have a policy".
  * @throws QdfsError WRONG_STATE: a member is too old
  */
-export function requireMembersKnow(map: ClusterMap, level: number, what: string): void {
+export function requireMembersKnow(map: ClusterMap, feature: StoreFeature, what: string): void {
+  requireMembersAt(map, levelFor(feature), what);
+}
+
+function requireMembersAt(map: ClusterMap, level: number, what: string): void {
   const names = serversBelow(map, level);
   if (names.length === 0) return;
   const why = `${what} once all servers know store level ${level}`;
@@ -63,8 +67,13 @@ export function withStoreLevel(map: ClusterMap, level: number): ClusterMap {
       "WRONG_STATE",
       `this needs store level ${level}, and the SuperNode knows level ${STORE_LEVEL}. Upgrade it`,
     );
-  requireMembersKnow(map, level, "this is possible");
+  requireMembersAt(map, level, "this is possible");
   return { ...map, storeLevel: level, partitions: map.partitions.map(renumbered) };
+}
+
+/** The map in which the feature may be used. @throws QdfsError WRONG_STATE: a member is too old */
+export function withFeature(map: ClusterMap, feature: StoreFeature): ClusterMap {
+  return withStoreLevel(map, levelFor(feature));
 }
 
 /** Whether `withStoreLevel` would raise the level. */

@@ -5,8 +5,6 @@
 import type { ClusterMap, StatusReply, SuperNodeMember } from "../wire/messages.ts";
 
 export const SUPERNODES_MAX = 5;
-/** The store level that members need (P45). An older DataNode would drop them from a map that it hands on. */
-export const MEMBERS_LEVEL = 1;
 /** The SuperNode that founds a cluster, or recovers it. */
 export const FIRST_SUPERNODE = 1;
 /** Exceeds the number of SuperNodes that join without one of the other members hearing of it. */

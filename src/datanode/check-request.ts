@@ -6,9 +6,10 @@ import { checksumOf } from "../base/checksum.ts";
 import { QdfsError } from "../base/errors.ts";
 import { nodeName, type Path } from "../base/ids.ts";
 import { checkedName, fileOf, isArchivedName, isMarker, isOwn, isUpload } from "../base/register-name.ts";
+import { hasFeature, levelFor, type StoreFeature } from "../cluster/features.ts";
 import { GENERATION_MAX } from "../cluster/generation.ts";
 import { isReplica, partitionOf } from "../cluster/map.ts";
-import { FILE_SYSTEM_LEVEL, LEASE_LEVEL, olderServerError, REPLACING_LEVEL, storeLevelOf } from "../cluster/store-level.ts";
+import { olderServerError } from "../cluster/store-level.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,
@@ -167,14 +168,12 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
   if (!ID.test(mutate.operation.random)) throw bad("an operation id must have 16 hex digits");
   if (mutate.operation.stamp < 1) throw bad("the stamp of an operation must be at least 1");
   if (mutate.attempt < 1) throw bad("the number of an attempt must be at least 1");
-  if (usesFileSystemLevel(mutate)) {
+  if (usesFileSystem(mutate)) {
     if (isOwn(mutate.path)) throw bad("only files and directories have ids, owners and claims");
-    if (storeLevelOf(map) < FILE_SYSTEM_LEVEL)
-      throw new QdfsError("WRONG_STATE", `this change needs store level ${FILE_SYSTEM_LEVEL}: call RaiseStoreLevel first`);
+    checkFeature(map, "fileSystem", "this change");
     checkClaim(claimIn(mutate), mutate.path);
   }
-  if ((mutate.put?.replaces || mutate.put?.unclosed) && storeLevelOf(map) < REPLACING_LEVEL)
-    throw new QdfsError("WRONG_STATE", `this change needs store level ${REPLACING_LEVEL}: call RaiseStoreLevel first`);
+  if (mutate.put?.replaces || mutate.put?.unclosed) checkFeature(map, "replacingVersions", "this change");
   if (mutate.remove?.moved?.to) checkedName(mutate.remove.moved.to);
   if ((mutate.fence?.length ?? 0) > LEASES_MAX) throw bad(`a change can depend on at most ${LEASES_MAX} leases`);
   if (mutate.lease) checkLease(mutate.lease, mutate.path, map);
@@ -192,7 +191,12 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
     throw bad("a mutation must put, remove, restore, copy, amend or discard, or set attributes, a claim or a lease");
 }
 
-function usesFileSystemLevel({ put, remove, copy, attributes, claim }: Mutate): boolean {
+function checkFeature(map: ClusterMap, feature: StoreFeature, what: string): void {
+  if (!hasFeature(map, feature))
+    throw new QdfsError("WRONG_STATE", `${what} needs store level ${levelFor(feature)}: call RaiseStoreLevel first`);
+}
+
+function usesFileSystem({ put, remove, copy, attributes, claim }: Mutate): boolean {
   const isInPut = put && (put.version.fileId || put.version.owner || put.version.claim);
   return Boolean(isInPut || remove?.noTrash || remove?.moved || copy?.move || attributes || claim);
 }
@@ -210,8 +214,7 @@ function checkClaim(claim: Claim | undefined, path: Path): void {
 }
 
 function checkLease({ lease, evicted }: SetLease, path: Path, map: ClusterMap): void {
-  if (storeLevelOf(map) < LEASE_LEVEL)
-    throw new QdfsError("WRONG_STATE", `a lease needs store level ${LEASE_LEVEL}: call RaiseStoreLevel first`);
+  checkFeature(map, "leases", "a lease");
   if (isOwn(path) || isMarker(path) || fileOf(path) !== path) throw bad("only files have leases");
   if (!ID.test(lease.id) || !ID.test(lease.fileId)) throw bad("the ids of a lease and of its file must have 16 hex digits");
   if (lease.serial < 1 || !Number.isSafeInteger(lease.serial)) throw bad("the serial of a lease must be from 1 to 2^53 - 1");

@@ -2,11 +2,12 @@
  * `flock` and `fcntl` locks that hold across mounts. This class finds the locks of a file (file-locks.ts), lets programs wait for
  * them, and falls back to local locks where the cluster cannot keep leases.
  */
+
 import { codeOf, messageOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { several } from "../base/parallel.ts";
 import { Pauses, pause } from "../base/sleep.ts";
-import { LEASE_LEVEL, storeLevelOf } from "../cluster/store-level.ts";
+import { hasFeature } from "../cluster/features.ts";
 import { FILES_IN_FLIGHT, LEASE_MS } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
@@ -257,16 +258,16 @@ export class Locks implements LockCalls {
     const { client, clock } = this.#tree.ports;
     const refused = this.#refused && clock.monotonicMs() - this.#refused.atMs < LOCAL_FOR_MS ? this.#refused : undefined;
     if (refused?.isDenied) return false;
-    if (storeLevelOf(client.map) >= LEASE_LEVEL) return true;
+    if (hasFeature(client.map, "leases")) return true;
     if (refused !== undefined) return false;
     try {
-      if (mayRaise) await client.requireStoreLevel(LEASE_LEVEL, "locks hold across mounts", RAISE_REACH_MS);
+      if (mayRaise) await client.requireFeature("leases", "locks hold across mounts", RAISE_REACH_MS);
       else await client.refreshMap();
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#keepLocal(error, false);
     }
-    return storeLevelOf(client.map) >= LEASE_LEVEL;
+    return hasFeature(client.map, "leases");
   }
 
   #keepLocal(error: unknown, isDenied: boolean): void {

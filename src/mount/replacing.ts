@@ -1,7 +1,9 @@
 /** Finds out whether the cluster can replace versions (P49), and raises its store level when a mount first needs that. */
+
 import { codeOf } from "../base/errors.ts";
 import type { Client } from "../client/client.ts";
-import { REPLACING_LEVEL, serversBelow, storeLevelOf } from "../cluster/store-level.ts";
+import { hasFeature } from "../cluster/features.ts";
+import { serversWithout } from "../cluster/store-level.ts";
 import type { Clock, Runtime } from "../ports.ts";
 
 /** Timeout for reaching a SuperNode. A close works without one, so it waits only briefly and retries rarely. */
@@ -24,9 +26,9 @@ export class Replacing {
 
   /** Whether a commit can replace a version. False if a server is too old or no SuperNode answers; commits then add versions. */
   async isPossible(): Promise<boolean> {
-    const isInForce = (): boolean => storeLevelOf(this.#client.map) >= REPLACING_LEVEL;
+    const isInForce = (): boolean => hasFeature(this.#client.map, "replacingVersions");
     if (isInForce()) return true;
-    const older = serversBelow(this.#client.map, REPLACING_LEVEL);
+    const older = serversWithout(this.#client.map, "replacingVersions");
     if (older.length > 0 && !this.#hasWarned) {
       this.#hasWarned = true;
       this.#log.warn("one save can make several versions until all servers are upgraded", { older: older.join(",") });
@@ -41,7 +43,7 @@ export class Replacing {
 
   async #raise(): Promise<void> {
     try {
-      await this.#client.requireStoreLevel(REPLACING_LEVEL, "a save can replace its own version", REACH_MS);
+      await this.#client.requireFeature("replacingVersions", "a save can replace its own version", REACH_MS);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#notBeforeMs = this.#clock.monotonicMs() + RETRY_MS;

@@ -5,6 +5,7 @@ import { formatDuration, formatPhi, formatSize } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
+import { hasFeature } from "../cluster/features.ts";
 import { asReported, lacksShards, type ObservedMap, withHealth } from "../cluster/health.ts";
 import { hostOf, isLocalOnly } from "../cluster/hosts.ts";
 import { replicasOf } from "../cluster/map.ts";
@@ -227,7 +228,7 @@ function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): 
       shardBytes: heartbeat?.storage?.shardBytes ?? 0,
       rebuiltBytes: heartbeat?.storage?.rebuiltBytes ?? 0,
       health: map.health?.get(node.number),
-      mayHoldShards: possibleHolders?.has(node.number) ?? storeLevelOf(map) > 0,
+      mayHoldShards: possibleHolders?.has(node.number) ?? hasFeature(map, "erasureCoding"),
     };
   });
 }

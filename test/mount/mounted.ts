@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { sleep } from "../../src/base/sleep.ts";
 import type { Client } from "../../src/client/client.ts";
-import { FILE_SYSTEM_LEVEL } from "../../src/cluster/store-level.ts";
 import { MIB } from "../../src/limits.ts";
 import { mount } from "../../src/mount/mount.ts";
 import type { FileSystem, MountOptions } from "../../src/mount/types.ts";
@@ -70,7 +69,7 @@ export class Stage {
     const machine = async (name: string): Promise<Machine> => {
       const cache = openChunkCache(undefined, { memoryBytes: MIB, diskBytes: 0 }, cluster.runtime.log);
       const client = await cluster.client(name, TIMEOUT_MS, cache);
-      await cluster.until(client.requireStoreLevel(FILE_SYSTEM_LEVEL, "it can be mounted"));
+      await cluster.until(client.requireFeature("fileSystem", "it can be mounted"));
       return { name, client };
     };
     return { cluster, a: await machine("a"), b: await machine("b"), client: await cluster.client() };

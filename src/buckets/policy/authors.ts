@@ -2,17 +2,18 @@
  * A policy grants with the rights of its author, the S3 key that stored it. This file finds the policies whose author is gone,
  * and gives policies a new author when the key of `qdfs up` is replaced.
  */
+
 import { codeOf } from "../../base/errors.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/client.ts";
-import { storeLevelOf } from "../../cluster/store-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import type { Runtime } from "../../ports.ts";
 import { BucketError } from "../bucket-error.ts";
 import { Buckets } from "../buckets.ts";
 import { S3Keys } from "../s3-keys.ts";
 import type { Caller } from "./decide.ts";
-import { isAuthor, POLICY_LEVEL, Policies, type StoredPolicy } from "./policies.ts";
+import { isAuthor, Policies, type StoredPolicy } from "./policies.ts";
 
 type Ports = Pick<Runtime, "clock" | "timers" | "random">;
 
@@ -29,7 +30,7 @@ export interface LapsedPolicy {
 
 /** Sorted by bucket. Policies that this version cannot parse are left out. */
 async function allPolicies(client: Client, runtime: Ports): Promise<readonly (readonly [string, StoredPolicy])[]> {
-  if (storeLevelOf(await client.refreshMap()) < POLICY_LEVEL) return [];
+  if (!hasFeature(await client.refreshMap(), "bucketPolicies")) return [];
   const buckets = new Buckets(client, runtime);
   const policies = new Policies(client, runtime, buckets);
   const found: [string, StoredPolicy][] = [];

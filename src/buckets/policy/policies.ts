@@ -14,7 +14,7 @@ import { retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
-import { storeLevelOf } from "../../cluster/store-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { BucketError } from "../bucket-error.ts";
@@ -26,7 +26,6 @@ import { storedId } from "../versions.ts";
 import { allowsAnonymous, type Caller, isPublic } from "./decide.ts";
 import { formatPolicy, needsExistingTags, type Policy, parsePolicy, type Statement } from "./parse.ts";
 
-export const POLICY_LEVEL = 1;
 /** How often a change is tried while others change the same policy. */
 const TRIES_MAX = 10;
 /** Parsed policies that are kept. Each has up to 20 KiB of text. */
@@ -119,8 +118,8 @@ export class Policies {
 
   async #read(bucket: string): Promise<{ readonly bytes: Uint8Array; readonly version: FileVersion } | undefined> {
     // Older DataNodes know no such register. Any read finds out whether the level has risen, because that renumbers everything.
-    if (storeLevelOf(this.#client.map) < POLICY_LEVEL) await this.#buckets.readSettings(bucket);
-    if (storeLevelOf(this.#client.map) < POLICY_LEVEL) return undefined;
+    if (!hasFeature(this.#client.map, "bucketPolicies")) await this.#buckets.readSettings(bucket);
+    if (!hasFeature(this.#client.map, "bucketPolicies")) return undefined;
     try {
       return await this.#client.read(policyName(`/${bucket}`));
     } catch (error) {
@@ -177,7 +176,7 @@ export class Policies {
     const { publicAccessBlock } = (await this.#buckets.readSettings(bucket)) ?? (await this.#buckets.require(bucket));
     if (publicAccessBlock?.blockPublicPolicy && all.some(isPublic))
       throw new BucketError("AccessDenied", "The public access block of the bucket forbids a public policy.");
-    if (text !== undefined) await this.#client.requireStoreLevel(POLICY_LEVEL, "a bucket can have a policy");
+    if (text !== undefined) await this.#client.requireFeature("bucketPolicies", "a bucket can have a policy");
     await retry({ limit: TRIES_MAX, on: lostRace }, async () => {
       const before = (await this.#read(bucket))?.version;
       // `hasDeny` makes older gateways refuse the bucket. Set it before a Deny is stored, and clear it only after the Deny is

@@ -5,7 +5,6 @@ import { QdfsError } from "../../base/errors.ts";
 import { formatFiles } from "../../base/units.ts";
 import { defaultCacheDir } from "../../client/cluster/map-cache-files.ts";
 import type { Client } from "../../client/connect.ts";
-import { FILE_SYSTEM_LEVEL } from "../../cluster/store-level.ts";
 import { author } from "../../local/author.ts";
 import { leaveSession } from "../../mount/fuse/libc.ts";
 import { Notices } from "../../mount/fuse/notices.ts";
@@ -57,7 +56,7 @@ export async function runMount(
 
 async function serve(output: Output, settings: MountSettings, point: string, parts: Parts): Promise<void> {
   const { client, runtime } = parts;
-  if (!settings.isReadOnly) await client.requireStoreLevel(FILE_SYSTEM_LEVEL, "a directory can be mounted for writing");
+  if (!settings.isReadOnly) await client.requireFeature("fileSystem", "a directory can be mounted for writing");
   if (settings.atMs !== undefined) sayMoment(output, client, settings.atMs);
   const kernel = new Notices();
   const files = await mount({ ...parts, kernel }, { ...settings, by: author(), host: hostname() });

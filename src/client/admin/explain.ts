@@ -5,11 +5,10 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatDuration, formatMany, formatRoundSize } from "../../base/units.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { nodeOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import { STATE_NAMES } from "../../cluster/state-names.ts";
 import { formatCode } from "../../cluster/storage.ts";
-import { STORAGE_LEVEL } from "../../cluster/storage-plan.ts";
-import { storeLevelOf } from "../../cluster/store-level.ts";
 import { HEDGE_MS, OPERATION_BUDGET_MS } from "../../limits.ts";
 import { ABSENT } from "../../register/ballot.ts";
 import { chunkCountOf } from "../../wire/extents.ts";
@@ -100,7 +99,7 @@ async function explainRegister(ports: ReadPorts, operation: "get" | "put", path:
   const probed = await Promise.all(numbers.map((node) => explainedReplica(ports, path, configuration, node, current)));
   const replicas = read === undefined ? probed : probed.map((replica) => ({ ...replica, ...answerOf(replica, read.answers) }));
   const coded =
-    read?.version && storeLevelOf(holder.map) >= STORAGE_LEVEL ? (await chunkHealth(ports, path, read.version)).coded : [];
+    read?.version && hasFeature(holder.map, "erasureCoding") ? (await chunkHealth(ports, path, read.version)).coded : [];
   const order = operation === "get" ? router.readOrder(numbers) : router.writeOrder(numbers);
   const { n, w, r } = holder.map.policy;
   return {

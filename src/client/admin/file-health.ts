@@ -10,10 +10,9 @@ import { several } from "../../base/parallel.ts";
 import { isMarker, markerOf } from "../../base/register-name.ts";
 import { again, backoff, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
 import { isJoining } from "../../cluster/moves.ts";
-import { STORAGE_LEVEL } from "../../cluster/storage-plan.ts";
-import { storeLevelOf } from "../../cluster/store-level.ts";
 import { upIn } from "../../cluster/up-nodes.ts";
 import type { FileObservations, ThinFile } from "../../doctor/observations.ts";
 import { QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
@@ -155,7 +154,7 @@ async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: R
     const chunks = new Map<string, Stores>();
     const { map } = ports.holder;
     const asked = confirmsOf(map, path, version).flatMap(({ node, confirm }) =>
-      (storeLevelOf(map) < STORAGE_LEVEL ? [confirm] : withStripes(confirm)).map((part) => ({ node, confirm: part })),
+      (!hasFeature(map, "erasureCoding") ? [confirm] : withStripes(confirm)).map((part) => ({ node, confirm: part })),
     );
     await several(asked, CONFIRMS_IN_FLIGHT, async ({ node, confirm }) => {
       const isAsked = live?.has(node) ?? true;

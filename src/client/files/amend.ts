@@ -1,13 +1,12 @@
 import { codeOf } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
-import { OBJECTS_LEVEL, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { isArchived } from "../../register/archived.ts";
 import type { Amend } from "../../wire/messages.ts";
 import { checkedAttributes, checkedHeaders } from "../check-options.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
 import type { AttributeChanges, ChangeResult, ExpectedVersion, OperationOptions } from "../types.ts";
-import { type LevelPorts, requireFileSystemLevel, requireLevel } from "./format.ts";
+import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, type MutationDone, mutate } from "./mutate.ts";
 import { expectedVersion } from "./preconditions.ts";
 import { type ReadPorts, settledAnew } from "./read.ts";
@@ -16,7 +15,7 @@ import { isInArchive } from "./versions.ts";
 
 /** Changes headers or attributes of a kept version in place. An empty value removes a header. */
 export async function amend(
-  ports: MutatePorts & ReadPorts,
+  ports: MutatePorts & ReadPorts & LevelPorts,
   path: Path,
   { version, random }: VersionId,
   { headers = {}, attributes, closed }: Partial<Pick<Amend, "headers" | "attributes" | "closed">>,
@@ -24,8 +23,8 @@ export async function amend(
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
-  const level = attributes ? VERSIONS_LEVEL : OBJECTS_LEVEL;
-  await requireLevel(ports, level, `${path} can be changed without a new version`);
+  const feature = attributes ? "versioning" : "objects";
+  await requireFeature(ports, feature, `${path} can be changed without a new version`);
   const amendIn = (register: Path, number: number) =>
     mutate(ports, {
       path: register,
@@ -66,6 +65,6 @@ export async function setAttributes(
     metadata: Object.fromEntries(entries.flatMap(([key, value]) => (value === null ? [] : [[key, value]]))),
     removed: entries.flatMap(([key, value]) => (value === null ? [key] : [])),
   };
-  await requireFileSystemLevel(ports, "attributes can be set");
+  await requireFeature(ports, "fileSystem", "attributes can be set");
   await mutate(ports, { path, change: { attributes }, precondition, ack: 0, budgetMs });
 }

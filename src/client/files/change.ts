@@ -1,27 +1,26 @@
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
-import { VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import type { ChangeResult, RemoveOptions } from "../types.ts";
-import { type LevelPorts, requireFileSystemLevel, requireLevel } from "./format.ts";
+import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
 import { expectedVersion } from "./preconditions.ts";
 
 /** See FileClient.remove. */
 export async function remove(ports: MutatePorts & LevelPorts, path: Path, options: RemoveOptions): Promise<ChangeResult> {
-  if (options.trash === false) await requireFileSystemLevel(ports, "files can be removed without the trash");
+  if (options.trash === false) await requireFeature(ports, "fileSystem", "files can be removed without the trash");
   return await change(ports, path, "remove", options);
 }
 
 /** A change without content: removes the file, or restores a version by its number. */
 export async function change(
-  ports: MutatePorts,
+  ports: MutatePorts & LevelPorts,
   path: Path,
   what: "remove" | { readonly restore: number },
   { ifVersion, by = "", always, trash = true, timeoutMs }: RemoveOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
-  if (always) await requireLevel(ports, VERSIONS_LEVEL, "the deletion of a missing file can be recorded");
+  if (always) await requireFeature(ports, "versioning", "the deletion of a missing file can be recorded");
   const writtenAtMs = clock.wallMs();
   const mutation: Mutation = {
     path,

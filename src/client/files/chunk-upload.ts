@@ -10,7 +10,6 @@ import { assert, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { uploadName } from "../../base/register-name.ts";
 import { Semaphore } from "../../base/semaphore.ts";
-import { OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, UPLOAD_KEPT_MS } from "../../limits.ts";
 import { chunkId, extentsOf, type NamedChunk, ZEROS_INDEX } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
@@ -20,7 +19,7 @@ import type { DownloadPorts } from "../chunks/download.ts";
 import { sendChunk } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { ChangeOptions } from "../types.ts";
-import { requireLevel } from "./format.ts";
+import { requireFeature } from "./format.ts";
 import { checkPut, type Proposed, type PutPorts, propose } from "./put.ts";
 import { beginUpload, closeUpload } from "./unfinished-upload.ts";
 
@@ -118,7 +117,7 @@ export class ChunkUpload {
       const message = `${path} would consist of ${extents.length} extents, but at most ${EXTENTS_MAX} are allowed: write it anew`;
       throw new QdfsError("BAD_USAGE", message, { path, extents: extents.length } satisfies DetailsOf<"BAD_USAGE">);
     }
-    if (checksum === "" || extents.length > 1) await requireLevel(ports, OBJECTS_LEVEL, `${path} can be changed in place`);
+    if (checksum === "" || extents.length > 1) await requireFeature(ports, "objects", `${path} can be changed in place`);
     const headers = checksum === "" ? () => ({ ...options.headers?.(), etag: etagOf(chunks) }) : options.headers;
     await checkPut(ports, path, options);
     const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.sizeBytes, 0);
@@ -215,7 +214,7 @@ export class ChunkUpload {
     const upload = this.#uploadAt(0);
     const register = uploadName(this.#path, upload);
     try {
-      await requireLevel(this.#ports, SHARING_LEVEL, `${this.#path} can be stored piece by piece`);
+      await requireFeature(this.#ports, "sharedChunks", `${this.#path} can be stored piece by piece`);
       await beginUpload(this.#ports, { register, upload }, this.#defaults.by ?? "");
     } catch (error) {
       this.#begun = undefined; // the next put tries again

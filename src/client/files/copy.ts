@@ -1,19 +1,18 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { again, retry } from "../../base/retry.ts";
-import { OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
 import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { checkedHeaders, checkedOptions } from "../check-options.ts";
 import type { ObjectCopyOptions } from "../objects.ts";
 import type { PutResult } from "../types.ts";
-import { levelOfName, requireLevel } from "./format.ts";
+import { featureOfName, type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { preconditionOf } from "./preconditions.ts";
 import { type ReadPorts, readStrong, versionIn } from "./read.ts";
 import { whereKept } from "./versions.ts";
 
-type CopyPorts = MutatePorts & ReadPorts;
+type CopyPorts = MutatePorts & ReadPorts & LevelPorts;
 
 /** The coordinator copies the version: no bytes pass through this client, and chunks stay where they are (P21). */
 export function copy(ports: CopyPorts, from: Path, to: Path, options: ObjectCopyOptions): Promise<PutResult> {
@@ -28,8 +27,8 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
     checkedOptions(attributes);
   }
   const precondition = preconditionOf(options);
-  const level = attributes === undefined ? Math.max(levelOfName(to), SHARING_LEVEL) : OBJECTS_LEVEL;
-  await requireLevel(ports, level, "files can be copied and moved like this");
+  const feature = attributes === undefined ? (featureOfName(to) ?? "sharedChunks") : "objects";
+  await requireFeature(ports, feature, "files can be copied and moved like this");
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
   return await retry<PutResult>({ limit: OVERTAKEN_TRIES_MAX }, async () => {

@@ -15,13 +15,12 @@ import { several } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
 import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
 import { again, backoff, deadline, retry } from "../../base/retry.ts";
-import { OBJECTS_LEVEL } from "../../cluster/format-level.ts";
 import { FILES_IN_FLIGHT, LIST_PAGE_MAX, OVERTAKEN_TRIES_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { asNewFile, claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
 import type { NamePage, NamesRequest, Version } from "../../wire/messages.ts";
 import type { ObjectMoveDirectoryOptions } from "../objects.ts";
 import { endOfMs, hasNewerEntries, TIME_SET_AFTER, timeOfUs } from "./directory-time.ts";
-import { requireFileSystemLevel, requireLevel } from "./format.ts";
+import { requireFeature } from "./format.ts";
 import { isIncomplete } from "./listing.ts";
 import { EntryMove } from "./move-entry.ts";
 import {
@@ -56,8 +55,8 @@ export async function moveDirectory(ports: MovePorts, from: Path, to: Path, opti
   if (target.startsWith(source)) throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
   if (source.startsWith(target)) throw occupied(target);
   checkedName(target);
-  await requireLevel(ports, OBJECTS_LEVEL, "directories can be moved");
-  await requireFileSystemLevel(ports, "directories can be moved");
+  await requireFeature(ports, "objects", "directories can be moved");
+  await requireFeature(ports, "fileSystem", "directories can be moved");
   const steps = new MoveSteps(ports, options);
   const exhausted = () => new QdfsError("CONFLICT", `${from} keeps changing, so it was not moved`, { path: from });
   const ending = await retry(

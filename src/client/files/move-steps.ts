@@ -4,7 +4,7 @@ import { codeOf, ignoreFailure, lostRace, messageOf, QdfsError } from "../../bas
 import type { Path } from "../../base/ids.ts";
 import { again, backoff, deadline, retry } from "../../base/retry.ts";
 import { formatDuration } from "../../base/units.ts";
-import { FILE_SYSTEM_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { claimIdOf } from "../../register/file-id.ts";
 import type { Claim, Precondition, Version } from "../../wire/messages.ts";
 import type { ObjectMoveDirectoryOptions, VersionId } from "../objects.ts";
@@ -84,7 +84,7 @@ export class MoveSteps {
 
   /** Whether the store level supports claims. Below it, coordinators know only plain copies and removals. */
   get hasClaims(): boolean {
-    return storeLevelOf(this.ports.holder.map) >= FILE_SYSTEM_LEVEL;
+    return hasFeature(this.ports.holder.map, "fileSystem");
   }
 
   read(path: Path): Promise<Version | undefined> {

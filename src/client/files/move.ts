@@ -6,14 +6,13 @@ import type { DetailsOf } from "../../base/error-details.ts";
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { again, deadline, retry } from "../../base/retry.ts";
-import { SHARING_LEVEL } from "../../cluster/format-level.ts";
-import { FILE_SYSTEM_LEVEL, serversBelow } from "../../cluster/store-level.ts";
+import { serversWithout } from "../../cluster/store-level.ts";
 import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
 import { claimIdOf, unclaimed } from "../../register/file-id.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { ObjectMoveOptions } from "../objects.ts";
 import type { ChangeResult } from "../types.ts";
-import { levelOfName, requireFileSystemLevel, requireLevel, requireStoreLevel } from "./format.ts";
+import { featureOfName, requireFeature } from "./format.ts";
 import {
   type Copied,
   IF_ABSENT,
@@ -36,8 +35,8 @@ export async function move(ports: MovePorts, from: Path, to: Path, options: Obje
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
   if (from === to) throw new QdfsError("BAD_USAGE", `${from}: source and target are the same file`);
-  await requireLevel(ports, Math.max(levelOfName(to), SHARING_LEVEL), "files can be copied and moved like this");
-  if (options.trash === false) await requireFileSystemLevel(ports, "files can be moved without the trash");
+  await requireFeature(ports, featureOfName(to) ?? "sharedChunks", "files can be copied and moved like this");
+  if (options.trash === false) await requireFeature(ports, "fileSystem", "files can be moved without the trash");
   const { done } = await new FileMove(new MoveSteps(ports, options), from, to, options).run();
   const elapsedMs = clock.monotonicMs() - startedMs;
   return { path: to, version: done.version, random: done.operationId, elapsedMs, node: nodeName(done.coordinator) };
@@ -104,8 +103,8 @@ class FileMove {
   /** Tries to raise the store level to one that supports claims. If that fails, the file is moved without a claim. */
   async #raiseLevel(): Promise<void> {
     const { ports, hasClaims } = this.#steps;
-    if (hasClaims || serversBelow(ports.holder.map, FILE_SYSTEM_LEVEL).length > 0) return;
-    await requireStoreLevel(ports, FILE_SYSTEM_LEVEL, "a move can claim its file", RAISE_REACH_MS).catch(ignoreFailure);
+    if (hasClaims || serversWithout(ports.holder.map, "fileSystem").length > 0) return;
+    await requireFeature(ports, "fileSystem", "a move can claim its file", RAISE_REACH_MS).catch(ignoreFailure);
   }
 
   /** Claims the source. Returns undefined if the file has changed, or another client has claimed it. */

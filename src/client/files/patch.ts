@@ -8,7 +8,7 @@ import type { Path } from "../../base/ids.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { isMarker } from "../../base/register-name.ts";
 import { again, backoff, deadline, retry } from "../../base/retry.ts";
-import { FILE_SYSTEM_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { CHUNKS_IN_FLIGHT, CHUNKS_MAX, RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
 import { lastingHeaders } from "../../register/file-attributes.ts";
 import { fileIdOf } from "../../register/file-id.ts";
@@ -129,7 +129,7 @@ function keptAttributes({ holder }: ChunkUploadPorts, version: Version): ObjectP
   const { mode, owner, contentType, metadata } = version;
   const headers = lastingHeaders(version);
   // File ids matter only to mounts, which raise the store level themselves. A patch therefore never raises it.
-  const fileId = version.fileId || storeLevelOf(holder.map) >= FILE_SYSTEM_LEVEL ? fileIdOf(version) : undefined;
+  const fileId = version.fileId || hasFeature(holder.map, "fileSystem") ? fileIdOf(version) : undefined;
   return {
     fileId,
     owner: owner ?? undefined,

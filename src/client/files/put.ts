@@ -2,14 +2,14 @@ import { textBytes } from "../../base/bytes.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
-import { levelOf, OBJECTS_LEVEL, SHARING_LEVEL } from "../../cluster/format-level.ts";
+import { type Feature, hasFeature } from "../../cluster/features.ts";
 import { FILE_BYTES_MAX, METADATA_BYTES_MAX } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
 import { checkedHeaders } from "../check-options.ts";
 import { type Uploaded, type UploadPorts, upload } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
-import { type LevelPorts, levelOfName, requireFileSystemLevel, requireLevel } from "./format.ts";
+import { featureOfName, type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { checkPrecondition, preconditionOf } from "./preconditions.ts";
@@ -56,9 +56,10 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
 /** Refuses a put before its bytes are sent. @throws QdfsError BAD_USAGE, WRONG_STATE */
 export async function checkPut(ports: PutPorts, path: Path, options: ObjectPutOptions): Promise<void> {
   checkOptions(ports, options);
-  const level = neededLevel(path, options);
-  if (levelOf(ports.holder.map) < level) await requireLevel(ports, level, `${path} can be stored`);
-  if (options.owner || options.fileId) await requireFileSystemLevel(ports, "files can have owners and ids");
+  const feature = neededFeature(path, options);
+  if (feature !== undefined && !hasFeature(ports.holder.map, feature))
+    await requireFeature(ports, feature, `${path} can be stored`);
+  if (options.owner || options.fileId) await requireFeature(ports, "fileSystem", "files can have owners and ids");
 }
 
 interface Proposing {
@@ -131,11 +132,11 @@ export async function propose(
 }
 
 function canShareChunks({ holder }: PutPorts): boolean {
-  return levelOf(holder.map) >= SHARING_LEVEL;
+  return hasFeature(holder.map, "sharedChunks");
 }
 
-function neededLevel(path: Path, { kind, headers }: ObjectPutOptions): number {
-  return headers === undefined ? Math.max(levelOfName(path), kind === "link" ? SHARING_LEVEL : 1) : OBJECTS_LEVEL;
+function neededFeature(path: Path, { kind, headers }: ObjectPutOptions): Feature | undefined {
+  return headers === undefined ? (featureOfName(path) ?? (kind === "link" ? "sharedChunks" : undefined)) : "objects";
 }
 
 function checkOptions({ holder }: PutPorts, { ack, metadata, sizeHintBytes = 0 }: PutOptions): void {

@@ -8,13 +8,14 @@ import type { Version } from "../../wire/messages.ts";
 import type { ChangeOptions, ChangeResult, RemoveOptions, RestoreResult } from "../types.ts";
 import { change } from "./change.ts";
 import { copy } from "./copy.ts";
+import type { LevelPorts } from "./format.ts";
 import type { MutatePorts } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 import { isInArchive, versionsOf } from "./versions.ts";
 
 /** Restores a version by its number. An archived version is not in the file's head, so it is copied from the archive. */
 async function restoreKept(
-  ports: MutatePorts & ReadPorts,
+  ports: MutatePorts & ReadPorts & LevelPorts,
   path: Path,
   version: number,
   options: RemoveOptions,
@@ -30,7 +31,7 @@ async function restoreKept(
 
 /** Writes a kept version again, as a new one. `version` 0 means the last one of a deleted file. */
 export async function restore(
-  ports: MutatePorts & ReadPorts,
+  ports: MutatePorts & ReadPorts & LevelPorts,
   path: Path,
   version: number,
   options: ChangeOptions,

@@ -2,6 +2,7 @@
  * An upload that a later put can resume, even after its process was killed. It is a register of its own, which owns the
  * chunks until the file does (P21). Its content is the id under which its chunks are stored.
  */
+
 import { checksumOf, sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -9,11 +10,12 @@ import { uploadName } from "../../base/register-name.ts";
 import { isLive } from "../../register/head.ts";
 import type { Precondition } from "../../wire/messages.ts";
 import { change } from "./change.ts";
+import type { LevelPorts } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { inlineContent, type ReadPorts, readStrong } from "./read.ts";
 
-type UploadPorts = MutatePorts & ReadPorts;
+type UploadPorts = MutatePorts & ReadPorts & LevelPorts;
 
 export interface UnfinishedUpload {
   readonly register: Path;

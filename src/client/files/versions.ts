@@ -3,14 +3,13 @@ import { isArchivedVersion } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
-import { VERSIONS_LEVEL } from "../../cluster/format-level.ts";
 import { FILES_IN_FLIGHT } from "../../limits.ts";
 import { archivedBelow, archivedCount, fromArchive, isArchived } from "../../register/archived.ts";
 import { isLive, keptVersion } from "../../register/head.ts";
 import type { Head, Version } from "../../wire/messages.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
 import type { ChangeResult, HeadOptions, VersionsOptions } from "../types.ts";
-import { requireLevel } from "./format.ts";
+import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 
@@ -77,14 +76,14 @@ export async function whereKept<T>(
 
 /** Permanently deletes one version. If it was the current one, the previous version becomes current again. */
 export async function removeVersion(
-  ports: MutatePorts,
+  ports: MutatePorts & LevelPorts,
   path: Path,
   { version, random }: VersionId,
   { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false }: LockOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
-  await requireLevel(ports, VERSIONS_LEVEL, "single versions can be deleted");
+  await requireFeature(ports, "versioning", "single versions can be deleted");
   const done = await mutate(ports, { path, change: { discard: { version, random, bypass } }, ack: 0, budgetMs });
   return { path, version, random, elapsedMs: clock.monotonicMs() - startedMs, node: nodeName(done.coordinator) };
 }

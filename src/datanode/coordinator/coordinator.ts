@@ -7,7 +7,7 @@
 import { NO_BYTES } from "../../base/bytes.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { levelOf, SHARING_LEVEL } from "../../cluster/format-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { unlocked } from "../../cluster/locks.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import type { Runtime } from "../../ports.ts";
@@ -201,7 +201,7 @@ async function copiedVersion(
   copy: Copy,
 ): Promise<{ put: Put; leases: readonly Lease[] }> {
   const { from, version: number, random, writtenAtMs, by, facts, move } = copy;
-  if (levelOf(map) < SHARING_LEVEL)
+  if (!hasFeature(map, "sharedChunks"))
     throw new QdfsError("CONFIGURATION_STALE", "the format level that a copy needs is not known here yet");
   const head = await settler.settledHead(from, "settle");
   const version = versionsOf(head).find((one) => one.version === number && one.operation.random === random);

@@ -2,10 +2,11 @@
  * Decides one change of a file (register/head.ts). Usually the head is enough. Sometimes the answer also depends on the settings
  * of the file's bucket, or on the archive (P37).
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { isArchivedName, isMultipart } from "../../base/register-name.ts";
-import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { keptSinceMs } from "../../cluster/retention.ts";
 import { HEAD_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -66,7 +67,7 @@ export class Decider {
   atOnce(base: Head): Decision | undefined {
     const { buckets, maps } = this.#parts;
     const { map } = maps;
-    if (levelOf(map) < VERSIONS_LEVEL) return this.#with(base, {});
+    if (!hasFeature(map, "versioning")) return this.#with(base, {});
     if (this.#mutate.discard && !this.#isArchive) return undefined;
     const { periods, hasNoTrash } = buckets.known(this.#path) ?? {};
     const decision = this.#with(base, { periods }, hasNoTrash);

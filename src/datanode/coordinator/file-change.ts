@@ -8,7 +8,7 @@ import type { DetailsOf } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { archivedName, isWritableWhenFull } from "../../base/register-name.ts";
-import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { PREPARE_HEDGE_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
 import type { Cancel } from "../../ports.ts";
@@ -216,7 +216,7 @@ export class FileChange implements WaitingChange {
   /** The change, and those of waiting writers that can be proposed together with it (P38). */
   #combined(first: Change): CombinedChanges {
     const { maps, queues } = this.#parts;
-    const isAlone = this.#mutate.ack > 0 || levelOf(maps.map) < VERSIONS_LEVEL;
+    const isAlone = this.#mutate.ack > 0 || !hasFeature(maps.map, "versioning");
     return new CombinedChanges(this.attempt, first, isAlone ? [] : queues.behind(this.attempt.path));
   }
 

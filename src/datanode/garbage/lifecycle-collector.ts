@@ -2,11 +2,12 @@
  * Applies the lifecycle rules of buckets (cluster/lifecycle.ts) to the files whose home this DataNode is. No S3 gateway has to
  * run. A file is changed only if it still has the version that the rule was about. So nothing is lost that was written meanwhile.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { fileOf, isMultipart } from "../../base/register-name.ts";
-import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { concerns, DAY_MS, hasPassed, isExpired, isOutlived, type LifecycleRule } from "../../cluster/lifecycle.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
@@ -62,7 +63,7 @@ export class LifecycleCollector {
   /** Goes through all files of buckets that have rules, and through all multipart uploads. */
   async round(): Promise<void> {
     const { maps } = this.#parts;
-    if (levelOf(maps.map) < VERSIONS_LEVEL) return;
+    if (!hasFeature(maps.map, "versioning")) return;
     this.#reported = undefined;
     for (const from of ["/", "multipart /", "part /"]) {
       for (let after: Path | undefined = from; after !== undefined && !this.worker.isStopped; )

@@ -19,10 +19,11 @@
  * clocks of its writer and of this node. If one of them is wrong, the trash is emptied early or late, but never before this node
  * has watched the tombstone for a while.
  */
+
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { fileOf, isUpload } from "../../base/register-name.ts";
-import { levelOf, VERSIONS_LEVEL } from "../../cluster/format-level.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { tombstoneGraceMs } from "../../cluster/retention.ts";
 import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
@@ -192,7 +193,7 @@ export class TombstoneCollector {
       return undefined;
     }
     const head = headCodec.decode(accepted.head);
-    if (levelOf(maps.map) >= VERSIONS_LEVEL && (await coordinator.keeps(path, head))) {
+    if (hasFeature(maps.map, "versioning") && (await coordinator.keeps(path, head))) {
       this.#watched.delete(path); // the log will show when its last version is discarded
       return undefined;
     }

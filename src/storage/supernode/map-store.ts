@@ -11,10 +11,11 @@
  * A backup is the same file with `PRAGMA application_id` BACKUP_KIND. If such a file becomes a map.db, however it got there, the
  * SuperNode must open a new generation before it issues maps (P17). Saving the new state removes the mark.
  */
+
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
+import { levelFor } from "../../cluster/features.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
-import { MEMBERS_LEVEL } from "../../cluster/supernodes.ts";
 import { NO_VOTE } from "../../cluster/votes.ts";
 import type { BackupSource, MapStore } from "../../supernode-ports.ts";
 import { codecOf, mapCodec } from "../../wire/codec.ts";
@@ -122,7 +123,7 @@ export class SqliteMapStore implements MapStore, BackupSource {
     const write = (): void => {
       database.prepare<[]>(CREATE_VOTE).run();
       database.prepare<[]>("INSERT OR REPLACE INTO vote VALUES (1, ?)").run(bytes);
-      database.markStoreLevel(Math.max(MEMBERS_LEVEL, storeLevelOf(vote.accepted ?? {})));
+      database.markStoreLevel(Math.max(levelFor("severalSuperNodes"), storeLevelOf(vote.accepted ?? {})));
     };
     database.withReserve(() => database.transaction(write, 4 * database.pageBytes + bytes.length));
     database.maintain();

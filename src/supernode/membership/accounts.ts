@@ -26,7 +26,7 @@ import {
   withoutFormerKey,
 } from "../../cluster/accounts.ts";
 import { standingOf } from "../../cluster/standing.ts";
-import { withStoreLevel } from "../../cluster/store-level.ts";
+import { withFeature } from "../../cluster/store-level.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
 import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../limits.ts";
 import type { Caller, Clock } from "../../ports.ts";
@@ -106,7 +106,7 @@ export class Accounts {
     await this.#maps.change((map) => {
       requireFree(map, added);
       const changed = managed(withAccount(withRoom(changeable(map, caller)), added));
-      return { map: added.policies || added.signatureV2 ? withStoreLevel(changed, 1) : changed };
+      return { map: added.policies || added.signatureV2 ? withFeature(changed, "keyRights") : changed };
     });
     await this.#tellAll();
     return added;

@@ -3,14 +3,15 @@
  * DataNodes convert old and new data by themselves and report their progress (P40 to P43). Their reports also decide when a
  * DataNode may leave.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { isGone } from "../../cluster/standing.ts";
 import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../cluster/storage.ts";
-import { riskOf, STORAGE_LEVEL, schemeOf, withStorage } from "../../cluster/storage-plan.ts";
-import { storeLevelOf } from "../../cluster/store-level.ts";
+import { riskOf, schemeOf, withStorage } from "../../cluster/storage-plan.ts";
 import { HEARTBEAT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { CatalogueTotals } from "../../supernode-ports.ts";
@@ -117,7 +118,7 @@ export class LiveStorage {
    * map that does not list it as a holder. With erasure coding off, a silent node may also go if the others have no stripe left.
    */
   possibleHolders(map: ClusterMap): ReadonlySet<NodeNumber> {
-    if (storeLevelOf(map) < STORAGE_LEVEL) return new Set();
+    if (!hasFeature(map, "erasureCoding")) return new Set();
     const numbers = map.nodes.map(({ number }) => number);
     if (map.storage !== this.#parts.maps.map.storage) return new Set(numbers); // nobody has seen these holders yet
     const named = new Set(map.storage?.holders);

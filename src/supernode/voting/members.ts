@@ -3,15 +3,15 @@ import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
 import { parseAddress } from "../../base/units.ts";
+import { levelFor } from "../../cluster/features.ts";
 import { FORMAT_LEVEL, levelOf } from "../../cluster/format-level.ts";
 import { hostOf, isWildcard } from "../../cluster/hosts.ts";
 import { isId } from "../../cluster/lineage.ts";
 import { withRetention } from "../../cluster/retention.ts";
-import { requireMembersKnow, STORE_LEVEL, storeLevelOf, withStoreLevel } from "../../cluster/store-level.ts";
+import { requireMembersKnow, STORE_LEVEL, storeLevelOf, withFeature } from "../../cluster/store-level.ts";
 import {
   isMajority,
   isVoter,
-  MEMBERS_LEVEL,
   memberWith,
   nextMemberOf,
   SUPERNODES_MAX,
@@ -109,7 +109,7 @@ export class Members {
     const staying = members.filter(({ address }) => address !== applicant.address);
     this.#requireRoom(map, staying, applicant);
     const voters = map.voters?.length ? map.voters : [{ numbers: [peers.number] }];
-    const grown = { ...withStoreLevel(map, MEMBERS_LEVEL), voters, nextMember: number + 1 };
+    const grown = { ...withFeature(map, "severalSuperNodes"), voters, nextMember: number + 1 };
     const all = [...staying, { ...applicant, number, leaving: false }];
     return { map: withLeader({ ...grown, members: all }, peers.number, map.leader?.round ?? 0), number };
   }
@@ -125,8 +125,8 @@ export class Members {
       throw refusal(`a cluster has at most ${SUPERNODES_MAX} SuperNodes. Take one away first, as in: qdfs remove sn-2`);
     if (!applicant.encrypted && members.every(({ encrypted }) => encrypted))
       throw refusal("the SuperNodes of this cluster are encrypted. Use an empty directory, and add --encrypt --key-file FILE");
-    requireMembersKnow(map, MEMBERS_LEVEL, "a cluster can have several SuperNodes");
-    if (applicant.format < levelOf(map) || applicant.storeLevel < Math.max(MEMBERS_LEVEL, storeLevelOf(map)))
+    requireMembersKnow(map, "severalSuperNodes", "a cluster can have several SuperNodes");
+    if (applicant.format < levelOf(map) || applicant.storeLevel < Math.max(levelFor("severalSuperNodes"), storeLevelOf(map)))
       throw refusal("this SuperNode does not know the formats that the cluster uses. Install a newer version of qdfs");
   }
 

@@ -96,7 +96,7 @@ describe("one save is one version", () => {
   it("a put cannot replace the version of another author", async (scene) => {
     const { a, client, root } = scene;
     await a.writeFile("f", "theirs");
-    await client.requireStoreLevel(2, "it can be replaced");
+    await client.requireFeature("replacingVersions", "it can be replaced");
     const { version, operation, fileId } = await client.head(`${root}/f`);
     const ifVersion = { version, random: operation.random };
     await client.put(`${root}/f`, Buffer.from("mine"), { ifVersion, fileId, by: "somebody", replaces: true });
@@ -116,7 +116,7 @@ describe("one save is one version", () => {
     "if the store level cannot rise, every close adds a version, and nothing is written back",
     new Stage().scene(async (scene) => {
       const a = await scene.mount({ writeBackMs: WRITE_BACK_MS });
-      a.client.requireStoreLevel = () => Promise.reject(new QdfsError("WRONG_STATE", "a server is too old"));
+      a.client.requireFeature = () => Promise.reject(new QdfsError("WRONG_STATE", "a server is too old"));
       const file = await a.open("f", "a");
       for (const piece of ["1", "2"]) await child(file, piece);
       await file.write("3");

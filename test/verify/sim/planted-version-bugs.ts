@@ -41,7 +41,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/garbage/tombstone-collector.ts",
-        find: "levelOf(maps.map) >= VERSIONS_LEVEL && (await coordinator.keeps(path, head))",
+        find: 'hasFeature(maps.map, "versioning") && (await coordinator.keeps(path, head))',
         replace: "false",
       },
     ],

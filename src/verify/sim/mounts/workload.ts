@@ -5,7 +5,6 @@
 import { codeOf, messageOf } from "../../../base/errors.ts";
 import { sleep } from "../../../base/sleep.ts";
 import type { Client } from "../../../client/client.ts";
-import { FILE_SYSTEM_LEVEL, LEASE_LEVEL } from "../../../cluster/store-level.ts";
 import { MountError } from "../../../mount/errors.ts";
 import type { MountShape } from "../first-map.ts";
 import { DIRECTORY, listAll } from "../operations.ts";
@@ -61,7 +60,7 @@ export class MountWorkload {
 
   async #prepare(client: Client): Promise<void> {
     const ledger = this.#ledger;
-    await client.requireStoreLevel(FILE_SYSTEM_LEVEL, "a directory can be mounted");
+    await client.requireFeature("fileSystem", "a directory can be mounted");
     await client.makeDirectory(DIRECTORY);
     const put = async (name: string, files: ReadonlyMap<string, string>): Promise<void> => {
       const change = ledger.begin({ step: calmStep("write", name), host: "", kind: "put", name, text: files.get("") });
@@ -71,7 +70,7 @@ export class MountWorkload {
       ledger.end(change, "ok");
     };
     await put(TABLE, new Map([["", textOf(TABLE, this.#shape.tableBytes)]]));
-    if (this.#lockSteps.files.size > 0) await client.requireStoreLevel(LEASE_LEVEL, "locks hold across mounts");
+    if (this.#lockSteps.files.size > 0) await client.requireFeature("leases", "locks hold across mounts");
     for (const [name, text] of this.#lockSteps.files) await put(name, new Map([["", text]]));
     for (const job of new Set(this.#steps.filter(({ kind }) => kind === "take").map(({ name }) => name)))
       await put(job, filesOfJob(job));
