@@ -101,7 +101,7 @@ export const UPLOAD_BYTES_MAX = 48 * MIB;
 /** Besides that, for chunks whose content arrives slowly. */
 export const UPLOAD_RESERVE_BYTES_MAX = 256 * MIB;
 /** How often a read of the current version starts over if that version is replaced and dropped while it is being read. */
-export const OVERTAKEN_TRIES_MAX = 5;
+export const RACE_ATTEMPTS_MAX = 5;
 /** Files that a recursive command processes at a time. */
 export const FILES_IN_FLIGHT = 64;
 
@@ -120,7 +120,7 @@ export const TAKE_CHUNKS_MAX = 4;
 /** Time limit of an operation, unless the caller gives one. */
 export const OPERATION_BUDGET_MS = 30_000;
 /** How long a coordinator waits for replicas before it answers QUORUM_UNAVAILABLE, with the numbers. */
-export const QUORUM_PATIENCE_MS = 1_500;
+export const QUORUM_TIMEOUT_MS = 1_500;
 /** If a coordinator is silent for this long, the change is sent to another replica: same operation id, next attempt number. */
 export const HEDGE_MS = 250;
 /** HEDGE_MS for reads, until enough latencies were observed. Also how often a waiting read is checked. */
@@ -135,7 +135,7 @@ export const RECONNECT_MAX_MS = 1_000;
 /** Time limit of a connection attempt. */
 export const CONNECT_MS = 4_000;
 /** How long a client retries after definite failures before it reports one. Too few replicas are reported within about 5 s. */
-export const UNAVAILABLE_PATIENCE_MS = 3_000;
+export const UNAVAILABLE_TIMEOUT_MS = 3_000;
 /** Pause before a failed replica is asked again: random between half and all of base × 2^tries, up to the maximum. */
 export const RETRY_BASE_MS = 25;
 export const RETRY_MAX_MS = 400;

@@ -26,7 +26,7 @@ import {
   MESSAGE_BYTES_MAX,
   METADATA_BYTES_MAX,
   PATH_BYTES_MAX,
-  QUORUM_PATIENCE_MS,
+  QUORUM_TIMEOUT_MS,
 } from "../src/limits.ts";
 import { HISTORY_BYTES_MAX } from "../src/register/history-room.ts";
 import { HEDGE_SHARE } from "../src/routing/hedge-budget.ts";
@@ -53,7 +53,7 @@ test.each<[string, boolean]>([
   ],
   ["a node that flaps again after a hold is held back for longer", FLAP_MEMORY_MS > 2 * FLAP_HOLD_MS_MAX],
   ["while latencies are stable, fewer requests are late than may be hedged", HEDGE_QUANTILE > 1 - HEDGE_SHARE],
-  ["a hedge is sent before the original request times out", HEDGE_MS_MAX < QUORUM_PATIENCE_MS],
+  ["a hedge is sent before the original request times out", HEDGE_MS_MAX < QUORUM_TIMEOUT_MS],
   ["some moves are left for changes of the load", ADAPTIVE_MOVES_RESERVED < ADAPTIVE_MOVES_PER_HOUR_MAX],
   ["a comparison is answered before its caller times out", COMPARE_ANSWER_MS < CONTROL_CALL_MS],
   ["the ranges that are compared first fit one answer", COMPARE_PAGE <= COMPARE_LOOK_MAX],

@@ -80,6 +80,6 @@ export function serverCredentials(
 }
 
 /** Credentials with which an S3 gateway acts on behalf of the owner of an S3 key. */
-export function speakingFor(owner: string, gateway: Credentials): Credentials {
+export function onBehalfOf(owner: string, gateway: Credentials): Credentials {
   return { ...gateway, proofFor: (server) => proofNaming(gateway.proofFor(server), owner) };
 }

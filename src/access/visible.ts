@@ -9,7 +9,11 @@ import { covers } from "./table.ts";
  * The subdirectories of `directory` that lead to the grant's prefixes. Undefined if the grant covers all of `directory`.
  * @throws QdfsError BAD_PATH; ACCESS_DENIED: nothing of it may be seen, or it is to be listed with everything below
  */
-export function wayThrough(directory: string, isRecursive: boolean, grant: Grant | undefined): readonly Path[] | undefined {
+export function pathsToGrantedDirectories(
+  directory: string,
+  isRecursive: boolean,
+  grant: Grant | undefined,
+): readonly Path[] | undefined {
   const prefix = checkedDirectory(directory);
   if (grant === undefined || covers(grant, prefix)) return undefined;
   const above = prefix === "/" ? "/" : markerOf(prefix);
@@ -20,7 +24,7 @@ export function wayThrough(directory: string, isRecursive: boolean, grant: Grant
 }
 
 /** @throws QdfsError ACCESS_DENIED */
-export function requireSight(directory: string, grant: Grant | undefined): void {
+export function requireListAccess(directory: string, grant: Grant | undefined): void {
   if (grant !== undefined && !covers(grant, directory)) throw denied(grant, directory);
 }
 
@@ -28,7 +32,7 @@ export function requireSight(directory: string, grant: Grant | undefined): void 
  * Checks all names with this prefix: "/photos" also matches "/photos-2". The names of multipart uploads belong to their files.
  * @throws QdfsError ACCESS_DENIED
  */
-export function requireSightOfNames(beginning: string, grant: Grant | undefined): void {
+export function requirePrefixListAccess(beginning: string, grant: Grant | undefined): void {
   const file = beginning.replace(/^(?:multipart|part) (?=\/)/, "");
   if (grant !== undefined && !covers(grant, `${file}…`)) throw denied(grant, beginning);
 }

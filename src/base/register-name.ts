@@ -110,7 +110,7 @@ export function partsPrefixOf(name: Path): Path | undefined {
 }
 
 /** Whether the name is internal, and not that of a user's file. */
-export function isOwn(name: Path): boolean {
+export function isInternalName(name: Path): boolean {
   return !name.startsWith("/");
 }
 
@@ -163,7 +163,7 @@ export function checkedName(name: string): Path {
 /** A directory's name. An extra "/" at the end is dropped; the root is "/". @throws QdfsError BAD_PATH */
 export function checkedDirectory(name: string): Path {
   if (name === "" || name === "/") return "/";
-  if (isOwn(name)) throw bad(name, 'it does not begin with "/"');
+  if (isInternalName(name)) throw bad(name, 'it does not begin with "/"');
   return checkedName(unmarked(name));
 }
 

@@ -9,7 +9,7 @@ import { Recent } from "./recent.ts";
 /** How long a bucket's size is cached. Counting involves all servers, so it is not done for each write. */
 export const SIZE_KNOWN_MS = 5_000;
 /** How long a write waits for the size of its bucket. */
-export const SIZE_PATIENCE_MS = 1_000;
+export const SIZE_TIMEOUT_MS = 1_000;
 
 /** What counts against a quota: the bytes of the objects, and those of their versions if the bucket keeps them. */
 export function countedBytes({ sizeBytes, storedBytes }: UsageReply, keepsVersions: boolean, { policy }: ClusterMap): number {
@@ -37,7 +37,7 @@ export class BucketSizes {
   }
 
   async #count(bucket: string): Promise<UsageReply | undefined> {
-    const tooLate = sleep(this.#timers, SIZE_PATIENCE_MS).then(() => undefined);
+    const tooLate = sleep(this.#timers, SIZE_TIMEOUT_MS).then(() => undefined);
     return await Promise.race([this.#client.usage(`/${bucket}`), tooLate]).catch(ignoreFailure);
   }
 }

@@ -31,21 +31,21 @@ export interface Assembly extends Connections {
    * How long reads, writes and chunk transfers retry without a quorum, and how long calls wait for a SuperNode. An operation's
    * own timeout still applies. Default: a few seconds.
    */
-  readonly patienceMs?: number | undefined;
+  readonly retryTimeoutMs?: number | undefined;
   /** If set, all chunks are read through this cache. The caller is responsible for closing it. */
   readonly chunkCache?: ChunkCache | undefined;
   /** See ConnectOptions. */
   readonly traceparent?: (() => string | undefined) | undefined;
   /** Opens connections with which a gateway acts on behalf of the owner of an S3 key. Only in a secure cluster. */
-  speakingFor?(owner: string): Connections;
+  onBehalfOf?(owner: string): Connections;
 }
 
 /** Builds a client over any adapters and fetches the map. @throws QdfsError CLUSTER_UNREACHABLE */
 export async function assemble(assembly: Assembly): Promise<Client> {
-  const { addresses, cache, runtime, timeoutMs, patienceMs, traceparent } = assembly;
+  const { addresses, cache, runtime, timeoutMs, retryTimeoutMs, traceparent } = assembly;
   const counter = new HeardCounter();
   const servers = new ControlServers(assembly.control);
-  const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, patienceMs);
+  const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, retryTimeoutMs);
   const limits = new TransferLimits(runtime.timers);
   const portsOver = (connections: Connections, servers: ControlServers, spokenFor?: string): ClientPorts & DownloadPorts => {
     const { bulk } = connections;
@@ -60,7 +60,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     };
     const router = new Router(peers, holder, runtime);
     const badCopies = new BadCopyReports(runtime, peers);
-    const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs ?? patienceMs);
+    const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs ?? retryTimeoutMs);
     const chunkCache = assembly.chunkCache && new CallerCache(assembly.chunkCache, holder, spokenFor);
     return { holder, peers, router, counter, runtime, stores, limits, badCopies, chunkCache, superNodes, traceparent, close };
   };
@@ -77,8 +77,8 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     await close();
     throw error;
   }
-  const speakingFor = (owner: string): ClientPorts | undefined => {
-    const connections = assembly.speakingFor?.(owner);
+  const onBehalfOf = (owner: string): ClientPorts | undefined => {
+    const connections = assembly.onBehalfOf?.(owner);
     if (connections === undefined) return undefined;
     const made = portsOver(connections, new ControlServers(connections.control), owner);
     const ports = {
@@ -91,5 +91,5 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     others.add(ports);
     return ports;
   };
-  return new Client({ ...own, close, speakingFor }, { timeoutMs });
+  return new Client({ ...own, close, onBehalfOf }, { timeoutMs });
 }

@@ -111,8 +111,8 @@ export interface ClientPorts extends PutPorts {
   readonly traceparent?: (() => string | undefined) | undefined;
   /** Waits a moment for transfers in progress, and ends connections. */
   close(): Promise<void>;
-  /** See Client.speakingFor. Undefined: the cluster is open. */
-  speakingFor?(owner: string): ClientPorts | undefined;
+  /** See Client.onBehalfOf. Undefined: the cluster is open. */
+  onBehalfOf?(owner: string): ClientPorts | undefined;
 }
 
 /** A connection to one cluster. types.ts describes the methods of FileClient. The others are for commands and the S3 gateway. */
@@ -154,8 +154,8 @@ export class Client implements FileClient {
    * Returns a client that acts with the permissions of the owner of an S3 key. Only gateways may use this. The new client is
    * closed together with this one. In a cluster without authentication, returns this client.
    */
-  speakingFor(owner: string): Client {
-    const ports = this.#ports.speakingFor?.(owner);
+  onBehalfOf(owner: string): Client {
+    const ports = this.#ports.onBehalfOf?.(owner);
     return ports === undefined ? this : new Client(ports, this.#defaults);
   }
 

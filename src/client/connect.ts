@@ -1,6 +1,6 @@
 /** Connects the client's logic to the network, the disk and the real clock. */
 
-import { credentialsOf, speakingFor } from "../access/credentials.ts";
+import { credentialsOf, onBehalfOf } from "../access/credentials.ts";
 import { keyFromSeed } from "../access/keys.ts";
 import { tokenIn } from "../access/token.ts";
 import { parseAddresses } from "../base/units.ts";
@@ -27,7 +27,7 @@ export { Client } from "./client.ts";
 export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
-type InternalOptions = Partial<Pick<Assembly, "runtime" | "patienceMs" | "chunkCache">>;
+type InternalOptions = Partial<Pick<Assembly, "runtime" | "retryTimeoutMs" | "chunkCache">>;
 
 /**
  * Finds the cluster and fetches its map. The caller closes the client.
@@ -54,11 +54,11 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     runtime,
     timeoutMs: options.timeoutMs,
     absentMs: options.absentMs,
-    patienceMs: options.patienceMs,
+    retryTimeoutMs: options.retryTimeoutMs,
     chunkCache: options.chunkCache,
     traceparent: options.traceparent,
     ...connectionsWith(runtime, credentials, clusterId),
-    speakingFor: credentials && ((owner) => connectionsWith(runtime, speakingFor(owner, credentials), clusterId)),
+    onBehalfOf: credentials && ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId)),
   });
   return client;
 }

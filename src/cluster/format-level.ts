@@ -40,7 +40,7 @@ export function withLevel(map: ClusterMap): ClusterMap {
 }
 
 /** The members that must be upgraded before the level can rise. None if no member can write more than now. */
-export function awaitedIn(map: ClusterMap): readonly Node[] {
+export function nodesAwaitingUpgrade(map: ClusterMap): readonly Node[] {
   const members = membersOf(map);
   const awaited = members.filter((node) => levelOf(node) <= levelOf(map));
   return awaited.length < members.length ? awaited : [];

@@ -35,7 +35,7 @@ export interface LifecycleRule {
 }
 
 /** Whether the rule applies to this version of a file. `key`: the file's name in the bucket. */
-export function concerns(
+export function ruleApplies(
   rule: LifecycleRule,
   key: Path,
   { sizeBytes, headers }: Pick<Version, "sizeBytes" | "headers">,
@@ -69,7 +69,7 @@ export function isExpired(rule: LifecycleRule, current: Version, nowMs: number):
 }
 
 /** Whether an old version is to be discarded now. `newerOld`: how many old versions are newer. */
-export function isOutlived(rule: LifecycleRule, replacedAtMs: number, newerOld: number, nowMs: number): boolean {
+export function isOldVersionExpired(rule: LifecycleRule, replacedAtMs: number, newerOld: number, nowMs: number): boolean {
   const { discardAfterMs, keepOld = 0 } = rule;
   return discardAfterMs !== undefined && newerOld >= keepOld && hasPassed(discardAfterMs, replacedAtMs, nowMs);
 }

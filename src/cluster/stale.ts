@@ -17,7 +17,7 @@ export function staleError(why: string, map: ClusterMap, behind: boolean): QdfsE
 }
 
 /** True if the other side has a newer map. */
-export function isOvertaken(error: unknown): boolean {
+export function isStaleMapError(error: unknown): boolean {
   return codeOf(error) === "CONFIGURATION_STALE" && !isBehind(error);
 }
 

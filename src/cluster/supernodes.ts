@@ -140,6 +140,6 @@ export function withoutOthers(map: ClusterMap, member: SuperNodeMember): Cluster
 }
 
 /** True if the map shows that the SuperNode with this number and disk is a member no more. */
-export function isStruckOff(map: ClusterMap, { number, diskId }: Pick<SuperNodeMember, "number" | "diskId">): boolean {
+export function isRemovedMember(map: ClusterMap, { number, diskId }: Pick<SuperNodeMember, "number" | "diskId">): boolean {
   return number < nextMemberOf(map) && memberWith(map, diskId)?.number !== number;
 }

@@ -5,7 +5,7 @@ import { textBytes } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { QdfsError } from "../base/errors.ts";
 import { nodeName, type Path } from "../base/ids.ts";
-import { checkedName, fileOf, isArchivedName, isMarker, isOwn, isUpload } from "../base/register-name.ts";
+import { checkedName, fileOf, isArchivedName, isInternalName, isMarker, isUpload } from "../base/register-name.ts";
 import { hasFeature, levelFor, type StoreFeature } from "../cluster/features.ts";
 import { GENERATION_MAX } from "../cluster/generation.ts";
 import { isReplica, partitionOf } from "../cluster/map.ts";
@@ -169,7 +169,7 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
   if (mutate.operation.stamp < 1) throw bad("the stamp of an operation must be at least 1");
   if (mutate.attempt < 1) throw bad("the number of an attempt must be at least 1");
   if (usesFileSystem(mutate)) {
-    if (isOwn(mutate.path)) throw bad("only files and directories have ids, owners and claims");
+    if (isInternalName(mutate.path)) throw bad("only files and directories have ids, owners and claims");
     checkFeature(map, "fileSystem", "this change");
     checkClaim(claimIn(mutate), mutate.path);
   }
@@ -207,7 +207,7 @@ function checkClaim(claim: Claim | undefined, path: Path): void {
   if (claim.to && claim.from) throw bad("a claim cannot name both a source and a target");
   const other = claim.to || claim.from;
   if (!other) return;
-  if (!isMarker(path) || !isMarker(checkedName(other)) || isOwn(other))
+  if (!isMarker(path) || !isMarker(checkedName(other)) || isInternalName(other))
     throw bad("only a directory can name a directory in a claim");
   if (other.startsWith(path) || path.startsWith(other))
     throw bad("a directory cannot be moved into itself, or onto one above it");
@@ -215,7 +215,7 @@ function checkClaim(claim: Claim | undefined, path: Path): void {
 
 function checkLease({ lease, evicted }: SetLease, path: Path, map: ClusterMap): void {
   checkFeature(map, "leases", "a lease");
-  if (isOwn(path) || isMarker(path) || fileOf(path) !== path) throw bad("only files have leases");
+  if (isInternalName(path) || isMarker(path) || fileOf(path) !== path) throw bad("only files have leases");
   if (!ID.test(lease.id) || !ID.test(lease.fileId)) throw bad("the ids of a lease and of its file must have 16 hex digits");
   if (lease.serial < 1 || !Number.isSafeInteger(lease.serial)) throw bad("the serial of a lease must be from 1 to 2^53 - 1");
   if (lease.movedTo) throw bad("only a move gives a lease another path");

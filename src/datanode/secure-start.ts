@@ -16,7 +16,7 @@ import { askCertificate } from "../transport/http/introduction.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { followedIncarnation } from "./membership/adopted-map.ts";
 import { enroll } from "./membership/enrollment.ts";
-import { patiently, SuperNodes } from "./membership/supernodes.ts";
+import { retryUntilAnswered, SuperNodes } from "./membership/supernodes.ts";
 
 /**
  * Returns this DataNode's keys, or undefined in a cluster without authentication. If the node has an unused join token, it
@@ -46,7 +46,7 @@ export async function keysOf(
 /** Enrolls a DataNode of a secure cluster, and stores its keys. A node that has keys does not wait for a SuperNode. */
 async function newKeys(runtime: Runtime, token: Token, dataDir: DataDir, known: ServerKeys | undefined): Promise<ServerKeys> {
   const askCa = (): Promise<string> => askCertificate(runtime, token);
-  const ca = await (known === undefined ? patiently(runtime, askCa) : askCa());
+  const ca = await (known === undefined ? retryUntilAnswered(runtime, askCa) : askCa());
   const control = new HttpControlDialer(runtime, credentialsOf(ca, keyFromSeed(token.seed)));
   const supernodes = new SuperNodes(runtime, control, token.addresses, []);
   try {
@@ -98,7 +98,7 @@ export async function requireUnforgedMap(
   supernodes: SuperNodes,
   path: string,
 ): Promise<void> {
-  const { map } = await patiently(runtime, () => supernodes.call((supernode) => supernode.getMap()));
+  const { map } = await retryUntilAnswered(runtime, () => supernodes.call((supernode) => supernode.getMap()));
   const end = { run: followedIncarnation(stored, undefined), commits: stored.version };
   const isOlder =
     isNewerMap(map, stored) && (map.generation > stored.generation || validateLineage(end, map.lives ?? []) === undefined);

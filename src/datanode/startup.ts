@@ -68,11 +68,11 @@ export class Startup {
       return;
     }
     if (this.#refusal !== undefined) return;
-    const patience = sleep(runtime.timers, PROBE_MS);
+    const timeout = sleep(runtime.timers, PROBE_MS);
     // If the disk is full or broken, nothing is recorded. The next start is then refused by the others.
     const written = replica.write({ refused: error.message }).catch(() => undefined);
     alarms.raise("refused", "", error.message);
-    const noted = Promise.race([Promise.all([written, heartbeats.send(true)]), patience]);
+    const noted = Promise.race([Promise.all([written, heartbeats.send(true)]), timeout]);
     this.#refusal = { error, noted };
     void noted.then(() => onFatal(error));
   }

@@ -5,7 +5,7 @@ import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatPhi } from "../base/units.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { alarmAbout, formatAlarm } from "../cluster/alarm.ts";
-import { awaitedIn } from "../cluster/format-level.ts";
+import { nodesAwaitingUpgrade } from "../cluster/format-level.ts";
 import { partitionsOf } from "../cluster/leave.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
 import type { NodeStatus } from "../wire/messages.ts";
@@ -157,7 +157,7 @@ function versionFindings(observations: Observations): readonly DoctorFinding[] {
 }
 
 function formatFindings(observations: Observations): readonly DoctorFinding[] {
-  const awaited = awaitedIn(observations.map).map(({ number }) => number);
+  const awaited = nodesAwaitingUpgrade(observations.map).map(({ number }) => number);
   if (awaited.length === 0) return [];
   const what = `the cluster uses the new formats of a newer qdfs as soon as ${nodeList(awaited)} ${awaited.length === 1 ? "is" : "are"} upgraded, too`;
   return [finding("format-waits", "note", what, { count: awaited.length, fix: startHints(observations, awaited) })];

@@ -6,7 +6,7 @@ import { ROOT } from "../base/path.ts";
 import { retry } from "../base/retry.ts";
 import { endOfMs, TIME_SET_AFTER } from "../client/files/directory-time.ts";
 import type { VersionId } from "../client/objects.ts";
-import { DATE_MS_MAX, METADATA_BYTES_MAX, OVERTAKEN_TRIES_MAX } from "../limits.ts";
+import { DATE_MS_MAX, METADATA_BYTES_MAX, RACE_ATTEMPTS_MAX } from "../limits.ts";
 import type { Version } from "../wire/messages.ts";
 import { MountError } from "./errors.ts";
 import type { Changes, Node } from "./node.ts";
@@ -110,7 +110,7 @@ async function store(tree: Tree, node: Node, changes: Changes): Promise<void> {
     await tree.refresh(node);
     if (node.standing !== "named") throw new MountError("ESTALE");
   };
-  await retry({ limit: OVERTAKEN_TRIES_MAX, on: lostRace, between }, async () => {
+  await retry({ limit: RACE_ATTEMPTS_MAX, on: lostRace, between }, async () => {
     const { stored, register } = node;
     try {
       if (stored === undefined) return await putMarker(tree, node, changes);

@@ -8,7 +8,7 @@ import type { BucketSettings } from "../buckets/settings.ts";
 import type { Client } from "../client/client.ts";
 import { SETTINGS_KNOWN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
-import { Patience } from "./patience.ts";
+import { BestEffortRequests } from "./best-effort.ts";
 
 const BUCKETS_MAX = 10_000;
 /** How long a write waits for the bucket's settings before it uses the last known ones. */
@@ -22,7 +22,7 @@ export function bucketOf(path: Path): string | undefined {
 export class BucketRules {
   readonly #buckets: Buckets;
   readonly #log: Runtime["log"];
-  readonly #patience: Patience;
+  readonly #bestEffort: BestEffortRequests;
   readonly #recent: Recent<BucketSettings | undefined>;
   /** The result of the last successful read of each bucket's settings. */
   readonly #last = new BoundedCache<string, { readonly settings?: BucketSettings | undefined; readonly isDenied?: true }>(
@@ -32,7 +32,7 @@ export class BucketRules {
   constructor(client: Client, runtime: Runtime) {
     this.#buckets = new Buckets(client, runtime);
     this.#log = runtime.log;
-    this.#patience = new Patience(runtime.timers, TIMEOUT_MS);
+    this.#bestEffort = new BestEffortRequests(runtime.timers, TIMEOUT_MS);
     this.#recent = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
   }
 
@@ -44,7 +44,7 @@ export class BucketRules {
 
   /** Like `of`, but while the cluster does not answer, it returns the last known settings. Writes to the spool go on then. */
   async lastKnown(path: Path): Promise<BucketSettings | undefined> {
-    await this.#patience.ask(() => this.of(path));
+    await this.#bestEffort.ask(() => this.of(path));
     return this.#last.get(bucketOf(path) ?? "")?.settings;
   }
 

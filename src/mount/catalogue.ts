@@ -10,8 +10,8 @@ import type { NamesOptions } from "../client/objects.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import type { NamePage } from "../wire/messages.ts";
+import { BestEffortRequests } from "./best-effort.ts";
 import { MountError } from "./errors.ts";
-import { Patience } from "./patience.ts";
 import type { ListedName, NamesPage, Place } from "./view.ts";
 
 /** After a lookup fails to reach a SuperNode, lookups skip the SuperNodes for this long, or until one answers again. */
@@ -21,7 +21,7 @@ const COMPLETE_FOR_MS = 1_000;
 /** A listing of subdirectories is reused for this long without asking a SuperNode. */
 const SHARED_FOR_MS = 100;
 /** Timeout for fetching a directory's mtime. After it, a lookup returns the last known mtime. */
-const TIME_PATIENCE_MS = 1_000;
+const MTIME_TIMEOUT_MS = 1_000;
 
 interface Subdirectories {
   /** Monotonic times of the request for these names (`askedMs`) and of the last complete listing (`completeMs`). */
@@ -34,7 +34,7 @@ export class Catalogue {
   readonly #client: Client;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
-  readonly #patience: Patience;
+  readonly #bestEffort: BestEffortRequests;
   readonly #subdirectories = new WeakMap<Place, Subdirectories>();
   #absentUntilMs = Number.NEGATIVE_INFINITY;
   #probe: Promise<void> | undefined;
@@ -43,7 +43,7 @@ export class Catalogue {
     this.#client = client;
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
-    this.#patience = new Patience(runtime.timers, TIME_PATIENCE_MS);
+    this.#bestEffort = new BestEffortRequests(runtime.timers, MTIME_TIMEOUT_MS);
   }
 
   /** A page of a directory. `deleted`: also with the names in the trash. @throws MountError EIO, QdfsError */
@@ -131,7 +131,7 @@ export class Catalogue {
 
   /** When the entries of a directory last changed, as of a moment ago, in microseconds. Undefined: no SuperNode can tell now. */
   async changedAtUs(directory: Path): Promise<number | undefined> {
-    const page = await this.#patience.ask(() => this.#ask(directory, { limit: 1, times: true, eventual: true }));
+    const page = await this.#bestEffort.ask(() => this.#ask(directory, { limit: 1, times: true, eventual: true }));
     return page?.changedAtUs;
   }
 

@@ -18,7 +18,7 @@ import { sleep } from "../base/sleep.ts";
 import type { Base } from "../client/files/draft.ts";
 import { createAlone, isLostToRival } from "../client/files/one-winner.ts";
 import { ifUnchanged } from "../client/files/preconditions.ts";
-import { OVERTAKEN_TRIES_MAX, PATH_BYTES_MAX, QUORUM_PATIENCE_MS } from "../limits.ts";
+import { PATH_BYTES_MAX, QUORUM_TIMEOUT_MS, RACE_ATTEMPTS_MAX } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import type { Version } from "../wire/messages.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
@@ -75,7 +75,7 @@ async function confirmWriteBack({ ports: { client } }: Tree, node: Node, file: O
   file.writtenBack = undefined;
   try {
     const id = { version: writtenBack.version, random: writtenBack.operation.random };
-    await client.markClosed(node.path, id, { timeoutMs: QUORUM_PATIENCE_MS });
+    await client.markClosed(node.path, id, { timeoutMs: QUORUM_TIMEOUT_MS });
   } catch (error) {
     if (codeOf(error) === undefined) throw error;
   }
@@ -103,7 +103,7 @@ async function store(tree: Tree, node: Node, file: OpenFile, reason: CommitReaso
 
     contendedSinceMs ??= clock.monotonicMs();
     // A minimum number of attempts applies too: one attempt resends all appended data, and may alone exceed the timeout.
-    if (tries >= OVERTAKEN_TRIES_MAX && clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
+    if (tries >= RACE_ATTEMPTS_MAX && clock.monotonicMs() - contendedSinceMs >= options.timeoutMs)
       throw new QdfsError("CONFLICT", `other writers of ${node.path} were always faster`);
     if (tries > 0) await sleep(timers, backoffMs(random, CONTENDED_BASE_MS, tries, CONTENDED_MAX_MS));
     const newest = node.parent && (await node.parent.view.find(node.parent, node.name, { was: "file", withContent: true }));
@@ -189,7 +189,7 @@ async function storeOver(
 async function madeBy({ ports: { client } }: Tree, { path }: Node, unknown: unknown): Promise<Base | undefined> {
   const { operation } = detailsOf(unknown);
   try {
-    const versions = await client.versions(path, { limit: 64, timeoutMs: QUORUM_PATIENCE_MS });
+    const versions = await client.versions(path, { limit: 64, timeoutMs: QUORUM_TIMEOUT_MS });
     const version = versions.find((one) => one.operation.random === operation);
     return version && { version, inline: await inlineOf(client, path, version) };
   } catch (error) {
@@ -232,7 +232,7 @@ async function storeAside(tree: Tree, node: Node, file: OpenFile): Promise<undef
   const { parent, path } = node;
   assert(parent !== undefined, "a file is in a directory");
   const attributes = { ...attributesOf(node), fileId: runtime.random.hex(16), ifAbsent: true, by };
-  await retry({ limit: OVERTAKEN_TRIES_MAX, on: hasCode("ALREADY_EXISTS") }, async (tries) => {
+  await retry({ limit: RACE_ATTEMPTS_MAX, on: hasCode("ALREADY_EXISTS") }, async (tries) => {
     const name = conflictName(node, options.host, runtime.clock.wallMs() + tries - 1);
     const stored = await file.draft.putWhole(parent.pathOf(name), attributes);
     tree.detach(node, "displaced");

@@ -40,13 +40,13 @@ export interface FileLocksPorts extends LeasePorts {
 }
 
 /** Why a lock cannot be taken now. */
-export type Obstacle =
+export type LockBlocker =
   | { readonly by: "this mount"; readonly lock: FileLock }
   | { readonly by: "another mount"; readonly lock: BlockingLock }
   /** The outcome is still open: another mount has to respond first, or has won a race. */
   | { readonly by: "undecided" };
 
-const UNDECIDED: Obstacle = { by: "undecided" };
+const UNDECIDED: LockBlocker = { by: "undecided" };
 const WHOLE_FILE: BlockingLock = { exclusive: true, first: 0n, last: LAST_BYTE, pid: 0 };
 
 export interface LockAttempt extends LockRequest {
@@ -119,7 +119,7 @@ export class FileLocks {
   // ------------------------------------------------------------------------------------------- calls of programs
 
   /** One attempt to take the lock. Returns undefined on success, and otherwise the obstacle. */
-  take(node: Node, request: LockAttempt): Promise<Obstacle | undefined> {
+  take(node: Node, request: LockAttempt): Promise<LockBlocker | undefined> {
     const { lock } = request;
     const calledMs = this.#nowMs();
     return this.#change(async () => {
@@ -139,7 +139,7 @@ export class FileLocks {
   }
 
   /** One attempt to test the lock without taking it. Returns undefined if the lock is available. */
-  test(node: Node, request: LockRequest): Promise<Obstacle | undefined> {
+  test(node: Node, request: LockRequest): Promise<LockBlocker | undefined> {
     return this.#change(async () => {
       const obstacle = this.#begin(node, request);
       if (obstacle !== undefined || this.isLocal || (this.isSole && this.#isTrusted)) return obstacle;
@@ -169,7 +169,7 @@ export class FileLocks {
     this.#loss = this.table.isEmpty ? undefined : "failed";
   }
 
-  #begin(node: Node, { lock, hasMapped }: LockRequest): Obstacle | undefined {
+  #begin(node: Node, { lock, hasMapped }: LockRequest): LockBlocker | undefined {
     this.#usedMs = this.#nowMs();
     this.#hasMapped = hasMapped;
     if (node.standing === "named" || this.#node.standing !== "named" || this.#node.file === undefined) this.#node = node;
@@ -196,7 +196,7 @@ export class FileLocks {
   }
 
   /** Extends the lease to cover the lock, and refreshes the open nodes to the newest version. */
-  async #acquire(node: Node, request: LockAttempt, calledMs: number): Promise<Obstacle | undefined> {
+  async #acquire(node: Node, request: LockAttempt, calledMs: number): Promise<LockBlocker | undefined> {
     const lease = this.#lease;
     this.#isShown &&= this.isSole;
     // Usually no other mount uses the file, so try for a sole lease before reading anything.
@@ -215,7 +215,7 @@ export class FileLocks {
     return isSplit ? { by: "another mount", lock: WHOLE_FILE } : undefined;
   }
 
-  async #extend(node: Node, { lock, waits, defers }: LockAttempt): Promise<Obstacle | undefined> {
+  async #extend(node: Node, { lock, waits, defers }: LockAttempt): Promise<LockBlocker | undefined> {
     const lease = this.#lease;
     const { rivals } = lease.seen;
     const isFree = this.table.isEmpty && !rivals.some(holdsAnything);
@@ -235,7 +235,7 @@ export class FileLocks {
   }
 
   /** Checks other mounts' leases, as last read, for conflicts. Expired ones that may be taken over are added to `dead`. */
-  async #obstacleTo(wanted: Terms, lock: FileLock, waits: boolean, dead: Lease[]): Promise<Obstacle | undefined> {
+  async #obstacleTo(wanted: Terms, lock: FileLock, waits: boolean, dead: Lease[]): Promise<LockBlocker | undefined> {
     const lease = this.#lease;
     const { rivals, atMs, ownAtMs } = lease.seen;
     const blocking = rivals.filter((rival) => holdingsConflict(rival, wanted));

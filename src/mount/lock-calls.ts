@@ -11,7 +11,7 @@ import { hasFeature } from "../cluster/features.ts";
 import { FILES_IN_FLIGHT, LEASE_MS } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
-import { FileLocks, type FileLocksPorts, type Obstacle } from "./file-locks.ts";
+import { FileLocks, type FileLocksPorts, type LockBlocker } from "./file-locks.ts";
 import { LockedContent } from "./locked-content.ts";
 import { TakeoverWatch } from "./locks/takeover.ts";
 import type { BlockingLock, FileLock, LockCalls, LockRequest, OwnedRange } from "./locks/types.ts";
@@ -123,7 +123,10 @@ export class Locks implements LockCalls {
   // ----------------------------------------------------------------------------------------------------- waiting
 
   /** Tries until the lock is granted, or it is clear who holds it. */
-  async #decide(file: FileLocks, attempt: (waitedMs: number) => Promise<Obstacle | undefined>): Promise<Obstacle | undefined> {
+  async #decide(
+    file: FileLocks,
+    attempt: (waitedMs: number) => Promise<LockBlocker | undefined>,
+  ): Promise<LockBlocker | undefined> {
     const { clock, options } = this.#tree.ports;
     const startedMs = clock.monotonicMs();
     for (let waitedMs = 0; ; waitedMs = clock.monotonicMs() - startedMs) {
@@ -137,7 +140,7 @@ export class Locks implements LockCalls {
   async #wait(
     file: FileLocks,
     lock: FileLock,
-    attempt: (waitedMs: number) => Promise<Obstacle | undefined>,
+    attempt: (waitedMs: number) => Promise<LockBlocker | undefined>,
     until: AbortSignal,
   ): Promise<void> {
     if (this.#waiting.size >= WAITING_MAX) throw new MountError("ENOLCK", `${WAITING_MAX} calls are waiting for locks already`);
@@ -175,7 +178,7 @@ export class Locks implements LockCalls {
   }
 
   /** Runs one attempt. If the token has no write access, falls back to local locks, like a read-only mount. */
-  async #try(file: FileLocks, attempt: () => Promise<Obstacle | undefined>): Promise<Obstacle | undefined> {
+  async #try(file: FileLocks, attempt: () => Promise<LockBlocker | undefined>): Promise<LockBlocker | undefined> {
     if (this.#tree.isStopped) throw new MountError("ENOLCK");
     try {
       return await attempt();

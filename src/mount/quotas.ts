@@ -4,14 +4,14 @@
  */
 import { BoundedCache } from "../base/bounded-cache.ts";
 import type { Path } from "../base/ids.ts";
-import { countedBytes, SIZE_KNOWN_MS, SIZE_PATIENCE_MS } from "../buckets/bucket-sizes.ts";
+import { countedBytes, SIZE_KNOWN_MS, SIZE_TIMEOUT_MS } from "../buckets/bucket-sizes.ts";
 import type { BucketSettings } from "../buckets/settings.ts";
 import type { Client } from "../client/client.ts";
 import type { Runtime } from "../ports.ts";
+import { BestEffortRequests } from "./best-effort.ts";
 import { type BucketRules, bucketOf } from "./bucket-rules.ts";
 import { MountError } from "./errors.ts";
 import type { Node } from "./node.ts";
-import { Patience } from "./patience.ts";
 
 const BUCKETS_MAX = 10_000;
 
@@ -36,7 +36,7 @@ export class Quotas {
   readonly #clock: Runtime["clock"];
   readonly #rules: BucketRules;
   readonly #open: ReadonlySet<Node>;
-  readonly #patience: Patience;
+  readonly #bestEffort: BestEffortRequests;
   readonly #sizes = new BoundedCache<string, Size>(BUCKETS_MAX);
 
   /** `open`: the open files of the mount. */
@@ -45,7 +45,7 @@ export class Quotas {
     this.#clock = runtime.clock;
     this.#rules = rules;
     this.#open = open;
-    this.#patience = new Patience(runtime.timers, SIZE_PATIENCE_MS);
+    this.#bestEffort = new BestEffortRequests(runtime.timers, SIZE_TIMEOUT_MS);
   }
 
   /** The quota of the bucket that a file or marker is in. Undefined: there is none. */
@@ -103,7 +103,7 @@ export class Quotas {
     const size = this.#sizes.get(bucket) ?? { usedBytes: 0, addedBytes: 0, countedMs: -Infinity, keepsVersions: false };
     this.#sizes.set(bucket, size);
     size.keepsVersions = versioned.length > 0;
-    if (this.#clock.monotonicMs() - size.countedMs >= ageMs) await this.#patience.ask(() => this.#count(bucket, size));
+    if (this.#clock.monotonicMs() - size.countedMs >= ageMs) await this.#bestEffort.ask(() => this.#count(bucket, size));
     const open = this.#open.values().filter((node) => bucketOf(node.path) === bucket);
     return open.reduce((sum, node) => sum + pendingBytes(node, size.keepsVersions), size.usedBytes);
   }

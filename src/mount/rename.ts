@@ -10,7 +10,7 @@ import { checkBucketRename } from "../buckets/bucket-rename.ts";
 import { isLostToRival } from "../client/files/one-winner.ts";
 import type { ObjectMoveOptions } from "../client/objects.ts";
 import type { ChangeResult } from "../client/types.ts";
-import { FILES_IN_FLIGHT, OVERTAKEN_TRIES_MAX } from "../limits.ts";
+import { FILES_IN_FLIGHT, RACE_ATTEMPTS_MAX } from "../limits.ts";
 import { fileIdOf } from "../register/file-id.ts";
 import { chunksOf } from "../wire/extents.ts";
 import type { Version } from "../wire/messages.ts";
@@ -74,7 +74,7 @@ class Renaming {
     // Commit open files first, because the chunks that they have already uploaded belong to the old path.
     await several(tree.dirtyWithin(this.#fromPath), FILES_IN_FLIGHT, (node) => commit(tree, node));
 
-    await retry({ limit: OVERTAKEN_TRIES_MAX }, async (tries) => {
+    await retry({ limit: RACE_ATTEMPTS_MAX }, async (tries) => {
       const known = tries === 1 ? parent.children?.get(name) : undefined;
       if (known !== undefined) known.references += 1;
       const node = known ?? (await tree.find(parent, name));

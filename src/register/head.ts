@@ -38,7 +38,7 @@ export type ContentOrigin =
   | { readonly from: "nowhere" };
 
 /** What a coordinator has looked up outside the head. */
-export interface Besides {
+export interface ExternalLookups {
   /** When the file's bucket had versioning. */
   readonly periods?: Periods;
   /** The archived version to discard. Undefined: it is not archived, or somebody has begun to discard it. */
@@ -142,7 +142,12 @@ export interface Terms {
  * Decides a mutation against `base`, which is known to be chosen. The id is looked up before any precondition (P12). A version is
  * never older than the one before it, so the times say which one was current when.
  */
-export function decide(base: Head, mutate: Mutate, { keepVersions, keepSinceMs, nowMs }: Terms, besides: Besides = {}): Decision {
+export function decide(
+  base: Head,
+  mutate: Mutate,
+  { keepVersions, keepSinceMs, nowMs }: Terms,
+  besides: ExternalLookups = {},
+): Decision {
   const recorded = base.window.find((outcome) => sameOperation(outcome.operation, mutate.operation));
   if (recorded !== undefined) {
     return { kind: "recorded", outcome: recorded, version: recorded.refusal === "" ? (madeBy(base, recorded) ?? null) : null };
@@ -232,7 +237,7 @@ export function mustStay(periods: Periods, { writtenAtMs, headers }: Version, re
  * The versions that must stay although the head has no room for them. They are archived before the next change. The oldest
  * go first: there are very many if the bucket's settings could not be read for a while.
  */
-export function outgrown({ current, history }: Head, keepVersions: number, periods: Periods): readonly Version[] {
+export function versionsBeyondRetention({ current, history }: Head, keepVersions: number, periods: Periods): readonly Version[] {
   const kept = history.filter((version, at) => mustStay(periods, version, (history[at - 1] ?? current).writtenAtMs));
   if (kept.length === 0) return [];
   const sizeBytes = bytesOfAll([current, ...kept]);
@@ -251,7 +256,7 @@ export function archiving(head: Head, versions: readonly Version[]): Head {
 }
 
 /** The head without one version. If that was the current one, the one before it is current again. */
-function without(base: Head, number: number, { archived: discarded, recalled }: Besides): Head {
+function without(base: Head, number: number, { archived: discarded, recalled }: ExternalLookups): Head {
   const archived = withoutArchived(base.older?.archived ?? [], number);
   const storedBytes = (base.older?.storedBytes ?? 0) - (isArchived(base, number) ? (discarded?.sizeBytes ?? 0) : 0);
   const last = lastNumber(base);
@@ -280,7 +285,7 @@ function madeBy(head: Head, outcome: Outcome): Version | undefined {
   return [head.current, ...head.history].find((version) => sameOperation(version.operation, outcome.operation));
 }
 
-function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: Besides): ErrorCode | undefined {
+function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: ExternalLookups): ErrorCode | undefined {
   const live = isLive(base);
   // P37: of two coordinators, the one that has read the newer head decides what is in the archive.
   if (isArchivedName(mutate.path) && !mutate.amend && mutate.operation.stamp <= newestStamp(base)) return "VERSION_DIFFERS";

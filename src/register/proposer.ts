@@ -5,8 +5,8 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { type ErrorCode, isDefinite, messageOf, QdfsError } from "../base/errors.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
-import { isOvertaken } from "../cluster/stale.ts";
-import { LAST_ANSWERS_MS, PREPARE_HEDGE_MS, QUORUM_PATIENCE_MS } from "../limits.ts";
+import { isStaleMapError } from "../cluster/stale.ts";
+import { LAST_ANSWERS_MS, PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../limits.ts";
 import type { Cancel, Timers } from "../ports.ts";
 import { readableHead } from "../wire/codec.ts";
 import type { Accept, AnswerBody, Ballot, Configuration, Promised, RequestBody } from "../wire/messages.ts";
@@ -109,7 +109,7 @@ class Preparing {
 
   #ask(node: NodeNumber): void {
     const { path, ballot, configuration } = this.#round;
-    this.#replicas.call(node, configuration.number, { prepare: { path, ballot } }, QUORUM_PATIENCE_MS).then(
+    this.#replicas.call(node, configuration.number, { prepare: { path, ballot } }, QUORUM_TIMEOUT_MS).then(
       (answer) => this.#answered(node, answer),
       (error) => this.#failed(node, error),
     );
@@ -171,7 +171,7 @@ class Preparing {
 
 /** True for errors that asking more replicas cannot fix: a bug, a wrong cluster, or a map that is older than the others'. */
 function mustSurface(error: unknown): boolean {
-  return !(error instanceof QdfsError) || isOvertaken(error) || error.code === "WRONG_CLUSTER";
+  return !(error instanceof QdfsError) || isStaleMapError(error) || error.code === "WRONG_CLUSTER";
 }
 
 function evaluate(configuration: Configuration, promises: ReadonlyMap<NodeNumber, Promised>): Prepared {
@@ -274,7 +274,7 @@ class Proposing {
 
   #send(node: NodeNumber, accept: Accept): void {
     this.#replicas
-      .call(node, this.#round.configuration.number, { accept }, QUORUM_PATIENCE_MS)
+      .call(node, this.#round.configuration.number, { accept }, QUORUM_TIMEOUT_MS)
       .then(
         (answer) => this.#answered(node, answer),
         (error) => this.#failed(node, error),

@@ -13,8 +13,8 @@
  */
 import { assert, codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
-import { isOvertaken } from "../cluster/stale.ts";
-import { LAST_ANSWERS_MS, QUORUM_PATIENCE_MS, READ_HEDGE_MS } from "../limits.ts";
+import { isStaleMapError } from "../cluster/stale.ts";
+import { LAST_ANSWERS_MS, QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../limits.ts";
 import type { Cancel, Clock, Timers } from "../ports.ts";
 import { headCodec } from "../wire/codec.ts";
 import type { AnswerBody, Ballot, Configuration, Head, Held, RequestBody, Settled } from "../wire/messages.ts";
@@ -129,7 +129,7 @@ class Reading {
     const want = this.#hasBegun || this.#askedAtMs.size === 0 ? this.#wanted : Want.BALLOT;
     const nowMs = clock.monotonicMs();
     this.#askedAtMs.set(node, nowMs);
-    this.#request.call(node, { read: { path, want, version } }, Math.min(this.#leftMs(nowMs), QUORUM_PATIENCE_MS)).then(
+    this.#request.call(node, { read: { path, want, version } }, Math.min(this.#leftMs(nowMs), QUORUM_TIMEOUT_MS)).then(
       (answer) => {
         this.#request.pace.answered(node, clock.monotonicMs() - nowMs); // also if the answer comes too late for this read
         this.#answer(node, want, answer);
@@ -174,7 +174,7 @@ class Reading {
   #failed(node: NodeNumber, error: unknown): void {
     if (this.#done) return;
     if (codeOf(error) === "CONFIGURATION_STALE") this.#request.stale(node);
-    if (isOvertaken(error) || !(error instanceof QdfsError)) {
+    if (isStaleMapError(error) || !(error instanceof QdfsError)) {
       this.#finish();
       this.#reject(error);
       return;
@@ -256,7 +256,7 @@ class Reading {
 
   /** Asks the holder again. Unless it confirms that it still holds the value, settle. */
   #resolveIfHeld(read: RegisterRead): void {
-    const timeoutMs = Math.min(this.#leftMs(), QUORUM_PATIENCE_MS);
+    const timeoutMs = Math.min(this.#leftMs(), QUORUM_TIMEOUT_MS);
     stillHolds(this.#request.path, read.ballot, (body) => this.#request.call(read.node, body, timeoutMs))
       .catch((error: unknown) => {
         if (!(error instanceof QdfsError)) throw error;

@@ -9,7 +9,7 @@
  * and the catalogue lists the newest head (I11). The numbers of the versions have no gaps (I3). So whatever head is listed next,
  * all versions above the last one that was listed are new, and the reader knows which of them are no longer kept.
  */
-import { isMarker, isOwn } from "../base/register-name.ts";
+import { isInternalName, isMarker } from "../base/register-name.ts";
 import { compareBallots } from "../register/ballot.ts";
 import type { CatalogueFile, CatalogueLog, ErasedFile, ListedFile } from "../supernode-ports.ts";
 
@@ -45,7 +45,7 @@ export type LogDraft = { -readonly [Field in keyof CatalogueLog]: CatalogueLog[F
 
 /** Notes that `file` is listed instead of `before`, and returns its steps. */
 export function noteListed(log: LogDraft, before: Logged | undefined, file: ListedFile): Steps | undefined {
-  if (isOwn(file.path) || isMarker(file.path)) return undefined;
+  if (isInternalName(file.path) || isMarker(file.path)) return undefined;
   const steps = stepsWith(before, file, log.sequence + 1);
   log.sequence = Math.max(log.sequence, sequenceOf(steps));
   return steps;

@@ -6,7 +6,7 @@
  * it, and neither does anything deeper in the tree. The times are those that the DataNodes wrote on the versions.
  */
 import type { Path } from "../base/ids.ts";
-import { isMarker, isOwn } from "../base/register-name.ts";
+import { isInternalName, isMarker } from "../base/register-name.ts";
 import { US_PER_MS } from "../limits.ts";
 import type { CatalogueFile, ErasedFile, ListedFile } from "../supernode-ports.ts";
 
@@ -54,7 +54,7 @@ export class DirectoryChanges {
   }
 
   #note(name: Path, atMs: number, isRemoved: boolean): void {
-    if (isOwn(name)) return;
+    if (isInternalName(name)) return;
     // A new marker may belong to a directory that existed without one.
     if (!isMarker(name) || isRemoved) raise(this.#entries, parentOf(name), atMs);
     for (let end = name.indexOf("/"); end !== -1; end = name.indexOf("/", end + 1))

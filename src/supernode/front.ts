@@ -6,7 +6,7 @@
 
 import { type AuditLog, pageOf } from "../access/audit-log.ts";
 import { audited, CONTROL_CALLS, isForLeader } from "../access/control-calls.ts";
-import { requireSight, requireSightOfNames, wayThrough } from "../access/visible.ts";
+import { pathsToGrantedDirectories, requireListAccess, requirePrefixListAccess } from "../access/visible.ts";
 import type { DetailsOf } from "../base/error-details.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
@@ -119,8 +119,8 @@ export class SuperNodeFront {
 
   /** Every call comes through here, after its caller's role was checked. */
   #route<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
-    const isOwn = this.#superNode?.leads !== false || !isForLeader(name, request);
-    return isOwn ? this.#handle(name, request, caller) : this.#passOn(name, request, caller);
+    const isHandledHere = this.#superNode?.leads !== false || !isForLeader(name, request);
+    return isHandledHere ? this.#handle(name, request, caller) : this.#passOn(name, request, caller);
   }
 
   async #passOn<Name extends ServedCall>(name: Name, request: RequestOf<Name>, caller: Caller): Promise<AnswerOf<Name>> {
@@ -179,20 +179,20 @@ export class SuperNodeFront {
       return reply;
     },
     list: async ({ prefix, recursive, after }, { grant }, pass) => {
-      const way = wayThrough(prefix, recursive, grant);
+      const way = pathsToGrantedDirectories(prefix, recursive, grant);
       return way === undefined ? withoutNames(await pass(), grant) : listOf(way, after);
     },
     names: async ({ prefix }, { grant }, pass) => {
-      requireSightOfNames(prefix, grant);
+      requirePrefixListAccess(prefix, grant);
       return withoutNames(await pass(), grant);
     },
     // Whoever may read a directory may watch it.
     watch: ({ prefix }, { grant }, pass) => {
-      requireSight(prefix, grant);
+      requireListAccess(prefix, grant);
       return pass();
     },
     usage: async ({ prefix }, { grant }, pass) => {
-      requireSight(prefix, grant);
+      requireListAccess(prefix, grant);
       return withoutNames(await pass(), grant);
     },
     status: async (_, { grant }, pass) => statusWithoutNames(await pass(), grant),

@@ -23,7 +23,7 @@ import { SecurityMode } from "../wire/messages.ts";
 import type { ClusterKeyHolder } from "./membership/accounts.ts";
 import { checkNotHidden, checkReachable, type OwnAddress } from "./own-address.ts";
 import type { Access } from "./supernode.ts";
-import { askInTurn, joinMembers } from "./voting/join.ts";
+import { askAnyMember, joinMembers } from "./voting/join.ts";
 
 const PEM_END = "-----END CERTIFICATE-----";
 
@@ -50,7 +50,7 @@ export interface KeyOptions {
 interface StartOptions extends KeyOptions, OwnAddress {
   readonly runtime: Runtime;
   /** Timeout for a join to reach the leader. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /** The keys of a starting SuperNode, and what has become of its previous keys. */
@@ -107,11 +107,11 @@ export async function keysAtStart(
  * @throws QdfsError BAD_USAGE, ACCESS_DENIED, or like joinMembers
  */
 async function keysToJoin(options: StartOptions, addresses: readonly string[], dataDir: DataDir): Promise<KeysAtStart> {
-  const { runtime, recoveryKey, patienceMs } = options;
+  const { runtime, recoveryKey, timeoutMs } = options;
   checkReachable(options);
   checkNotHidden(options, undefined, addresses);
-  const asking = { runtime, addresses, patienceMs };
-  const recovery = await askInTurn(asking, async (address) => {
+  const asking = { runtime, addresses, timeoutMs };
+  const recovery = await askAnyMember(asking, async (address) => {
     try {
       const sealed = (await askIntroduction(runtime, address)).more.recovery;
       if (typeof sealed === "string" && sealed !== "") return sealed;

@@ -47,7 +47,7 @@ import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, si
 import { type Access, SuperNode } from "./supernode.ts";
 
 /** How long a SuperNode that is being rebuilt waits for enough DataNodes to follow it. */
-const RECOVERY_PATIENCE_MS = 60_000;
+const RECOVERY_TIMEOUT_MS = 60_000;
 
 export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   /** 0 picks a free port. The same goes for `httpPort`. */
@@ -66,8 +66,8 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly restored?: boolean | undefined;
   /** True if the other SuperNodes are permanently lost (P32). */
   readonly withoutOthers?: boolean | undefined;
-  /** How long a recovery waits for enough DataNodes, and a join for the leader; undefined: RECOVERY_PATIENCE_MS. */
-  readonly recoveryPatienceMs?: number | undefined;
+  /** How long a recovery waits for enough DataNodes, and a join for the leader; undefined: RECOVERY_TIMEOUT_MS. */
+  readonly recoveryTimeoutMs?: number | undefined;
   /** Called when the SuperNode must end, because it was replaced or its disk fails. */
   readonly onFatal?: ((error: unknown) => void) | undefined;
   /** The retention that the operator wants. Missing fields keep their value or the default. */
@@ -108,7 +108,7 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
 }
 
 async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
-  const { runtime, host, retention, recoveryPatienceMs: patienceMs = RECOVERY_PATIENCE_MS } = options;
+  const { runtime, host, retention, recoveryTimeoutMs: timeoutMs = RECOVERY_TIMEOUT_MS } = options;
   const undo: (() => unknown)[] = [];
   try {
     const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
@@ -119,7 +119,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     checkOwn(dataDir, stored);
     const { diskId } = dataDir.identity;
     const reachable = reachableHost(host, ownHosts, stored && (memberWith(stored, diskId)?.address ?? stored.supernodes[0]));
-    const keysNow = await keysAtStart({ ...options, host: reachable, patienceMs }, dataDir, maps, stored);
+    const keysNow = await keysAtStart({ ...options, host: reachable, timeoutMs }, dataDir, maps, stored);
     const { keys, kept, former, before, name } = keysNow;
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
@@ -167,7 +167,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       early: front,
       address: at,
       onMap: (map) => gate?.know(map),
-      patienceMs,
+      timeoutMs,
     });
     const founded = foundedBy(keysNow, begun, at, runtime);
     if (keys && keys !== kept) writeServerKeys(dataDir, keys);

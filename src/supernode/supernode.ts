@@ -162,7 +162,7 @@ export class SuperNode implements SuperNodeCalls {
     const { runtime, control, diskId, retention = {} } = this.#given;
     const member = memberWith(this.map, diskId);
     if (member === undefined || Object.values(retention).every((value) => value === undefined)) return;
-    const asking = { runtime, addresses: this.map.supernodes, patienceMs: Number.POSITIVE_INFINITY, isOver: () => this.#stopped };
+    const asking = { runtime, addresses: this.map.supernodes, timeoutMs: Number.POSITIVE_INFINITY, isOver: () => this.#stopped };
     try {
       await joinMembers({ ...asking, control, member, retention });
     } catch (error) {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { createPrivateKey, type KeyObject } from "node:crypto";
 import { sign } from "aws4";
-import { credentialsOf, speakingFor } from "../../src/access/credentials.ts";
+import { credentialsOf, onBehalfOf } from "../../src/access/credentials.ts";
 import { Gatekeeper } from "../../src/access/gatekeeper.ts";
 import { keyFromSeed, newTlsKey, pemOf, publicPartOf } from "../../src/access/keys.ts";
 import { S3Secrets } from "../../src/access/s3-keys.ts";
@@ -80,7 +80,7 @@ test("a gateway has the rights of the owner whom it names, and nobody else can n
   known(accounts);
   const [gateway, writer] = [gatewayKey, writerKey].map((key) => credentialsOf(keys.ca, key));
   if (gateway === undefined || writer === undefined) throw new Error("both have credentials");
-  const grantFor = (owner: string) => gate.callerOf(speakingFor(owner, gateway).proofFor(gate.server), "").grant;
+  const grantFor = (owner: string) => gate.callerOf(onBehalfOf(owner, gateway).proofFor(gate.server), "").grant;
   const untilMs = nowMs + DAY_MS; // a session does not outlive the token of the gateway
   expect(grantFor("camera")).toEqual({ name: "camera", role: "writer", prefixes: ["/photos"], untilMs });
   expect(gate.callerOf(gateway.proofFor(gate.server), "").grant).toMatchObject({
@@ -91,9 +91,9 @@ test("a gateway has the rights of the owner whom it names, and nobody else can n
   expect(grantFor("player")?.untilMs).toBe(nowMs + 1);
   expect(() => grantFor("wilma")).toThrow("the S3 key wilma does not exist");
   expect(() => grantFor("old")).toThrow("the token of old has expired");
-  const posing = speakingFor("camera", writer).proofFor(gate.server);
+  const posing = onBehalfOf("camera", writer).proofFor(gate.server);
   expect(() => gate.callerOf(posing, "")).toThrow("wilma is a writer, and cannot speak for others");
-  const keyless = speakingFor("camera", { ...gateway, proofFor: () => `qdfs e3b0c44298fc1c14.${"A".repeat(86)}` });
+  const keyless = onBehalfOf("camera", { ...gateway, proofFor: () => `qdfs e3b0c44298fc1c14.${"A".repeat(86)}` });
   expect(refusalOf(() => gate.callerOf(keyless.proofFor(gate.server), ""))).toBe("ACCESS_DENIED"); // the id of an empty key
 
   known(accounts.filter(({ name }) => name !== "camera"));

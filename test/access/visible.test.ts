@@ -1,12 +1,12 @@
 /** What a person sees of the catalogue. */
 import { expect, test } from "bun:test";
-import { requireSight, requireSightOfNames, wayThrough } from "../../src/access/visible.ts";
+import { pathsToGrantedDirectories, requireListAccess, requirePrefixListAccess } from "../../src/access/visible.ts";
 import type { Grant } from "../../src/ports.ts";
 
 const anna: Grant = { name: "anna", role: "reader", prefixes: ["/photos/2026/may", "/photos/old", "/music"] };
 
 test("all of one's own directories, and nothing but the way to them above", () => {
-  const seen = (directory: string) => wayThrough(directory, false, anna);
+  const seen = (directory: string) => pathsToGrantedDirectories(directory, false, anna);
   expect(seen("/photos/old")).toBeUndefined();
   expect(seen("/photos/old/a")).toBeUndefined();
   expect(seen("/")).toEqual(["/music", "/photos"]);
@@ -15,16 +15,16 @@ test("all of one's own directories, and nothing but the way to them above", () =
 });
 
 test("no other directories, and none with everything below that contains them", () => {
-  expect(() => wayThrough("/secret", false, anna)).toThrow(
+  expect(() => pathsToGrantedDirectories("/secret", false, anna)).toThrow(
     "anna has access to /photos/2026/may, /photos/old, /music, not to /secret",
   );
-  expect(() => wayThrough("/photos", true, anna)).toThrow("not to /photos");
-  expect(() => requireSight("/pho", anna)).toThrow("not to /pho");
-  expect(() => requireSight("/music", anna)).not.toThrow();
-  for (const beginning of ["", "/pho", "/music"]) expect(() => requireSightOfNames(beginning, anna)).toThrow("not to");
-  expect(() => requireSightOfNames("/music/", anna)).not.toThrow();
+  expect(() => pathsToGrantedDirectories("/photos", true, anna)).toThrow("not to /photos");
+  expect(() => requireListAccess("/pho", anna)).toThrow("not to /pho");
+  expect(() => requireListAccess("/music", anna)).not.toThrow();
+  for (const beginning of ["", "/pho", "/music"]) expect(() => requirePrefixListAccess(beginning, anna)).toThrow("not to");
+  expect(() => requirePrefixListAccess("/music/", anna)).not.toThrow();
 });
 
 test("everything in an open cluster", () => {
-  expect(wayThrough("/", true, undefined)).toBeUndefined();
+  expect(pathsToGrantedDirectories("/", true, undefined)).toBeUndefined();
 });

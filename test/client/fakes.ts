@@ -337,7 +337,12 @@ export interface TestCluster {
   readonly bulk: MemoryBulk;
   /** Has the client hear this counter, as in the answer of a node. */
   observe(counter: number): void;
-  client(options?: { addresses?: readonly string[]; cache?: MapCache; timeoutMs?: number; patienceMs?: number }): Promise<Client>;
+  client(options?: {
+    addresses?: readonly string[];
+    cache?: MapCache;
+    timeoutMs?: number;
+    retryTimeoutMs?: number;
+  }): Promise<Client>;
   /** Advances virtual time and turns the event loop until the promise settles. */
   run<Result>(promise: Promise<Result>): Promise<Result>;
   /** The error with which the promise rejects. It must reject. */
@@ -383,14 +388,14 @@ export function testCluster(map: () => ClusterMap = () => testMap(), seed = 1): 
       if (outcome instanceof QdfsError) return outcome;
       throw new Error(`expected a QdfsError, got ${String(outcome)}`);
     },
-    client: async ({ addresses = ["super:1"], cache = noMapCache, timeoutMs, patienceMs } = {}) =>
+    client: async ({ addresses = ["super:1"], cache = noMapCache, timeoutMs, retryTimeoutMs } = {}) =>
       await run(
         assemble({
           addresses,
           cache,
           runtime,
           timeoutMs,
-          patienceMs,
+          retryTimeoutMs,
           control,
           bulk,
           sessions: (lamport) => {

@@ -17,7 +17,7 @@ const dead = failing("CLUSTER_UNREACHABLE");
 const page = (paths, more = false, incomplete = "") => ({ entries: paths.map((path) => ({ path })), more, incomplete, ageMs: 0 });
 
 /** `scripts` answer every call but the one for the map, by address. */
-async function cluster(supernodes = ALL, addresses = supernodes, patienceMs = undefined) {
+async function cluster(supernodes = ALL, addresses = supernodes, retryTimeoutMs = undefined) {
   const state = { map: testMap({ supernodes, lives: [{ id: "first", from: 0 }], accounts: [ALICE] }) };
   const c = testCluster();
   const scripts = {};
@@ -31,7 +31,7 @@ async function cluster(supernodes = ALL, addresses = supernodes, patienceMs = un
     };
     return { ...connect(address), list: call, watch: call, removeAccount: call, setQuorum: call };
   };
-  const client = await c.client({ addresses, patienceMs });
+  const client = await c.client({ addresses, retryTimeoutMs });
   const timed = async (promise) => {
     const beganMs = c.runtime.clock.monotonicMs();
     const result = await c.run(promise.catch((error) => error));

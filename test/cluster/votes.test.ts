@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { checkedMap } from "../../src/cluster/check-map.ts";
 import { levelOf, withLevel } from "../../src/cluster/format-level.ts";
 import { withStoreLevel } from "../../src/cluster/store-level.ts";
-import { isMajority, isStruckOff, mayFail, votersOf, withNextVoters, withoutOthers } from "../../src/cluster/supernodes.ts";
+import { isMajority, isRemovedMember, mayFail, votersOf, withNextVoters, withoutOthers } from "../../src/cluster/supernodes.ts";
 import { baseOf, NO_VOTE, termOf, withAccepted, withPromise } from "../../src/cluster/votes.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
@@ -110,8 +110,11 @@ describe("the voters", () => {
 
 test("a member that goes on alone strikes off the others, also those that it never heard of", () => {
   const alone = withoutOthers(IN_FORCE, member(2));
-  expect([1, 2, 3, 6].map((number) => isStruckOff(alone, member(number)))).toEqual([true, false, true, true]);
-  expect([isStruckOff(IN_FORCE, member(6)), isStruckOff(IN_FORCE, { number: 2, diskId: "another" })]).toEqual([false, true]);
+  expect([1, 2, 3, 6].map((number) => isRemovedMember(alone, member(number)))).toEqual([true, false, true, true]);
+  expect([isRemovedMember(IN_FORCE, member(6)), isRemovedMember(IN_FORCE, { number: 2, diskId: "another" })]).toEqual([
+    false,
+    true,
+  ]);
 });
 
 test("a level rises only when all SuperNodes know it", () => {

@@ -3,7 +3,7 @@ import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { QdfsError } from "../../src/base/errors.ts";
 import { sleep } from "../../src/base/sleep.ts";
 import { ChunkConfirmer } from "../../src/datanode/coordinator/chunk-confirmer.ts";
-import { QUORUM_PATIENCE_MS } from "../../src/limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";
@@ -25,5 +25,5 @@ test("a coordinator waits for the copy of a chunk no longer than for a quorum, b
   const beganMs = runtime.clock.monotonicMs();
   const confirming = new ChunkConfirmer({ map: testMap() }, { call }).confirm("/a", version, undefined);
   expect(await codeFrom(runtime.until(confirming, 120_000))).toBe("CHUNKS_MISSING");
-  expect(runtime.clock.monotonicMs() - beganMs).toBe(QUORUM_PATIENCE_MS);
+  expect(runtime.clock.monotonicMs() - beganMs).toBe(QUORUM_TIMEOUT_MS);
 });

@@ -125,13 +125,13 @@ export class MemoryCluster {
     return this.#host(number).disk;
   }
 
-  async client(name = "client", patienceMs?: number, chunkCache?: ChunkCache): Promise<Client> {
+  async client(name = "client", retryTimeoutMs?: number, chunkCache?: ChunkCache): Promise<Client> {
     return await this.until(
       new Promise<Client>((resolve, reject) => {
         this.#cluster.startClient(
           name,
           (client) => (client === undefined ? reject(new Error("no cluster")) : resolve(client)),
-          patienceMs,
+          retryTimeoutMs,
           chunkCache,
         );
       }),

@@ -8,7 +8,7 @@ import { parseFilePath } from "../../src/base/path.ts";
 import type { Client } from "../../src/client/client.ts";
 import { chunkPartitionOf, configurationOf, partitionOf } from "../../src/cluster/map.ts";
 import { COMPARE_PAUSE_MS } from "../../src/datanode/repair/anti-entropy.ts";
-import { CATCH_UP_GRACE_MS, QUORUM_PATIENCE_MS } from "../../src/limits.ts";
+import { CATCH_UP_GRACE_MS, QUORUM_TIMEOUT_MS } from "../../src/limits.ts";
 import { decodeHeld } from "../../src/register/reader.ts";
 import { SCRUB_PERIOD_MS } from "../../src/verify/sim/data-host.ts";
 import { headCodec } from "../../src/wire/codec.ts";
@@ -347,7 +347,7 @@ describe("when the replicas change", () => {
     const now = configurationOf(cluster.map, partitionOf(cluster.map, PATH));
     const completed = cluster.until(one.node.repairs.reconciler.complete({ path: PATH, ballot }, now));
     await expect(completed).rejects.toMatchObject({ code: "QUORUM_UNAVAILABLE" });
-    expect(clock.monotonicMs() - beganMs).toBeLessThanOrEqual(others.length * QUORUM_PATIENCE_MS + 100);
+    expect(clock.monotonicMs() - beganMs).toBeLessThanOrEqual(others.length * QUORUM_TIMEOUT_MS + 100);
   });
 
   test("an empty file is complete without other replicas", async () => {

@@ -1,7 +1,7 @@
 /** What attackers achieve in a secure cluster of real processes. Each attack was once done to an open cluster. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import { speakingFor } from "../../src/access/credentials.ts";
+import { onBehalfOf } from "../../src/access/credentials.ts";
 import { connect } from "../../src/client/connect.ts";
 import type { Credentials } from "../../src/ports.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
@@ -102,7 +102,7 @@ test("neither do a reader and a writer, beyond their directories", async () => {
 
 test("neither does an S3 gateway, whomever it names, nor somebody who names the owner of an S3 key", async () => {
   const own = await credentialsIn(gateway);
-  const others = [speakingFor("admin", own), speakingFor("dn-1", own), speakingFor("backup", await credentialsIn(writer))];
+  const others = [onBehalfOf("admin", own), onBehalfOf("dn-1", own), onBehalfOf("backup", await credentialsIn(writer))];
   for (const credentials of [own, ...others]) allDenied(await attacksBy(credentials));
   expect(await state()).toEqual(before);
 });

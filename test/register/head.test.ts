@@ -3,7 +3,15 @@ import fc from "fast-check";
 import { CHECKSUM_BYTES } from "../../src/base/checksum.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNKS_MAX, EXTENTS_MAX, HEAD_BYTES_MAX, HEADERS_BYTES_MAX } from "../../src/limits.ts";
 import { ARCHIVED_RANGES_MAX } from "../../src/register/archived.ts";
-import { absentHead, archiving, decide, isLive, keptVersion, outgrown, WINDOW_OPERATIONS } from "../../src/register/head.ts";
+import {
+  absentHead,
+  archiving,
+  decide,
+  isLive,
+  keptVersion,
+  versionsBeyondRetention,
+  WINDOW_OPERATIONS,
+} from "../../src/register/head.ts";
 import { HISTORY_BYTES_MAX } from "../../src/register/history-room.ts";
 import { headCodec } from "../../src/wire/codec.ts";
 import type { Amend, Extent, Head, Mutate, OperationId, Version } from "../../src/wire/messages.ts";
@@ -260,7 +268,7 @@ test("a head that keeps every version has room for the largest ones (P37)", () =
   let head = absentHead(0);
   const largest = extentsOf(EXTENTS_MAX, 3);
   for (const extents of [extentsOf(1, CHUNKS_MAX - 1_000), largest, largest, largest]) {
-    const leaving = outgrown(head, KEPT, always);
+    const leaving = versionsBeyondRetention(head, KEPT, always);
     const mutate = put(id(), { put: { version: facts(extents), content: new Uint8Array(0) } });
     const decision = decide(head, mutate, { ...KEEP, nowMs: 1 }, { periods: always });
     if (decision.kind !== "changed") throw new Error(`expected a change, got ${decision.kind}`);
@@ -294,7 +302,11 @@ test("if a head holds very many versions, the oldest are archived first, some at
     if (decision.kind === "changed") head = decision.head;
   }
   const archived = [];
-  for (let leaving = outgrown(head, KEPT, always); leaving.length > 0; leaving = outgrown(head, KEPT, always)) {
+  for (
+    let leaving = versionsBeyondRetention(head, KEPT, always);
+    leaving.length > 0;
+    leaving = versionsBeyondRetention(head, KEPT, always)
+  ) {
     expect(leaving.length).toBeLessThanOrEqual(100);
     head = archiving(head, leaving);
     archived.push(...leaving.map(({ version }) => version).reverse());

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { NO_BYTES } from "../../src/base/bytes.ts";
 import { QdfsError } from "../../src/base/errors.ts";
 import { replicasOf } from "../../src/cluster/map.ts";
-import { QUORUM_PATIENCE_MS, READ_HEDGE_MS } from "../../src/limits.ts";
+import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../src/limits.ts";
 import { ABSENT } from "../../src/register/ballot.ts";
 import { type ReadPace, type RegisterRead, readRegister } from "../../src/register/reader.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
@@ -86,7 +86,7 @@ describe("a read with a replica that does not answer", () => {
 
   test("waits if the budget is empty, because the replica may just be busy", async () => {
     const { run } = read({ answers: { 1: chosen, 3: chosen } });
-    expect((await run()).tookMs).toBe(QUORUM_PATIENCE_MS + 1);
+    expect((await run()).tookMs).toBe(QUORUM_TIMEOUT_MS + 1);
   });
 
   test("asks one more, even if the budget is empty, when the replica shows no sign of life", async () => {

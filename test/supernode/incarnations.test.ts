@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { openSnapshot } from "../../src/cluster/snapshot.ts";
 import type { ControlConnection } from "../../src/ports.ts";
-import { CLAIM_PATIENCE_MS, replacedBy, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
+import { CLAIM_TIMEOUT_MS, replacedBy, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import type { ClusterMap, StatusReply } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../refusal.ts";
@@ -25,7 +25,7 @@ async function copyBeside(original: Partial<ControlConnection>, address = "copy:
   world.lies.set("original:1", original);
   const early = { callers: new Set<string>(), reported: new Map<string, number>() };
   const parts = { runtime: world.runtime, control: world, address, alone: false, early };
-  const code = await codeFrom(world.runtime.until(takeOver(parts, withNewIncarnation(MAP, "second")), 4 * CLAIM_PATIENCE_MS));
+  const code = await codeFrom(world.runtime.until(takeOver(parts, withNewIncarnation(MAP, "second")), 4 * CLAIM_TIMEOUT_MS));
   return { code, followers: [...world.adopted.values()].filter(({ maps }) => maps.incarnation === "second").length };
 }
 
@@ -61,16 +61,16 @@ async function startedWithout(awayMs: number) {
   world.runtime.timers.after(awayMs, () => world.away.clear());
   const early = { callers: new Set<string>(), reported: new Map<string, number>() };
   const parts = { runtime: world.runtime, control: world, address: "copy:1", alone: false, early };
-  const map = await world.runtime.until(takeOver(parts, withNewIncarnation(MAP, "second")), 4 * CLAIM_PATIENCE_MS);
+  const map = await world.runtime.until(takeOver(parts, withNewIncarnation(MAP, "second")), 4 * CLAIM_TIMEOUT_MS);
   return { map, followers: [...world.adopted.values()].filter(({ maps }) => maps.incarnation === "second").length };
 }
 
 test("a SuperNode waits for DataNodes that do not answer, because they may follow a copy of its directory", async () => {
-  expect((await startedWithout(CLAIM_PATIENCE_MS / 2)).followers).toBe(3);
+  expect((await startedWithout(CLAIM_TIMEOUT_MS / 2)).followers).toBe(3);
 });
 
 test("a SuperNode that starts without some DataNodes skips the numbers that another incarnation may have told them", async () => {
-  const { map } = await startedWithout(2 * CLAIM_PATIENCE_MS);
+  const { map } = await startedWithout(2 * CLAIM_TIMEOUT_MS);
   expect(map.version).toBeGreaterThan(MAP.version + 10_000);
   expect(map.partitions[0]?.number).toBeGreaterThan(MAP.partitions[0].number + 100);
   expect(map.nextNode).toBeGreaterThan(MAP.nextNode + 10);

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { GENERATION_LEAP_MAX } from "../../src/limits.ts";
 import type { ControlConnection } from "../../src/ports.ts";
-import { CLAIM_PATIENCE_MS, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
+import { CLAIM_TIMEOUT_MS, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import { GenerationGuard } from "../../src/supernode/recovery/generation-guard.ts";
 import type { ClusterMap } from "../../src/wire/messages.ts";
 import { SecurityMode } from "../../src/wire/messages.ts";
@@ -61,7 +61,7 @@ describe("a SuperNode that starts again", () => {
   function start(world: Members, map: ClusterMap): Promise<ClusterMap> {
     const early = { callers: new Set<string>(), reported: new Map([["first", 1_000]]) };
     const parts = { runtime: world.runtime, control: world, address: "super:1", alone: true, early };
-    return world.runtime.until(takeOver(parts, withNewIncarnation(map, "second")), 4 * CLAIM_PATIENCE_MS);
+    return world.runtime.until(takeOver(parts, withNewIncarnation(map, "second")), 4 * CLAIM_TIMEOUT_MS);
   }
   const refusal = refusing(1, { issued: 1_000, flaw: "older" });
 

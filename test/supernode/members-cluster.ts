@@ -117,7 +117,7 @@ export class MembersCluster {
     };
     const started = async () => {
       const join = flags.join && { addresses: flags.join, retention, isEncrypted };
-      const own = { diskId, incarnation: runtime.endpoint, alone: true, early: front, address, patienceMs: 5_000 };
+      const own = { diskId, incarnation: runtime.endpoint, alone: true, early: front, address, timeoutMs: 5_000 };
       const map = first ?? (await beginMap({ runtime, control, maps, ...flags, join, ...own }));
       const counter = new HeardCounter();
       const hello = () => ({ clusterId: map.clusterId, node: 0, version: "test" });

@@ -54,7 +54,7 @@ export class Members implements ControlDialer {
       backup,
       id: life,
       address: "new:1",
-      patienceMs: PATIENCE_MS,
+      timeoutMs: PATIENCE_MS,
     };
     return this.runtime.until(recoverMap(parts), 4 * PATIENCE_MS);
   }

@@ -166,7 +166,7 @@ export class SuperNodeCommand extends ServerCommand {
     const expect = this.expect === undefined ? undefined : parseCount(this.expect, "--expect", 1, NODES_MAX);
     const recoverFrom = this.recoverFrom === undefined ? undefined : addressesIn(parseAddresses(this.recoverFrom, DATANODE_PORT));
     const members = this.join === undefined ? undefined : addressesIn(parseAddresses(this.join, PORT_DEFAULT));
-    const recoveryPatienceMs = this.timeout === undefined ? undefined : parseSeconds(this.timeout);
+    const recoveryTimeoutMs = this.timeout === undefined ? undefined : parseSeconds(this.timeout);
     const retention = retentionOf(this);
     const replaceAfterMs = this.#replaceAfterMs();
     const ms = (duration: string | undefined) => (duration === undefined ? undefined : parseSeconds(duration));
@@ -198,7 +198,7 @@ export class SuperNodeCommand extends ServerCommand {
       join: members,
       withoutOthers: this.withoutOthers,
       restored: this.restored,
-      recoveryPatienceMs,
+      recoveryTimeoutMs,
       secure: this.#isSecure(),
       becomeSecure: this.secure,
       recoveryKey,

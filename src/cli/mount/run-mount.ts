@@ -49,7 +49,7 @@ export async function runMount(
   const chunkCache = openChunkCache(cacheBytes === 0 ? undefined : cache, { diskBytes: cacheBytes }, runtime.log);
   opened.defer(() => chunkCache.close());
   const cacheDir = pathOutside(point, usual) ?? null;
-  const client = await connect({ runtime, timeoutMs, patienceMs: timeoutMs, chunkCache, cacheDir });
+  const client = await connect({ runtime, timeoutMs, retryTimeoutMs: timeoutMs, chunkCache, cacheDir });
   opened.defer(() => client.close());
   await serve(output, settings, point, { client, runtime, spool });
 }

@@ -72,7 +72,7 @@ async function putAccount(client: Client, runtime: Runtime, gatewayToken: string
   const former = (await keys.list()).find(({ name }) => name === ACCOUNT);
   if (former?.policies && former.accessKey !== key.accessKey) {
     const gateway = await connect({ addresses: [gatewayToken], runtime });
-    const asAccount = gateway.speakingFor(ACCOUNT);
+    const asAccount = gateway.onBehalfOf(ACCOUNT);
     try {
       const isFormer = (author: Caller) => isAuthor(author, former, true);
       noteInherited(await handOverPolicies(asAccount, runtime, isFormer, { name: ACCOUNT, accessKey: key.accessKey }), notice);

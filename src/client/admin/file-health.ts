@@ -15,7 +15,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map
 import { isJoining } from "../../cluster/moves.ts";
 import { upIn } from "../../cluster/up-nodes.ts";
 import type { FileObservations, ThinFile } from "../../doctor/observations.ts";
-import { QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
 import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { decodeHeld } from "../../register/reader.ts";
@@ -118,7 +118,7 @@ async function headsOf(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumbe
     const request = { read: { path, want: Want.HEAD, version: 0 } };
     const held = new Map<NodeNumber, Held>();
     const ask = async (node: NodeNumber): Promise<void> => {
-      const answer = await answerOf(ports.peers.call(node, configuration, request, QUORUM_PATIENCE_MS));
+      const answer = await answerOf(ports.peers.call(node, configuration, request, QUORUM_TIMEOUT_MS));
       if (answer?.held) held.set(node, answer.held);
     };
     await Promise.all(replicas.filter((node) => live.has(node)).map(ask));
@@ -158,7 +158,7 @@ async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: R
     );
     await several(asked, CONFIRMS_IN_FLIGHT, async ({ node, confirm }) => {
       const isAsked = live?.has(node) ?? true;
-      const answer = isAsked ? await answerOf(ports.peers.session(node).call(0, { confirm }, QUORUM_PATIENCE_MS)) : undefined;
+      const answer = isAsked ? await answerOf(ports.peers.session(node).call(0, { confirm }, QUORUM_TIMEOUT_MS)) : undefined;
       const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;
       for (const index of confirm.indexes) {
         const chunk = chunkId(confirm.upload, index);

@@ -22,7 +22,7 @@ export interface ChunkToPut {
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
   /** How long failed transfers to replicas are retried. */
-  readonly patienceMs: number;
+  readonly retryTimeoutMs: number;
 }
 
 /** Aborts late copies of chunks that are already durable. Repair brings these copies to the slow replicas later. */
@@ -132,7 +132,7 @@ export class ChunkPut {
   }
 
   #wanted(): boolean {
-    return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < this.#put.patienceMs;
+    return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < this.#put.retryTimeoutMs;
   }
 
   #copyEnded(node: NodeNumber): void {

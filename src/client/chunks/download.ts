@@ -17,7 +17,7 @@ import {
   RETRY_BASE_MS,
   RETRY_MAX_MS,
   TRANSFER_BUFFER_BYTES_MAX,
-  UNAVAILABLE_PATIENCE_MS,
+  UNAVAILABLE_TIMEOUT_MS,
 } from "../../limits.ts";
 import type { CacheUse, Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
@@ -181,8 +181,8 @@ async function fetchChunk(
     }
     // Replicas that deny access may just not have the map with our new token yet. They get it within seconds.
     const { isDenied } = getting;
-    const patienceMs = isDenied ? Math.min(holder.patienceMs, UNAVAILABLE_PATIENCE_MS) : holder.patienceMs;
-    const late = runtime.clock.monotonicMs() - startedMs >= patienceMs;
+    const retryTimeoutMs = isDenied ? Math.min(holder.retryTimeoutMs, UNAVAILABLE_TIMEOUT_MS) : holder.retryTimeoutMs;
+    const late = runtime.clock.monotonicMs() - startedMs >= retryTimeoutMs;
     if (late || signal.aborted) throw getting.failure(isDenied ? "ACCESS_DENIED" : "QUORUM_UNAVAILABLE");
     await sleep(runtime.timers, backoffMs(runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
     await holder.refresh();

@@ -108,7 +108,7 @@ export function chunkSizeFor(sizeBytes: number, policyBytes: number): number {
  */
 export async function sendChunk(
   { stores, limits, holder, runtime }: UploadPorts,
-  chunk: Omit<ChunkToPut, "configuration" | "patienceMs">,
+  chunk: Omit<ChunkToPut, "configuration" | "retryTimeoutMs">,
   chunkSizeBytes: number,
   check: () => void,
 ): Promise<ChunkPut> {
@@ -122,7 +122,7 @@ export async function sendChunk(
     sent();
     throw error;
   }
-  const put = new ChunkPut(stores, runtime, { ...chunk, configuration, patienceMs: holder.patienceMs });
+  const put = new ChunkPut(stores, runtime, { ...chunk, configuration, retryTimeoutMs: holder.retryTimeoutMs });
   put.durable.then(sent, sent);
   limits.memory.lend(put);
   return put;

@@ -40,7 +40,7 @@ export async function askReplicas<Answer>(
 ): Promise<FreshAnswer<Answer>> {
   const { clock } = runtime;
   await holder.configurationOf(path); // in a new cluster this takes a while, which is not the replicas' fault
-  const endMs = clock.monotonicMs() + Math.min(budgetMs, holder.patienceMs);
+  const endMs = clock.monotonicMs() + Math.min(budgetMs, holder.retryTimeoutMs);
   for (let tries = 0; ; tries += 1) {
     const configuration = await holder.configurationOf(path);
     let staleAt: NodeNumber | undefined;

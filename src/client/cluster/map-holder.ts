@@ -11,7 +11,7 @@ import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
-import { HEDGE_MS, OPERATION_BUDGET_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
+import { HEDGE_MS, OPERATION_BUDGET_MS, RETRY_MAX_MS, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
 import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
@@ -38,7 +38,7 @@ export class MapHolder {
   readonly #counter: LamportCounter;
   readonly #runtime: Runtime;
   /** Until this time, operations wait for a new cluster to have enough DataNodes. */
-  readonly #patientUntilMs: number;
+  readonly #firstNodesDeadlineMs: number;
   readonly #loads = new Map<NodeNumber, { readonly load: NodeLoad; readonly heardAtMs: number }>();
   #map: ClusterMap | undefined;
   /** Set once the cluster uses formats that this program does not know. It could misread files from then on. */
@@ -57,7 +57,7 @@ export class MapHolder {
   /** The server that sent the first map. For a short-lived client, it is the only server known to be alive. */
   firstHeard: string | undefined;
   /** How long this client's operations retry while too few replicas answer. */
-  readonly patienceMs: number;
+  readonly retryTimeoutMs: number;
 
   /** `timeoutMs`: the caller's own time limit, if any. */
   constructor(
@@ -67,15 +67,15 @@ export class MapHolder {
     counter: LamportCounter,
     runtime: Runtime,
     timeoutMs = FIRST_NODES_MS,
-    patienceMs = UNAVAILABLE_PATIENCE_MS,
+    retryTimeoutMs = UNAVAILABLE_TIMEOUT_MS,
   ) {
-    this.patienceMs = patienceMs;
+    this.retryTimeoutMs = retryTimeoutMs;
     this.#servers = servers;
     this.#addresses = addresses;
     this.#cache = cache;
     this.#counter = counter;
     this.#runtime = runtime;
-    this.#patientUntilMs = runtime.clock.monotonicMs() + Math.min(FIRST_NODES_MS, timeoutMs);
+    this.#firstNodesDeadlineMs = runtime.clock.monotonicMs() + Math.min(FIRST_NODES_MS, timeoutMs);
   }
 
   /** The newest map. Available after `start`. */
@@ -86,7 +86,7 @@ export class MapHolder {
 
   /** The default timeout of a step, used if the caller has given none. */
   get budgetMs(): number {
-    return Math.max(OPERATION_BUDGET_MS, this.patienceMs);
+    return Math.max(OPERATION_BUDGET_MS, this.retryTimeoutMs);
   }
 
   /** This client's identity and permissions. Undefined if the cluster has no authentication. */
@@ -209,7 +209,7 @@ export class MapHolder {
     for (;;) {
       if (this.map.partitions.length > 0) return this.#touch();
       await this.refresh();
-      if (this.map.partitions.length > 0 || clock.monotonicMs() + RETRY_MAX_MS >= this.#patientUntilMs) return;
+      if (this.map.partitions.length > 0 || clock.monotonicMs() + RETRY_MAX_MS >= this.#firstNodesDeadlineMs) return;
       await sleep(timers, RETRY_MAX_MS);
     }
   }

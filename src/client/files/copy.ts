@@ -1,7 +1,7 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { again, retry } from "../../base/retry.ts";
-import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import { checkedHeaders, checkedOptions } from "../check-options.ts";
 import type { ObjectCopyOptions } from "../objects.ts";
 import type { PutResult } from "../types.ts";
@@ -31,7 +31,7 @@ async function copiedFrom(ports: CopyPorts, from: Path, to: Path, options: Objec
   await requireFeature(ports, feature, "files can be copied and moved like this");
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
-  return await retry<PutResult>({ limit: OVERTAKEN_TRIES_MAX }, async () => {
+  return await retry<PutResult>({ limit: RACE_ATTEMPTS_MAX }, async () => {
     const source = versionIn(
       await readStrong(ports, { path: from, version: number, want: "head", budgetMs }),
       from,

@@ -3,7 +3,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { isPlain } from "../../base/path.ts";
-import { fileOf, isMarker, isMultipart, isOwn } from "../../base/register-name.ts";
+import { fileOf, isInternalName, isMarker, isMultipart } from "../../base/register-name.ts";
 import { requireMembersEncrypted } from "../../cluster/encryption.ts";
 import { type Feature, hasFeature, isStoreFeature, levelFor } from "../../cluster/features.ts";
 import { requireMembersKnow } from "../../cluster/store-level.ts";
@@ -16,7 +16,7 @@ const PLAIN_BYTES_MAX = 1024;
 /** The feature that a register with this name needs, or undefined if every cluster can store the name. */
 export function featureOfName(name: Path): Feature | undefined {
   const file = fileOf(name);
-  if (isOwn(file) || isMultipart(name) || !isPlain(file) || Buffer.byteLength(file) > PLAIN_BYTES_MAX) return "objects";
+  if (isInternalName(file) || isMultipart(name) || !isPlain(file) || Buffer.byteLength(file) > PLAIN_BYTES_MAX) return "objects";
   return isMarker(name) ? "sharedChunks" : undefined;
 }
 

@@ -2,7 +2,7 @@ import type { DetailsOf } from "../../base/error-details.ts";
 import { codeOf, hasCode, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { retry } from "../../base/retry.ts";
-import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import { fromArchive } from "../../register/archived.ts";
 import { isInline } from "../../register/head.ts";
 import type { Version } from "../../wire/messages.ts";
@@ -37,7 +37,7 @@ export async function get(ports: GetPorts, path: Path, options: GetOptions): Pro
 
 /** Like `get`, but returns all bytes at once. If the file is overwritten meanwhile, reads the newest version instead. */
 export async function readWhole(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
-  return await retry({ limit: OVERTAKEN_TRIES_MAX, on: hasCode("CONFLICT") }, () => readOnce(ports, path, options));
+  return await retry({ limit: RACE_ATTEMPTS_MAX, on: hasCode("CONFLICT") }, () => readOnce(ports, path, options));
 }
 
 async function readOnce(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
@@ -79,7 +79,7 @@ async function findIn(ports: GetPorts, path: Path, { version: number = 0, consis
       const isLost = codeOf(error) === "CORRUPT";
       if (!isLost && (eventual || codeOf(error) !== "QUORUM_UNAVAILABLE")) throw error;
       if (isLost && number !== 0) await checkStillKept(ports, path, version);
-      if (tries === OVERTAKEN_TRIES_MAX || (isLost && (await isStillKept(ports, path, version)))) throw error;
+      if (tries === RACE_ATTEMPTS_MAX || (isLost && (await isStillKept(ports, path, version)))) throw error;
       eventual = false; // the replica that answered is behind, and would answer the same again
     }
   }
@@ -98,13 +98,13 @@ async function* chunked(
     // A version that was archived meanwhile still owns its chunks, so in that case they really are corrupt.
     if (codeOf(error) !== "CORRUPT" || (await isInArchive(ports, path, version.version))) throw error;
     if (isWanted) await checkStillKept(ports, path, version);
-    else if (!(await isStillKept(ports, path, version))) throw overtaken(path);
+    else if (!(await isStillKept(ports, path, version))) throw replacedDuringRead(path);
     throw error;
   }
 }
 
 /** The error for a read that lost a race with writers. It is not NOT_FOUND, because the file may have existed throughout. */
-function overtaken(path: Path): QdfsError {
+function replacedDuringRead(path: Path): QdfsError {
   return new QdfsError("CONFLICT", `${path} was changed several times while it was being read. Read it again`, { path });
 }
 

@@ -15,7 +15,7 @@ import { several } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
 import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
 import { again, backoff, deadline, retry } from "../../base/retry.ts";
-import { FILES_IN_FLIGHT, LIST_PAGE_MAX, OVERTAKEN_TRIES_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
+import { FILES_IN_FLIGHT, LIST_PAGE_MAX, RACE_ATTEMPTS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { asNewFile, claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
 import type { NamePage, NamesRequest, Version } from "../../wire/messages.ts";
 import type { ObjectMoveDirectoryOptions } from "../objects.ts";
@@ -32,7 +32,7 @@ import {
   type MovePorts,
   MoveSteps,
   stoppedHalfway,
-  unlessOvertaken,
+  unlessRaceLost,
 } from "./move-steps.ts";
 import { newVersion } from "./new-version.ts";
 import { hasRival, pauseForRival, takeBack } from "./one-winner.ts";
@@ -43,8 +43,8 @@ const RENEW_MS = CLAIM_WATCHED_MS / 5;
 /** Each further round moves the entries that were created during the previous one. */
 const ROUNDS_MAX = 3;
 
-/** `overtaken`: another client has taken the move over, or has replaced the marker. `split`: some entries stay at the source. */
-type Ending = "moved" | "split" | "overtaken";
+/** `lost-race`: another client has taken the move over, or has replaced the marker. `split`: some entries stay at the source. */
+type Ending = "moved" | "split" | "lost-race";
 
 /** See FileClient.moveDirectory. */
 export async function moveDirectory(ports: MovePorts, from: Path, to: Path, options: ObjectMoveDirectoryOptions): Promise<void> {
@@ -60,11 +60,11 @@ export async function moveDirectory(ports: MovePorts, from: Path, to: Path, opti
   const steps = new MoveSteps(ports, options);
   const exhausted = () => new QdfsError("CONFLICT", `${from} keeps changing, so it was not moved`, { path: from });
   const ending = await retry(
-    { limit: OVERTAKEN_TRIES_MAX, exhausted },
+    { limit: RACE_ATTEMPTS_MAX, exhausted },
     async (tries) => (await new DirectoryMove(steps, source, target).begin(entriesMax, tries)) ?? again(),
   );
   if (ending === "moved") return;
-  if (ending === "overtaken" && (await wasFinished(steps, source, target))) return;
+  if (ending === "lost-race" && (await wasFinished(steps, source, target))) return;
   const message = `files were written while ${from} was being moved to ${to}, so some may still be in ${from}`;
   throw new QdfsError("VERSION_DIFFERS", message, { from, to });
 }
@@ -88,12 +88,12 @@ async function wasFinished(steps: MoveSteps, from: Path, to: Path): Promise<bool
 /** Waits for or finishes any move of a directory, and returns its marker. An abandoned claim on the marker alone may remain. */
 async function markerAtRest(steps: MoveSteps, path: Path): Promise<Version | undefined> {
   const exhausted = () => new QdfsError("CONFLICT", `${path} is moved again and again`, { path });
-  return await retry({ limit: OVERTAKEN_TRIES_MAX + 1, exhausted }, async () => {
+  return await retry({ limit: RACE_ATTEMPTS_MAX + 1, exhausted }, async () => {
     const marker = await steps.read(path);
     if (!marker?.claim) return marker;
     const from = marker.claim.from || path;
     if (from !== path && (await steps.read(from))?.claim?.to !== path) {
-      await unlessOvertaken(steps.setClaim(path, marker, null)); // only this last step is left
+      await unlessRaceLost(steps.setClaim(path, marker, null)); // only this last step is left
       return again();
     }
     const source = await steps.readWhenFree(from);
@@ -123,7 +123,7 @@ async function namesBelow(steps: MoveSteps, marker: Path, most: number, times?: 
 
 /** Retries an incomplete listing page for as long as the client would wait for a quorum. */
 async function completePage({ ports, budgetMs }: MoveSteps, request: NamesRequest): Promise<NamePage> {
-  const limit = deadline(ports.runtime.clock, Math.min(budgetMs, ports.holder.patienceMs));
+  const limit = deadline(ports.runtime.clock, Math.min(budgetMs, ports.holder.retryTimeoutMs));
   const { prefix: path } = request;
   return await retry({ limit, between: backoff(ports.runtime, RETRY_BASE_MS, RETRY_MAX_MS) }, async () => {
     const page = await ports.superNodes.call((server) => server.names(request), { isIncomplete });
@@ -147,7 +147,7 @@ async function unlessDenied<T>(read: Promise<T>, otherwise: T): Promise<T> {
 }
 
 /** Thrown to stop moving entries when this client has lost its claim on the source directory. */
-class Overtaken extends Error {}
+class ClaimLost extends Error {}
 
 class DirectoryMove {
   readonly #steps: MoveSteps;
@@ -181,7 +181,7 @@ class DirectoryMove {
     const plan = await this.#claim(marker);
     if (plan === undefined) return undefined;
     const dropPlan = (): Promise<void> => (marker === undefined ? plan.removeUnused() : plan.release());
-    let copy: Version | "overtaken" | "blocked";
+    let copy: Version | "lost-race" | "blocked";
     try {
       // Without a marker, we cannot tell whether another move ran since the listing, so list again.
       if (marker === undefined) names = await this.#checkedNames(undefined, entriesMax);
@@ -191,7 +191,7 @@ class DirectoryMove {
       if (codeOf(error) !== undefined) await dropPlan();
       throw error;
     }
-    if (copy !== "blocked") return copy === "overtaken" ? copy : await this.#run(plan, copy, names);
+    if (copy !== "blocked") return copy === "lost-race" ? copy : await this.#run(plan, copy, names);
     // The other move may be waiting for ours. Release our claim before waiting, to avoid a deadlock.
     await dropPlan();
     for (const above of await this.#movingAbove()) await markerAtRest(steps, above);
@@ -204,12 +204,12 @@ class DirectoryMove {
    * at the same time (P55). Both give "blocked", and leave the target as it was.
    * @throws QdfsError ALREADY_EXISTS; NOT_FOUND: a rename needs the parent of the target
    */
-  async #takeTarget(plan: Plan, target: Version | undefined): Promise<Version | "overtaken" | "blocked"> {
+  async #takeTarget(plan: Plan, target: Version | undefined): Promise<Version | "lost-race" | "blocked"> {
     const { registers, isRename } = this.#steps;
     if ((await this.#movingAbove()).length > 0) return "blocked";
     if (isRename && target === undefined) await this.#requireParent();
     const copy = await this.#copyMarker(plan, target);
-    if (copy === undefined || target !== undefined) return copy ?? "overtaken";
+    if (copy === undefined || target !== undefined) return copy ?? "lost-race";
     try {
       // Check again: only now is the new marker visible to clients that create the file or move a parent directory.
       const [isTaken, moving] = await Promise.all([hasRival(registers, this.#to), this.#movingAbove()]);
@@ -218,7 +218,7 @@ class DirectoryMove {
       await takeBack(registers, this.#to, copy);
       return "blocked";
     } catch (error) {
-      if (error instanceof Overtaken) return "overtaken";
+      if (error instanceof ClaimLost) return "lost-race";
       throw this.#stopped(error);
     }
   }
@@ -254,7 +254,7 @@ class DirectoryMove {
       if (target?.claim || !(await this.#isVacant())) throw occupied(this.#to);
       const copy = await this.#takeTarget(plan, target);
       if (copy === "blocked") await plan.release();
-      else if (copy !== "overtaken") await this.#run(plan, copy);
+      else if (copy !== "lost-race") await this.#run(plan, copy);
     } catch (error) {
       if (codeOf(error) !== "ALREADY_EXISTS" && codeOf(error) !== "NOT_FOUND") throw error;
       await plan.release();
@@ -290,12 +290,12 @@ class DirectoryMove {
     const steps = this.#steps;
     const claim = steps.newClaim({ to: this.#to });
     if (marker !== undefined) {
-      const claimed = await unlessOvertaken(steps.setClaim(this.#from, marker, claim));
+      const claimed = await unlessRaceLost(steps.setClaim(this.#from, marker, claim));
       return claimed && new Plan(steps, this.#from, claimed);
     }
     const empty = { sizeBytes: 0, checksum: checksumOf(NO_BYTES), extents: [] };
     const version = { ...newVersion(empty, { by: steps.by }, steps.ports.runtime.clock.wallMs()), claim };
-    const done = await unlessOvertaken(steps.change(this.#from, { put: { version, content: NO_BYTES } }, IF_ABSENT));
+    const done = await unlessRaceLost(steps.change(this.#from, { put: { version, content: NO_BYTES } }, IF_ABSENT));
     return done?.made && new Plan(steps, this.#from, done.made);
   }
 
@@ -319,7 +319,7 @@ class DirectoryMove {
       await this.#releaseTarget();
       return isMoved ? "moved" : "split";
     } catch (error) {
-      if (error instanceof Overtaken) return "overtaken";
+      if (error instanceof ClaimLost) return "lost-race";
       throw this.#stopped(error);
     }
   }
@@ -358,8 +358,8 @@ class DirectoryMove {
       const amend = { version: copy.version, random: copy.operation.random, headers, bypass: false };
       const attributes = { modified: timeOfUs(changedAtUs), metadata: {}, removed: [] };
       await Promise.all([
-        unlessOvertaken(steps.change(path, { amend })),
-        hasNewerEntries(source, changedAtUs) && unlessOvertaken(steps.change(path, { attributes }, ifCurrent(copy))),
+        unlessRaceLost(steps.change(path, { amend })),
+        hasNewerEntries(source, changedAtUs) && unlessRaceLost(steps.change(path, { attributes }, ifCurrent(copy))),
       ]);
     });
   }
@@ -382,13 +382,13 @@ class DirectoryMove {
   async #removeMarker(plan: Plan, first: Version): Promise<boolean> {
     const steps = this.#steps;
     let [copy, seen] = [first, plan.marker];
-    for (let tries = 1; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
+    for (let tries = 1; tries <= RACE_ATTEMPTS_MAX; tries += 1) {
       if (await steps.remove(this.#from, { source: plan.marker, copy: seen }, { trash: !steps.isRename })) return true;
       const now = await steps.read(this.#from);
-      if (now === undefined || claimIdOf(now) !== claimIdOf(plan.marker)) throw new Overtaken();
+      if (now === undefined || claimIdOf(now) !== claimIdOf(plan.marker)) throw new ClaimLost();
       seen = now;
       // If somebody has replaced the marker at the target, theirs stays.
-      copy = (await unlessOvertaken(this.#copyMarker(plan, copy))) ?? copy;
+      copy = (await unlessRaceLost(this.#copyMarker(plan, copy))) ?? copy;
     }
     return false;
   }
@@ -415,7 +415,7 @@ class Plan {
     this.#renewedMs = steps.ports.runtime.clock.monotonicMs();
   }
 
-  /** Renews the claim every RENEW_MS, which also tells a paused client that its move was taken over. @throws Overtaken */
+  /** Renews the claim every RENEW_MS, which also tells a paused client that its move was taken over. @throws ClaimLost */
   keepAlive(): Promise<void> {
     if (this.#steps.ports.runtime.clock.monotonicMs() - this.#renewedMs >= RENEW_MS) {
       this.#renewedMs = Number.POSITIVE_INFINITY;
@@ -424,11 +424,11 @@ class Plan {
     return this.#renewal;
   }
 
-  /** Renews the claim now. @throws Overtaken if the claim was lost */
+  /** Renews the claim now. @throws ClaimLost if the claim was lost */
   async renew(): Promise<void> {
     const steps = this.#steps;
-    const renewed = await unlessOvertaken(steps.setClaim(this.#path, this.marker, steps.newClaim({ to: this.marker.claim?.to })));
-    if (renewed === undefined) throw new Overtaken();
+    const renewed = await unlessRaceLost(steps.setClaim(this.#path, this.marker, steps.newClaim({ to: this.marker.claim?.to })));
+    if (renewed === undefined) throw new ClaimLost();
     this.marker = renewed;
     this.#renewedMs = steps.ports.runtime.clock.monotonicMs();
   }
@@ -443,7 +443,7 @@ class Plan {
     if (marker === undefined || claimIdOf(marker) !== claimIdOf(this.marker)) return;
     if (marker.sizeBytes > 0) return await this.release();
     const put = { version: asNewFile(marker), content: NO_BYTES };
-    await unlessOvertaken(this.#steps.change(this.#path, { put }, ifCurrent(marker)));
+    await unlessRaceLost(this.#steps.change(this.#path, { put }, ifCurrent(marker)));
   }
 
   /** Removes a marker that was created only to hold the claim. */

@@ -6,10 +6,10 @@
  */
 import type { Path } from "../../base/ids.ts";
 import { isMarker } from "../../base/register-name.ts";
-import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import { fileIdOf } from "../../register/file-id.ts";
 import type { Version } from "../../wire/messages.ts";
-import { IF_ABSENT, ifCurrent, isSameVersion, type MoveSteps, unlessOvertaken } from "./move-steps.ts";
+import { IF_ABSENT, ifCurrent, isSameVersion, type MoveSteps, unlessRaceLost } from "./move-steps.ts";
 import { versionsOf } from "./versions.ts";
 
 /** How far back the source is searched for the version that a stopped mover has copied. */
@@ -47,7 +47,7 @@ export class EntryMove {
   async copy(): Promise<void> {
     this.#copied = undefined;
     let target = this.#ownTarget;
-    for (let tries = 1; tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
+    for (let tries = 1; tries <= RACE_ATTEMPTS_MAX; tries += 1) {
       const source = await this.#source();
       if (source === undefined) return await this.#takeBack();
       const isOurs = target === undefined || isSameVersion(target, this.#ownTarget);
@@ -56,9 +56,7 @@ export class EntryMove {
         if (isMarker(this.#from) && source.sizeBytes === 0) this.#copied = { source, copy: source };
         return;
       }
-      const copied = await unlessOvertaken(
-        this.#steps.copy(this.#from, source, this.#to, target ? ifCurrent(target) : IF_ABSENT),
-      );
+      const copied = await unlessRaceLost(this.#steps.copy(this.#from, source, this.#to, target ? ifCurrent(target) : IF_ABSENT));
       if (copied !== undefined) {
         this.#copied = copied;
         this.#ownTarget = isOurs ? copied.copy : undefined;
@@ -70,7 +68,7 @@ export class EntryMove {
 
   /** Removes the source. If it has changed, it is copied again first. */
   async remove(): Promise<void> {
-    for (let tries = 1; this.#copied !== undefined && tries <= OVERTAKEN_TRIES_MAX; tries += 1) {
+    for (let tries = 1; this.#copied !== undefined && tries <= RACE_ATTEMPTS_MAX; tries += 1) {
       await this.#keepAlive();
       if (await this.#steps.remove(this.#from, this.#copied, { to: this.#to, trash: this.#needsTrash })) return;
       await this.copy();
@@ -96,7 +94,7 @@ export class EntryMove {
   /** The newest versions of the source. */
   async #versions(limit: number): Promise<readonly Version[]> {
     const { ports, budgetMs: timeoutMs } = this.#steps;
-    return (await unlessOvertaken(versionsOf(ports, this.#from, { limit, timeoutMs }))) ?? [];
+    return (await unlessRaceLost(versionsOf(ports, this.#from, { limit, timeoutMs }))) ?? [];
   }
 
   /** Removes our copy at the target, because another client has removed the source or moved it elsewhere. */
@@ -104,7 +102,7 @@ export class EntryMove {
     if (this.#ownTarget === undefined) return;
     const { by, ports } = this.#steps;
     const remove = { writtenAtMs: ports.runtime.clock.wallMs(), by };
-    await unlessOvertaken(this.#steps.change(this.#to, { remove }, ifCurrent(this.#ownTarget)));
+    await unlessRaceLost(this.#steps.change(this.#to, { remove }, ifCurrent(this.#ownTarget)));
   }
 
   /** Whether the target has the content of the source's current version, or of one of its earlier versions. */

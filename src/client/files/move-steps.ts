@@ -35,16 +35,16 @@ export function isSameVersion(a: Version | undefined, b: Version | undefined): b
 }
 
 /** Whether a step was refused because somebody else has changed the file, or has claimed it. */
-function isOvertaken(error: unknown): boolean {
+function isLostRace(error: unknown): boolean {
   return lostRace(error) || codeOf(error) === "NOT_FOUND" || isBeingMoved(error);
 }
 
 /** Resolves to undefined if the step lost a race with another client's change or claim. */
-export async function unlessOvertaken<T>(step: Promise<T>): Promise<T | undefined> {
+export async function unlessRaceLost<T>(step: Promise<T>): Promise<T | undefined> {
   try {
     return await step;
   } catch (error) {
-    if (!isOvertaken(error)) throw error;
+    if (!isLostRace(error)) throw error;
     return undefined;
   }
 }
@@ -161,7 +161,7 @@ export class MoveSteps {
     const moved = { claim: claimIdOf(source), to, copy: { ...copy, extents: [] } };
     const writtenAtMs = this.ports.runtime.clock.wallMs();
     const remove = { writtenAtMs, by: this.by, ...(this.hasClaims && { moved, noTrash: !(trash && this.#trash) }) };
-    return (await unlessOvertaken(this.change(from, { remove }, ifCurrent(source)))) !== undefined;
+    return (await unlessRaceLost(this.change(from, { remove }, ifCurrent(source)))) !== undefined;
   }
 
   change(

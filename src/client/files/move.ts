@@ -7,7 +7,7 @@ import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.t
 import { nodeName, type Path } from "../../base/ids.ts";
 import { again, deadline, retry } from "../../base/retry.ts";
 import { serversWithout } from "../../cluster/store-level.ts";
-import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import { claimIdOf, unclaimed } from "../../register/file-id.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { ObjectMoveOptions } from "../objects.ts";
@@ -21,7 +21,7 @@ import {
   type MovePorts,
   MoveSteps,
   stoppedHalfway,
-  unlessOvertaken,
+  unlessRaceLost,
 } from "./move-steps.ts";
 import { createAlone } from "./one-winner.ts";
 import { versionDiffers } from "./preconditions.ts";
@@ -76,7 +76,7 @@ class FileMove {
     let source = given && steps.hasClaims ? given : await this.#read();
     await this.#raiseLevel();
     source = unclaimed(source); // a claim is taken over only after it has been watched
-    const limit = (tries: number) => tries >= OVERTAKEN_TRIES_MAX && isLate();
+    const limit = (tries: number) => tries >= RACE_ATTEMPTS_MAX && isLate();
     const exhausted = () => new QdfsError("CONFLICT", `${this.#from} keeps changing, so it was not moved`, { path: this.#from });
     return await retry({ limit, exhausted }, async () => {
       const claimed = steps.hasClaims ? await this.#claim(source) : source;
@@ -110,7 +110,7 @@ class FileMove {
   /** Claims the source. Returns undefined if the file has changed, or another client has claimed it. */
   async #claim(source: Version): Promise<Version | undefined> {
     try {
-      return await unlessOvertaken(this.#steps.setClaim(this.#from, source, this.#steps.newClaim()));
+      return await unlessRaceLost(this.#steps.setClaim(this.#from, source, this.#steps.newClaim()));
     } catch (error) {
       if (codeOf(error) !== "OUTCOME_UNKNOWN") throw error;
       // At most the claim was written, and the next mover takes that over.
@@ -148,8 +148,8 @@ class FileMove {
       if (source === undefined || !isSameVersion(source, first.source) || claimIdOf(source) !== claimIdOf(first.source))
         return undefined;
       const recopied =
-        tries < OVERTAKEN_TRIES_MAX
-          ? await unlessOvertaken(steps.copy(this.#from, source, this.#to, ifCurrent(copied.copy)))
+        tries < RACE_ATTEMPTS_MAX
+          ? await unlessRaceLost(steps.copy(this.#from, source, this.#to, ifCurrent(copied.copy)))
           : undefined;
       if (recopied === undefined) {
         await steps.release(this.#from, source);

@@ -20,7 +20,7 @@ import { typedName } from "../../base/path.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { HEDGE_MS, QUORUM_PATIENCE_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_PATIENCE_MS } from "../../limits.ts";
+import { HEDGE_MS, QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { HeardCounter } from "../../register/heard-counter.ts";
 import { Tally, writeNeed } from "../../register/quorum.ts";
@@ -36,7 +36,7 @@ import { alreadyExists, versionDiffers } from "./preconditions.ts";
 export const BUSY_HEDGE_MS = 1_000;
 
 /** Extra time for the last attempt, so that its coordinator can reach its own timeout and report the outcome. */
-const LAST_ATTEMPT_MS = 2 * QUORUM_PATIENCE_MS;
+const LAST_ATTEMPT_MS = 2 * QUORUM_TIMEOUT_MS;
 
 export interface Mutation {
   readonly path: Path;
@@ -189,17 +189,17 @@ class Mutating {
 
   /** Whether the retry timeout has passed while replicas are unavailable. Replicas that are only slow do not trigger it. */
   #isRetryTimeOver(): boolean {
-    return this.#lacking && this.#elapsedMs() >= this.#patienceMs();
+    return this.#lacking && this.#elapsedMs() >= this.#retryTimeoutMs();
   }
 
   /** The retry timeout. It is capped after STORAGE_FULL, because waiting does not free disk space. */
-  #patienceMs(): number {
-    const { patienceMs } = this.#ports.holder;
-    return this.#failure?.code === "STORAGE_FULL" ? Math.min(patienceMs, UNAVAILABLE_PATIENCE_MS) : patienceMs;
+  #retryTimeoutMs(): number {
+    const { retryTimeoutMs } = this.#ports.holder;
+    return this.#failure?.code === "STORAGE_FULL" ? Math.min(retryTimeoutMs, UNAVAILABLE_TIMEOUT_MS) : retryTimeoutMs;
   }
 
   #giveUpMs(): number {
-    return this.#patienceMs() + LAST_ATTEMPT_MS;
+    return this.#retryTimeoutMs() + LAST_ATTEMPT_MS;
   }
 
   #untilGivingUp(): number {

@@ -13,7 +13,7 @@ import { sleep } from "../../base/sleep.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { VersionId } from "../objects.ts";
-import { unlessOvertaken } from "./move-steps.ts";
+import { unlessRaceLost } from "./move-steps.ts";
 
 /** The random backoff before a retry, after both racing creators have withdrawn their versions. */
 const PAUSE_BASE_MS = 20;
@@ -86,7 +86,7 @@ export async function hasRival(registers: Registers, name: Path): Promise<boolea
 
 /** Discards exactly this version, so that nothing of it stays in the trash or in a bucket with versioning. */
 export async function takeBack(registers: Registers, name: Path, { version, operation }: Version): Promise<void> {
-  await unlessOvertaken(registers.removeVersion(name, { version, random: operation.random }));
+  await unlessRaceLost(registers.removeVersion(name, { version, random: operation.random }));
 }
 
 export function pauseForRival({ random, timers }: Pausing, tries: number): Promise<void> {

@@ -3,7 +3,7 @@ import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { QUORUM_PATIENCE_MS, READ_HEDGE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isArchived } from "../../register/archived.ts";
 import { ABSENT, isAbsent } from "../../register/ballot.ts";
@@ -87,13 +87,13 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
         settle: (budget) => settle(ports, request.path, configuration, budget),
         timers,
         clock,
-        budgetMs: Math.min(budgetMs, holder.patienceMs),
+        budgetMs: Math.min(budgetMs, holder.retryTimeoutMs),
       });
       ports.badCopies.behind(read.behind, request.path);
       return { ...read, configuration };
     } catch (error) {
       const code = codeOf(error);
-      if (code === undefined || clock.monotonicMs() - startedMs >= Math.min(holder.patienceMs, request.budgetMs)) throw error;
+      if (code === undefined || clock.monotonicMs() - startedMs >= Math.min(holder.retryTimeoutMs, request.budgetMs)) throw error;
       if (staleAt !== undefined) await holder.refresh(nodeOf(holder.map, staleAt).grpc);
       else if (code === "CONFIGURATION_STALE") await holder.refresh();
       else if (code === "QUORUM_UNAVAILABLE") void holder.refresh();
@@ -183,7 +183,7 @@ function measureBeside(
   const startedMs = clock.monotonicMs();
   const measured = () => router.measured(node, clock.monotonicMs() - startedMs);
   const body = { read: { path, want: Want.BALLOT, version: 0 } };
-  peers.call(node, configuration, body, QUORUM_PATIENCE_MS).then(measured, (error: unknown) => {
+  peers.call(node, configuration, body, QUORUM_TIMEOUT_MS).then(measured, (error: unknown) => {
     const code = codeOf(error);
     if (code === undefined) throw error;
     if (code === "NODE_SILENT") measured();

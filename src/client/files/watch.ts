@@ -29,18 +29,18 @@ export async function* watch(ports: WatchPorts, prefix: Path, options: WatchOpti
   const { clock } = ports.runtime;
   const { signal } = options;
   let position = options.after ?? "";
-  let isPatient = options.onTrouble !== undefined;
+  let shouldRetry = options.onTrouble !== undefined;
   let markedMs = Number.NEGATIVE_INFINITY;
   const superNodes = ports.superNodes.pinned(); // another SuperNode would repeat the last versions (P31)
   const hedgeMs = WATCH_WAIT_MS + SUPERNODE_HEDGE_MS;
   while (!signal?.aborted) {
     const ask = () => superNodes.call((server) => server.watch({ prefix, after: position }), { hedgeMs });
-    const reply = isPatient ? await patiently(ports, options, ask) : await ask();
-    isPatient = true;
+    const reply = shouldRetry ? await retryUntilAborted(ports, options, ask) : await ask();
+    shouldRetry = true;
     if (reply === undefined) return;
     for (const file of reply.files) {
       const before = position;
-      const older = await patiently(ports, options, () => olderVersions(ports, file, before));
+      const older = await retryUntilAborted(ports, options, () => olderVersions(ports, file, before));
       if (older === undefined) return;
       yield* older;
       const { first: _first, ...fields } = file;
@@ -97,7 +97,7 @@ export function isOfReplacedVersions(gap: string): boolean {
 }
 
 /** Retries with backoff until `work` succeeds, since servers may be down for long. Returns undefined if the watch is aborted. */
-async function patiently<T>(
+async function retryUntilAborted<T>(
   ports: WatchPorts,
   { signal, onTrouble }: WatchOptions,
   work: () => Promise<T>,

@@ -5,7 +5,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 
 /** Backoff after a conflict: random between 0 and base × 2^tries, up to the maximum. */
@@ -68,7 +68,7 @@ export class Attempt {
   async waitOrThrow(error: unknown): Promise<void> {
     const now = this.#runtime.clock.monotonicMs();
     this.#unavailableSinceMs ??= now;
-    if (now - this.#unavailableSinceMs >= QUORUM_PATIENCE_MS) throw this.asOutcome(error);
+    if (now - this.#unavailableSinceMs >= QUORUM_TIMEOUT_MS) throw this.asOutcome(error);
     await this.backOff();
   }
 

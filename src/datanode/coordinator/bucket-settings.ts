@@ -14,7 +14,7 @@ import { decodeSettings } from "../../buckets/settings.ts";
 import type { LifecycleRule } from "../../cluster/lifecycle.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
 import type { Periods } from "../../cluster/versioning.ts";
-import { OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
+import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isInline, isLive } from "../../register/head.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -128,7 +128,7 @@ export class BucketSettings {
     const beganMs = clock.monotonicMs();
     let [settings, sinceMs]: [Settings | undefined, number] = [undefined, beganMs];
     try {
-      settings = await this.#read(bucketName(bucket), QUORUM_PATIENCE_MS);
+      settings = await this.#read(bucketName(bucket), QUORUM_TIMEOUT_MS);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       log.debug("the settings of a bucket cannot be read now", { bucket, why: messageOf(error) });

@@ -7,8 +7,8 @@
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { chunkPartitionOf, configurationOf } from "../../cluster/map.ts";
-import { isOvertaken } from "../../cluster/stale.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { isStaleMapError } from "../../cluster/stale.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { fullCode, Tally, writeNeed } from "../../register/quorum.ts";
 import { chunkId, chunksOf, type NamedChunk } from "../../wire/extents.ts";
@@ -62,7 +62,7 @@ export class ChunkConfirmer {
   async #ask(node: NodeNumber, confirm: Confirm, wanted: ReadonlyMap<string, Wanted>): Promise<void> {
     const asked = confirm.indexes.map((index) => ({ index, one: wanted.get(chunkId(confirm.upload, index)) }));
     try {
-      const { confirmed } = await this.#peers.call(node, 0, { confirm }, QUORUM_PATIENCE_MS);
+      const { confirmed } = await this.#peers.call(node, 0, { confirm }, QUORUM_TIMEOUT_MS);
       const missing = new Set(confirmed?.missing ?? confirm.indexes);
       for (const { index, one } of asked) {
         if (!missing.has(index)) one?.tally.yes(node);
@@ -80,7 +80,7 @@ export class ChunkConfirmer {
   async #take(node: NodeNumber, owner: Path, { chunk, checksum, partition, configuration, tally }: Wanted): Promise<void> {
     try {
       const take = { of: { partition, number: configuration.number }, chunks: [{ chunk, owner, checksum }] };
-      const { taken } = await this.#peers.call(node, 0, { take }, QUORUM_PATIENCE_MS);
+      const { taken } = await this.#peers.call(node, 0, { take }, QUORUM_TIMEOUT_MS);
       if (taken && taken.missing.length + taken.lost.length === 0) tally.yes(node);
     } catch (error) {
       this.#failed(error);
@@ -90,6 +90,6 @@ export class ChunkConfirmer {
 
   #failed(error: unknown): void {
     if (!(error instanceof QdfsError)) throw error;
-    if (isOvertaken(error)) void this.#maps.seekNewer();
+    if (isStaleMapError(error)) void this.#maps.seekNewer();
   }
 }

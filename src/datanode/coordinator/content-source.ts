@@ -4,7 +4,7 @@ import { checksumOf } from "../../base/checksum.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import { Tally } from "../../register/quorum.ts";
 import type { Configuration, Version } from "../../wire/messages.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -63,7 +63,7 @@ export class ContentSource {
   ): Promise<{ readonly bytes: Uint8Array } | { readonly cause: string; readonly answered: boolean }> {
     try {
       const request = { fetch: { path, random: version.operation.random } };
-      const { fetched } = await this.#peers.call(node, configuration.number, request, QUORUM_PATIENCE_MS);
+      const { fetched } = await this.#peers.call(node, configuration.number, request, QUORUM_TIMEOUT_MS);
       if (!fetched?.held) return { cause: "does not hold the bytes", answered: true };
       if (checksumOf(fetched.content) === version.checksum) return { bytes: fetched.content };
       return { cause: "holds damaged bytes", answered: true };

@@ -11,7 +11,14 @@ import { keptSinceMs } from "../../cluster/retention.ts";
 import { HEAD_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { fromArchive } from "../../register/archived.ts";
-import { archiving, type Besides, type Decision, decide, keptVersion, outgrown } from "../../register/head.ts";
+import {
+  archiving,
+  type Decision,
+  decide,
+  type ExternalLookups,
+  keptVersion,
+  versionsBeyondRetention,
+} from "../../register/head.ts";
 import { versionsOf } from "../../register/holdings.ts";
 import { headCodec } from "../../wire/codec.ts";
 import type { Discard, Head, Mutate, Version } from "../../wire/messages.ts";
@@ -77,7 +84,7 @@ export class Decider {
       const dropsNothing = decision.head.history.length > base.history.length;
       return dropsNothing && buckets.probablyHasTrash(this.#path) ? decision : undefined;
     }
-    return outgrown(base, map.policy.keepVersions, periods).length === 0 ? decision : undefined;
+    return versionsBeyondRetention(base, map.policy.keepVersions, periods).length === 0 ? decision : undefined;
   }
 
   /**
@@ -96,7 +103,7 @@ export class Decider {
       const why = "the settings of its bucket cannot be read, and there is no room to keep one more version";
       throw new QdfsError("QUORUM_UNAVAILABLE", `${this.#path} cannot be changed now: ${why}`);
     }
-    const leaving = outgrown(base, maps.map.policy.keepVersions, periods);
+    const leaving = versionsBeyondRetention(base, maps.map.policy.keepVersions, periods);
     if (leaving.length === 0) return decision;
     // An old version whose bytes are lost must not stop the file's writers. It stays in the head until it is repaired or
     // discarded.
@@ -120,7 +127,7 @@ export class Decider {
     return (await archive.remove(this.#path, discard, stored, counter, isLeftover)) ? decision : "retry";
   }
 
-  #with(base: Head, besides: Besides, hasNoTrash = false): Decision {
+  #with(base: Head, besides: ExternalLookups, hasNoTrash = false): Decision {
     const { maps, runtime } = this.#parts;
     const { policy } = maps.map;
     const terms = {

@@ -10,7 +10,7 @@ import type { Path } from "../../base/ids.ts";
 import { archivedName, isWritableWhenFull } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { PREPARE_HEDGE_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Cancel } from "../../ports.ts";
 import type { BallotCounter } from "../../register/counter.ts";
 import { mayFold } from "../../register/folded.ts";
@@ -182,14 +182,14 @@ export class FileChange implements WaitingChange {
   async #ownPromise(configuration: Configuration, ballot: Ballot): Promise<AnswerBody | undefined> {
     const { maps, peers, replica, runtime } = this.#parts;
     const { path } = this.attempt;
-    const asked = peers.call(maps.self, configuration.number, { prepare: { path, ballot } }, QUORUM_PATIENCE_MS);
+    const asked = peers.call(maps.self, configuration.number, { prepare: { path, ballot } }, QUORUM_TIMEOUT_MS);
     if (!replica.isWriting(path)) return await asked;
     let cancel: Cancel = () => undefined;
-    const patience = new Promise<undefined>((resolve) => {
+    const timeout = new Promise<undefined>((resolve) => {
       cancel = runtime.timers.after(PREPARE_HEDGE_MS, () => resolve(undefined));
     });
     try {
-      return await Promise.race([asked, patience]);
+      return await Promise.race([asked, timeout]);
     } finally {
       cancel();
     }

@@ -7,7 +7,7 @@ import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { HEAD_BYTES_MAX, MIB, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { HEAD_BYTES_MAX, MIB, QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isAbsent, sameBallot } from "../../register/ballot.ts";
 import { broughtBy } from "../../register/combined.ts";
@@ -137,7 +137,7 @@ export class Rounds {
   async #wasErased({ path, configuration }: Round, { accepted, holders }: Promises): Promise<boolean> {
     const [holder = this.#maps.self] = holders;
     try {
-      const ask = (body: RequestBody) => this.#peers.call(holder, configuration.number, body, QUORUM_PATIENCE_MS);
+      const ask = (body: RequestBody) => this.#peers.call(holder, configuration.number, body, QUORUM_TIMEOUT_MS);
       return !(await stillHolds(path, accepted, ask));
     } catch (error) {
       if (!(error instanceof QdfsError) || error.code === "CONFIGURATION_STALE") throw error;
@@ -209,7 +209,7 @@ export class Rounds {
     for (const node of replicas) if (!open.includes(node)) tally.yes(node);
     if (tally.vote() === "won") return;
     const probe = async (node: NodeNumber): Promise<void> => {
-      const cause = await this.#peers.probe(node, QUORUM_PATIENCE_MS / 3);
+      const cause = await this.#peers.probe(node, QUORUM_TIMEOUT_MS / 3);
       if (cause === undefined) tally.yes(node);
       else tally.no(node, cause);
     };
@@ -232,7 +232,7 @@ export class Rounds {
     const tally = new Tally(configuration, writeNeed);
     const ask = async (node: NodeNumber): Promise<void> => {
       try {
-        const { sequence } = await this.#peers.call(node, 0, { sequence: {} }, QUORUM_PATIENCE_MS / 3);
+        const { sequence } = await this.#peers.call(node, 0, { sequence: {} }, QUORUM_TIMEOUT_MS / 3);
         if (sequence?.full) tally.no(node, NO_ROOM, "STORAGE_FULL");
         else tally.yes(node);
       } catch (error) {

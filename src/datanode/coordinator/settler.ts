@@ -5,7 +5,7 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isAbsent } from "../../register/ballot.ts";
 import { absentHead } from "../../register/head.ts";
@@ -112,7 +112,7 @@ export async function anyHead(
   for (const node of peers.inOrder(replicasOf(configuration))) {
     try {
       const read = { path, want: Want.HEAD, version: 0 };
-      const { held } = await peers.call(node, configuration.number, { read }, QUORUM_PATIENCE_MS);
+      const { held } = await peers.call(node, configuration.number, { read }, QUORUM_TIMEOUT_MS);
       if (held) return isAbsent(held.ballot) ? absentHead(0) : decodeHeld(held.head);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;

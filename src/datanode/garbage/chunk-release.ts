@@ -8,7 +8,7 @@ import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { fileOf, partsPrefixOf } from "../../base/register-name.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import { readableHead } from "../../wire/codec.ts";
 import type { Release, Version } from "../../wire/messages.ts";
@@ -48,7 +48,7 @@ export class ChunkRelease {
       byStore.set(node, (byStore.get(node) ?? new Set<string>()).add(confirm.upload));
     for (const [position, [node, uploads]] of [...byStore].entries()) {
       const release = { path: fileOf(register), uploads: [...uploads], afterMs: delayMs + position * STAGGER_MS };
-      peers.call(node, 0, { release }, QUORUM_PATIENCE_MS).catch((error: unknown) => {
+      peers.call(node, 0, { release }, QUORUM_TIMEOUT_MS).catch((error: unknown) => {
         if (codeOf(error) === undefined) onFatal(error);
       });
     }

@@ -8,7 +8,7 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { fileOf, isMultipart } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
-import { concerns, DAY_MS, hasPassed, isExpired, isOutlived, type LifecycleRule } from "../../cluster/lifecycle.ts";
+import { DAY_MS, hasPassed, isExpired, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../cluster/lifecycle.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../limits.ts";
@@ -123,7 +123,7 @@ export class LifecycleCollector {
     const { coordinator, runtime } = this.#parts;
     const { current } = head;
     const isLast = current.version > 0 && head.history.length === 0 && newestArchived(head) === 0;
-    const isDue = concerns(rule, key, current) && isExpired(rule, current, runtime.clock.wallMs());
+    const isDue = ruleApplies(rule, key, current) && isExpired(rule, current, runtime.clock.wallMs());
     if (!current.tombstone && isDue) {
       await this.#rate.spend(1);
       await coordinator.remove(path, OPERATION_BUDGET_MS, current);
@@ -146,11 +146,11 @@ export class LifecycleCollector {
         ? head.current
         : (head.history[index] ??
           (await coordinator.archive.attributesOf(path, archivedAt(head, index - head.history.length) ?? 0)));
-    const mayGo = (old: Version) => concerns(rule, key, old) && !isLocked(old.headers, nowMs, false);
+    const mayGo = (old: Version) => ruleApplies(rule, key, old) && !isLocked(old.headers, nowMs, false);
     let version = await at(count - 1);
     for (let index = count - 1; index >= Math.max(0, count - DISCARDED_MAX) && !this.worker.isStopped; index -= 1) {
       const next = await at(index - 1);
-      if (next !== undefined && !isOutlived(rule, next.writtenAtMs, index, nowMs)) return;
+      if (next !== undefined && !isOldVersionExpired(rule, next.writtenAtMs, index, nowMs)) return;
       if (version !== undefined && next !== undefined && mayGo(version)) {
         await this.#rate.spend(1);
         // This takes a while. The rule may be gone, or this version may be current again, because newer ones were discarded.

@@ -1,6 +1,6 @@
 /** Answers the requests of `qdfs purge`. A step continues between requests, and is abandoned when the client stops polling. */
 import { codeOf, QdfsError } from "../../base/errors.ts";
-import { checkedName, isOwn, markerOf } from "../../base/register-name.ts";
+import { checkedName, isInternalName, markerOf } from "../../base/register-name.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
 import type { Worker } from "../../workers/worker.ts";
@@ -79,7 +79,8 @@ export class PurgeService {
   #begin(request: PurgeRequest): Job {
     const { orphans, runtime } = this.#parts;
     if (!/^[0-9a-f]{16}$/.test(request.id)) throw new QdfsError("BAD_REQUEST", "the id of a purge must have 16 hex digits");
-    if (request.prefix !== "/" && isOwn(checkedName(request.prefix))) throw new QdfsError("BAD_PATH", 'a path begins with "/"');
+    if (request.prefix !== "/" && isInternalName(checkedName(request.prefix)))
+      throw new QdfsError("BAD_PATH", 'a path begins with "/"');
     if (this.#jobs.size >= PURGES_MAX) throw new QdfsError("OVERLOADED", `${PURGES_MAX} purges are running already`);
     const job: Job = {
       purge: new Purge(this.#parts, request, () => this.#hasEnded(job)),

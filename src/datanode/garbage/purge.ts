@@ -9,7 +9,7 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { inParallel } from "../../base/parallel.ts";
-import { fileOf, isAtOrBelow, isMarker, isOwn, isUpload, markerOf, uploadOfPart } from "../../base/register-name.ts";
+import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, markerOf, uploadOfPart } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import { replicasOf } from "../../cluster/map.ts";
@@ -198,7 +198,7 @@ export class Purge {
   async #erase(name: Path, seen: Head, absent: readonly NodeNumber[]): Promise<void> {
     const { maps, runtime, tombstones } = this.#parts;
     // Nobody can restore an internal register, or a file that never had a version.
-    const isFile = (head: Head): boolean => !isOwn(name) && head.current.version > 0;
+    const isFile = (head: Head): boolean => !isInternalName(name) && head.current.version > 0;
     const isDue = (head: Head): boolean =>
       head.current.tombstone &&
       (!isFile(head) || (this.#covers(head) && head.history.length === 0 && newestArchived(head) === 0));

@@ -27,7 +27,7 @@ import { hasFeature } from "../../cluster/features.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { tombstoneGraceMs } from "../../cluster/retention.ts";
 import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
-import { CATCH_UP_BATCH, COMPLETE_MS, KIB, OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, UPLOAD_KEPT_MS } from "../../limits.ts";
+import { CATCH_UP_BATCH, COMPLETE_MS, KIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { isAbsent, sameBallot } from "../../register/ballot.ts";
 import { newestStamp, sameOperation } from "../../register/head.ts";
@@ -259,7 +259,7 @@ export class TombstoneCollector {
     erase: { readonly path: Path; readonly ballot: Ballot; readonly forgotten: number; readonly remove: boolean },
   ): Promise<string | undefined> {
     try {
-      const { erased } = await this.#parts.peers.call(node, number, { erase }, QUORUM_PATIENCE_MS);
+      const { erased } = await this.#parts.peers.call(node, number, { erase }, QUORUM_TIMEOUT_MS);
       return erased?.ready === true ? undefined : "holds something else";
     } catch (error) {
       if (codeOf(error) === undefined) throw error;

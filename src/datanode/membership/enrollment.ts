@@ -3,10 +3,10 @@ import { newMemberKey, newTlsKey, pemOf, publicPartOf, type ServerKeys, signatur
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
 import type { EnrollReply, EnrollRequest } from "../../wire/messages.ts";
-import { patiently, type SuperNodes } from "./supernodes.ts";
+import { retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
 
 /**
- * Requests this DataNode's name and keys. `supernodes` must authenticate with a join token. With `isPatient`, the request is
+ * Requests this DataNode's name and keys. `supernodes` must authenticate with a join token. With `shouldRetry`, the request is
  * retried until a SuperNode answers.
  * @throws QdfsError NOT_ALLOWED, WRONG_CLUSTER; DISK_REFUSED if this member already has keys
  */
@@ -14,7 +14,7 @@ export async function enroll(
   runtime: Runtime,
   supernodes: SuperNodes,
   { diskId, clusterId }: Pick<EnrollRequest, "diskId" | "clusterId">,
-  isPatient: boolean,
+  shouldRetry: boolean,
 ): Promise<Omit<ServerKeys, "ca">> {
   const own = newMemberKey();
   const tls = newTlsKey();
@@ -22,7 +22,9 @@ export async function enroll(
   const proof = signatureOf(textForTlsKey(tlsKey), own);
   const request: EnrollRequest = { key: publicPartOf(own), tlsKey, diskId, clusterId, proof };
   const ask = (supernode: SuperNodeApi): Promise<EnrollReply> => supernode.enroll(request);
-  const { server, certificate } = await (isPatient ? patiently(runtime, () => supernodes.call(ask)) : supernodes.call(ask));
+  const { server, certificate } = await (shouldRetry
+    ? retryUntilAnswered(runtime, () => supernodes.call(ask))
+    : supernodes.call(ask));
   return { server, certificate, tlsKey: pemOf(tls), key: pemOf(own) };
 }
 

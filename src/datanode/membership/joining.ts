@@ -7,7 +7,7 @@ import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
 import type { ClusterMap, JoinReply, JoinRequest } from "../../wire/messages.ts";
-import { isAway, patiently, type SuperNodes } from "./supernodes.ts";
+import { isAway, retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
 
 /**
  * Requests admission until a SuperNode decides. `known` is the stored map of a member that does not serve yet; the other members
@@ -25,7 +25,7 @@ export async function join(
     // This node may follow a SuperNode that is newer than the one of that map.
     if (found !== undefined && found.generation >= request.mapGeneration) supernodes.know(found.supernodes);
   };
-  return await patiently(runtime, () => supernodes.call((supernode) => supernode.join(request)), search);
+  return await retryUntilAnswered(runtime, () => supernodes.call((supernode) => supernode.join(request)), search);
 }
 
 export interface Admission {
@@ -76,7 +76,7 @@ async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Adm
     // A start at another address may have changed the map, and ended before it could store it.
     if (isAwaitingFence(error)) return (await join(runtime, supernodes, request, known)).map;
     runtime.log.warn("no SuperNode answers; serving with the stored cluster map");
-    void patiently(runtime, () => supernodes.call(joinTentatively)).catch(admission.onFatal);
+    void retryUntilAnswered(runtime, () => supernodes.call(joinTentatively)).catch(admission.onFatal);
     return known;
   }
 }

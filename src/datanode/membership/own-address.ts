@@ -6,7 +6,7 @@ import { isLoopback } from "../../base/units.ts";
 import { candidatesFor, hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
 import { NO_ADDRESS } from "../../cluster/map.ts";
 import type { OwnHosts, Route, Runtime } from "../../ports.ts";
-import { patiently } from "./supernodes.ts";
+import { retryUntilAnswered } from "./supernodes.ts";
 
 export interface AddressOptions {
   /** The host on which the DataNode listens. It may be a wildcard address. */
@@ -35,7 +35,7 @@ export async function reachableHost(runtime: Runtime, own: OwnHosts, addresses: 
   if (own.all().includes(known) && listensOn(known)) return known;
   // An earlier release stored the wildcard as the address. If all DataNodes changed it at once, none could fence the others.
   if (member !== NO_ADDRESS && isWildcard(known) && !alone) return known;
-  const { from } = await patiently(runtime, () => firstRoute(own, supernodes));
+  const { from } = await retryUntilAnswered(runtime, () => firstRoute(own, supernodes));
   if (!isLoopback(from) && listensOn(from)) return from;
   const [only = "127.0.0.1", ...others] = candidatesFor(host, own.all());
   if (others.length === 0) return only;

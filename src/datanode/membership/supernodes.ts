@@ -195,7 +195,7 @@ export function isAway(error: unknown): boolean {
  * together.
  * @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, … if it refuses
  */
-export async function patiently<T>(
+export async function retryUntilAnswered<T>(
   runtime: Runtime,
   call: () => Promise<T>,
   search: () => Promise<unknown> = async () => undefined,

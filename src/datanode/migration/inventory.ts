@@ -15,7 +15,7 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { chunkPartitionOf, isNewerMap, partitionOf, replicasOf } from "../../cluster/map.ts";
 import { joiningIn } from "../../cluster/moves.ts";
 import { mustCopy } from "../../cluster/must-copy.ts";
-import { CONTROL_CALL_MS, QUORUM_PATIENCE_MS, SCAN_PAGE_MAX } from "../../limits.ts";
+import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS, SCAN_PAGE_MAX } from "../../limits.ts";
 import { barrierNeed, reachesIn, scanNeed } from "../../register/quorum.ts";
 import type { ChunkAt, ClusterMap, Configuration, Moving, ReplicaSet, Scan, Scanned } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
@@ -108,7 +108,7 @@ async function adoptersAmong(nodes: ReadonlySet<NodeNumber>, maps: AdoptedMap, p
   const { generation, version } = ours;
   const ask = async (node: NodeNumber): Promise<void> => {
     try {
-      const { map } = await peers.call(node, 0, { map: { generation, version } }, QUORUM_PATIENCE_MS);
+      const { map } = await peers.call(node, 0, { map: { generation, version } }, QUORUM_TIMEOUT_MS);
       if (map && !isNewerMap(ours, { ...ours, generation: map.generation, version: map.version })) adopters.add(node);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;

@@ -21,7 +21,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
-import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../limits.ts";
+import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ballotIn, isAbsent } from "../../register/ballot.ts";
 import { reachesIn, writeNeed } from "../../register/quorum.ts";
@@ -207,7 +207,7 @@ export class PartitionMigration {
   async #copyForgotten({ change, left }: Job): Promise<void> {
     const forgotten = left?.forgotten ?? 0;
     await this.#everywhere(change, "the record of erased operations", async (node) => {
-      const answer = await this.#peers.call(node, 0, { remember: { of: change.of, forgotten } }, QUORUM_PATIENCE_MS);
+      const answer = await this.#peers.call(node, 0, { remember: { of: change.of, forgotten } }, QUORUM_TIMEOUT_MS);
       return answer.remembered ? undefined : "unexpected answer";
     });
     if (left !== undefined) left.forgotten = 0;

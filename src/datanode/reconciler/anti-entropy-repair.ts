@@ -18,7 +18,7 @@
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { compareBallots } from "../../register/ballot.ts";
 import { namedIn, roleIn } from "../../register/holdings.ts";
@@ -134,7 +134,7 @@ export class AntiEntropyRepair {
   async #sameHead(path: Path, peer: number, ballot: Ballot, number: number): Promise<boolean> {
     const { peers, replica } = this.#parts;
     const request = { read: { path, want: Want.HEAD, version: 0 } };
-    const { held } = await peers.call(peer, number, request, QUORUM_PATIENCE_MS);
+    const { held } = await peers.call(peer, number, request, QUORUM_TIMEOUT_MS);
     const own = replica.accepted(path);
     if (!held || compareBallots(held.ballot, ballot) !== 0 || compareBallots(own.ballot, ballot) !== 0) return true;
     return Buffer.compare(held.head, own.head) === 0;

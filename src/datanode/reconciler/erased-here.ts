@@ -1,7 +1,7 @@
 /** Distinguishes files that a replica lacks from files that it has erased. */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import { compareBallots, isAbsent } from "../../register/ballot.ts";
 import { decodeHeld } from "../../register/reader.ts";
 import { type Ballot, Want } from "../../wire/messages.ts";
@@ -36,7 +36,7 @@ export async function absenceHere(
   if (!isAbsent(replica.accepted(path).ballot)) return "missing";
   if (compareBallots(ballot, replica.erasureOf(maps.partitionOf(path)).floor) > 0) return "missing";
   const request = { read: { path, want: Want.HEAD, version: 0 } };
-  const { held } = await peers.call(peer, maps.configurationOf(path).number, request, QUORUM_PATIENCE_MS);
+  const { held } = await peers.call(peer, maps.configurationOf(path).number, request, QUORUM_TIMEOUT_MS);
   if (!held) throw new QdfsError("BAD_REQUEST", `${nodeName(peer)} sent an empty answer to a read`);
   if (isAbsent(held.ballot)) return "erased";
   if (compareBallots(held.ballot, ballot) !== 0) return "replaced";

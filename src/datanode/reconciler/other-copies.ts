@@ -2,7 +2,7 @@
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { CONTROL_CALL_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import { compareBallots, sameBallot } from "../../register/ballot.ts";
 import type { Ballot, Configuration, Want } from "../../wire/messages.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -23,7 +23,7 @@ export async function otherCopies(
 ): Promise<readonly OtherCopy[]> {
   const ask = async (node: NodeNumber): Promise<OtherCopy | undefined> => {
     try {
-      const timeoutMs = peers.doubtful(node) ? QUORUM_PATIENCE_MS : CONTROL_CALL_MS;
+      const timeoutMs = peers.doubtful(node) ? QUORUM_TIMEOUT_MS : CONTROL_CALL_MS;
       const { held } = await peers.call(node, configuration.number, { read: { path, want, version: 0 } }, timeoutMs);
       return held ? { node, ballot: held.ballot, head: held.head } : undefined;
     } catch (error) {

@@ -13,7 +13,7 @@
 import { checksumOf } from "../../base/checksum.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { CONTROL_CALL_MS, OPERATION_BUDGET_MS, QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { CONTROL_CALL_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import { ballotIn, compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
 import { headAlone, isInline } from "../../register/head.ts";
 import { holdingsOf } from "../../register/holdings.ts";
@@ -186,7 +186,7 @@ export class Reconciler {
     for (const version of contents) {
       const { random } = version.operation;
       // Send a request to the local replica, so that the answer comes after any write of the file that is waiting for the disk.
-      const { fetched } = await peers.call(maps.self, configuration.number, { fetch: { path, random } }, QUORUM_PATIENCE_MS);
+      const { fetched } = await peers.call(maps.self, configuration.number, { fetch: { path, random } }, QUORUM_TIMEOUT_MS);
       const isHeld = fetched?.held === true;
       if (isHeld ? checksumOf(fetched.content) === version.checksum : brings === "damaged") continue;
       // The file may be written meanwhile. If a newer head has dropped the version, its bytes are gone, and nothing is wrong.

@@ -10,7 +10,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map
 import { isSameCode } from "../../cluster/storage.ts";
 import type { ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
 import { type EncodedStripe, encodeStripe } from "../../erasure/encode-stripe.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { partsOfId } from "../../wire/extents.ts";
 import type { ChunkAt, Stripe } from "../../wire/messages.ts";
@@ -244,7 +244,7 @@ export class StripeSteps {
     for (const node of peers.inOrder(replicasOf(configuration))) {
       if (node === maps.self || peers.doubtful(node)) continue;
       try {
-        const { confirmed } = await peers.call(node, 0, { confirm }, QUORUM_PATIENCE_MS);
+        const { confirmed } = await peers.call(node, 0, { confirm }, QUORUM_TIMEOUT_MS);
         if (!confirmed || confirmed.missing.length > 0) continue;
         const [found] = confirmed.stripes ?? [];
         if (found === undefined || found.hasCopy) return undefined;

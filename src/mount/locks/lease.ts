@@ -4,7 +4,7 @@ import { codeOf, isDefinite, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import type { Leases } from "../../client/files/leases.ts";
-import { OVERTAKEN_TRIES_MAX } from "../../limits.ts";
+import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import { fileIdOf } from "../../register/file-id.ts";
 import { isLive } from "../../register/head.ts";
@@ -99,7 +99,7 @@ export class OwnLease {
     return this.#mutex.run(async () => {
       const id = this.id ?? this.#abandoned[0]?.id;
       this.#forget();
-      for (let tries = 0; id !== undefined && tries < OVERTAKEN_TRIES_MAX; tries += 1) {
+      for (let tries = 0; id !== undefined && tries < RACE_ATTEMPTS_MAX; tries += 1) {
         if ((await this.#send(id, NO_LOCKS, [], true).catch(unlessForgotten)) === "done") return;
         await this.#read();
       }
@@ -116,7 +116,7 @@ export class OwnLease {
       const own = all.find(({ id }) => id === this.id);
       const isHere = isLive(head) && fileIdOf(head.current) === this.fileId;
       const movedTo = (own ?? (isHere ? undefined : all.find((lease) => lease.movedTo)))?.movedTo;
-      if (movedTo && moves < OVERTAKEN_TRIES_MAX) this.#path = movedTo;
+      if (movedTo && moves < RACE_ATTEMPTS_MAX) this.#path = movedTo;
       // This mount may also have renamed the file during the read.
       if (this.path !== path) continue;
       if (this.id !== undefined && (own === undefined || own.movedTo)) this.#lose();
@@ -132,7 +132,7 @@ export class OwnLease {
   async #change(terms: Terms, evicted: readonly Evicted[]): Promise<Answer> {
     if (this.id === undefined) return await this.#create(terms, evicted);
     for (let tries = 0; this.id !== undefined; tries += 1) {
-      if (tries === OVERTAKEN_TRIES_MAX)
+      if (tries === RACE_ATTEMPTS_MAX)
         throw new QdfsError("CONFLICT", `${this.path} changes too often for its locks to be updated`);
       const answer = await this.#send(this.id, terms, evicted).catch(unlessForgotten);
       if (answer === undefined) continue;

@@ -19,7 +19,7 @@ import { isPublicObject } from "./canned-acl.ts";
 import { type ConditionContext, conditionValues } from "./condition-values.ts";
 import { versionIfAny } from "./find-version.ts";
 import { GUARDED_HEADERS, type OperationRequest, permissionFor, type RequiredPermission, requiredPermissions } from "./needs.ts";
-import type { Owners, Store } from "./owners.ts";
+import type { ClusterAccess, Owners } from "./owners.ts";
 import { nameOf, type Target, targetOf } from "./target.ts";
 
 /** A key that may change the policy is always allowed these actions, or a policy could lock everybody out permanently. */
@@ -52,7 +52,7 @@ export class Authorizer {
    * and record the denial.
    * @throws S3Error AccessDenied
    */
-  async permit(): Promise<Store> {
+  async permit(): Promise<ClusterAccess> {
     const needs = requiredPermissions(this.#conditionContext);
     const grantors: (Grantor | undefined)[] = [];
     for (const need of needs) grantors.push(await this.#grantorOf(need));

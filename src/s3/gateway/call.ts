@@ -11,12 +11,12 @@ import { invalidValue } from "../s3-error.ts";
 import { isTrue } from "../values.ts";
 import type { Authorizer } from "./authorize.ts";
 import type { Listeners } from "./listeners.ts";
-import type { Owners, Store } from "./owners.ts";
+import type { ClusterAccess, Owners } from "./owners.ts";
 import type { Signer } from "./sessions.ts";
 import { header } from "./target.ts";
 
 /** The context of one S3 request. `client`, `buckets` and `policies` act as the identity that authorize.ts selected. */
-export interface Call extends Store {
+export interface Call extends ClusterAccess {
   readonly request: S3Request;
   /** Undefined: the request is not signed. */
   readonly signer: Signer | undefined;

@@ -7,7 +7,7 @@ import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import { isTrue } from "../values.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
-import type { Store } from "./owners.ts";
+import type { ClusterAccess } from "./owners.ts";
 
 export const ENCRYPTION = "x-amz-server-side-encryption";
 const AES256 = "AES256";
@@ -17,7 +17,7 @@ const KMS_HINT = ` It has no key service. Ask for ${AES256}.`;
  * Ensures encryption for a write of an object or part, if the request or the bucket's default asks for it.
  * @throws S3Error InvalidRequest, InvalidArgument, NotImplemented
  */
-export async function honourEncryption(call: Store & Pick<Call, "request">): Promise<void> {
+export async function honourEncryption(call: ClusterAccess & Pick<Call, "request">): Promise<void> {
   const { headers, bucket } = call.request;
   const asked = headers.get(ENCRYPTION);
   if (asked !== undefined) validateAlgorithm(ENCRYPTION, asked);
@@ -27,7 +27,7 @@ export async function honourEncryption(call: Store & Pick<Call, "request">): Pro
 }
 
 /** The encryption header of a response about an object or part. As in S3, it is sent even if the writer did not ask for it. */
-export function encryptionHeaders({ client }: Store): Readonly<Record<string, string>> {
+export function encryptionHeaders({ client }: ClusterAccess): Readonly<Record<string, string>> {
   return client.map.encrypted ? { [ENCRYPTION]: AES256 } : {};
 }
 
@@ -67,7 +67,7 @@ function validateAlgorithm(name: string, algorithm: string): void {
 }
 
 /** Reports WRONG_STATE as InvalidRequest, because clients would retry on its usual status, and s3cmd also retries on 501. */
-async function requireEncryption({ client }: Store): Promise<void> {
+async function requireEncryption({ client }: ClusterAccess): Promise<void> {
   try {
     await client.requireEncryption();
   } catch (error) {

@@ -1,5 +1,5 @@
 /** The response headers that say when a lifecycle rule will delete an object or abort an upload, and which rule that is. */
-import { concerns, dueAtMs, expiresAtMs, type LifecycleRule } from "../../cluster/lifecycle.ts";
+import { dueAtMs, expiresAtMs, type LifecycleRule, ruleApplies } from "../../cluster/lifecycle.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { Call } from "./call.ts";
@@ -11,7 +11,7 @@ export async function expirationHeaders(
 ): Promise<Record<string, string>> {
   const first = await firstRule(call, (rule) => {
     const atMs = expiresAtMs(rule, writtenAtMs ?? call.runtime.clock.wallMs());
-    return atMs !== undefined && concerns(rule, call.request.key, { sizeBytes, headers }) ? atMs : undefined;
+    return atMs !== undefined && ruleApplies(rule, call.request.key, { sizeBytes, headers }) ? atMs : undefined;
   });
   return first === undefined ? {} : { "x-amz-expiration": `expiry-date="${first.date}", rule-id="${first.id}"` };
 }

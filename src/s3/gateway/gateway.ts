@@ -27,7 +27,7 @@ import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
 import { Listeners } from "./listeners.ts";
 import { operationOf } from "./operations.ts";
-import { Owners, type Store } from "./owners.ts";
+import { type ClusterAccess, Owners } from "./owners.ts";
 import { isPageRead, servePage } from "./pages.ts";
 import { Sessions, type Signer, stsResult } from "./sessions.ts";
 import { type Origin, originOf } from "./source.ts";
@@ -230,7 +230,7 @@ function isForm({ method, key, headers }: S3Request): boolean {
 }
 
 type Identified = Pick<Call, "signer" | "nowMs">;
-type Received = Omit<Call, keyof Store | "authorizer" | "currentAuthorizer" | "document" | "by"> & {
+type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthorizer" | "document" | "by"> & {
   /** Looks the key or session of the request up again. */
   identifyAgain(): Promise<Identified>;
 };
@@ -256,7 +256,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const judged = JUDGED_BY_BODY.includes(name) ? await document(name.endsWith("Acl") ? NO_DOCUMENT : undefined) : undefined;
   const authorizer = new Authorizer(owners, { ...arrival, request, operation, signer, nowMs, document: judged });
   // DeleteObjects authorizes each of its objects separately, in its handler.
-  const own = (): Store => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
+  const own = (): ClusterAccess => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
   const store = name === "DeleteObjects" ? own() : await authorizer.permit();
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
   const currentAuthorizer = async () =>

@@ -14,7 +14,7 @@ import { noSuchKey } from "../secrets.ts";
 import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 
 /** Access to the cluster with the permissions of one identity. */
-export interface Store {
+export interface ClusterAccess {
   readonly client: Client;
   readonly buckets: Buckets;
   readonly policies: Policies;
@@ -22,10 +22,10 @@ export interface Store {
 
 export class Owners {
   /** Access as the gateway itself: read-only, and used for what must be read before the caller is authorized. */
-  readonly nobody: Store;
+  readonly nobody: ClusterAccess;
   readonly #runtime: Runtime;
   readonly #keys: AccessKeys;
-  readonly #accessByOwner = new Map<string, Store>();
+  readonly #accessByOwner = new Map<string, ClusterAccess>();
 
   constructor(client: Client, runtime: Runtime, keys: AccessKeys) {
     this.nobody = clusterAccessOf(client, runtime);
@@ -34,7 +34,7 @@ export class Owners {
   }
 
   /** `accessKey`: the key that signed the request. @throws S3Error InvalidAccessKeyId: it has since been removed */
-  storeFor(accessKey: string): Store {
+  storeFor(accessKey: string): ClusterAccess {
     const key = this.#keys.get(accessKey);
     if (key === undefined) throw noSuchKey(accessKey);
     const { owner } = key;
@@ -42,7 +42,7 @@ export class Owners {
     const known = this.#accessByOwner.get(owner);
     if (known !== undefined) return known;
     this.#forgetFormer();
-    const client = this.nobody.client.speakingFor(owner);
+    const client = this.nobody.client.onBehalfOf(owner);
     const access = clusterAccessOf(client, this.#runtime);
     this.#accessByOwner.set(owner, access);
     return access;
@@ -71,7 +71,7 @@ export class Owners {
   }
 }
 
-function clusterAccessOf(client: Client, runtime: Runtime): Store {
+function clusterAccessOf(client: Client, runtime: Runtime): ClusterAccess {
   const buckets = new Buckets(client, runtime);
   return { client, buckets, policies: new Policies(client, runtime, buckets) };
 }

@@ -2,7 +2,7 @@
 
 import { sha256 } from "../../base/checksum.ts";
 import type { Path } from "../../base/ids.ts";
-import { isAtOrBelow, isMarker, isOwn, markerOf, unmarked } from "../../base/register-name.ts";
+import { isAtOrBelow, isInternalName, isMarker, markerOf, unmarked } from "../../base/register-name.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
 import { NO_VOTE } from "../../cluster/votes.ts";
 import { EVENTS_KEPT_MAX } from "../../limits.ts";
@@ -186,7 +186,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
 
   totals(): ReadonlyMap<number, CatalogueTotals> {
     const partitions = new Map<number, CatalogueFile[]>();
-    for (const file of this.#live().filter(({ path }) => !isOwn(path)))
+    for (const file of this.#live().filter(({ path }) => !isInternalName(path)))
       partitions.set(file.partition, [...(partitions.get(file.partition) ?? []), file]);
     return new Map([...partitions].map(([partition, files]) => [partition, sum(files)]));
   }

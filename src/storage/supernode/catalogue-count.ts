@@ -1,6 +1,6 @@
 /** Sums up how a transaction changes the catalogue's counters, so that each counter is written only once. */
 import type { Path } from "../../base/ids.ts";
-import { isMarker, isOwn } from "../../base/register-name.ts";
+import { isInternalName, isMarker } from "../../base/register-name.ts";
 import type { CatalogueFile, CatalogueTotals } from "../../supernode-ports.ts";
 
 /**
@@ -59,7 +59,7 @@ export class Counts {
   readonly partitions = new Map<number, Count>();
 
   add(file: CatalogueFile, sign: 1 | -1): void {
-    if (isOwn(file.path)) return;
+    if (isInternalName(file.path)) return;
     addFile(entryOf(this.partitions, file.partition), file, sign);
     for (const directory of ancestorsOf(file.path)) addFile(entryOf(this.directories, directory), file, sign);
   }

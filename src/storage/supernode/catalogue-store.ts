@@ -5,7 +5,7 @@ import { BoundedCache } from "../../base/bounded-cache.ts";
 import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { PageCache } from "../../base/page-cache.ts";
-import { isMarker, isOwn, markerOf } from "../../base/register-name.ts";
+import { isInternalName, isMarker, markerOf } from "../../base/register-name.ts";
 import { KIB } from "../../limits.ts";
 import { compareBallots } from "../../register/ballot.ts";
 import type {
@@ -300,7 +300,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     changes.listed(before, file);
     const steps = noteListed(log, logged, file);
     const { ballot, partition, version, sizeBytes, storedBytes, modifiedAtMs, writtenAtMs, by, checksum, kind } = file;
-    const directory = isOwn(file.path) ? 0 : this.#directoryId(directoryOf(file.path));
+    const directory = isInternalName(file.path) ? 0 : this.#directoryId(directoryOf(file.path));
     const { configuration, counter, node } = ballot;
     const key = [file.tombstone ? 1 : 0, file.path, directory, configuration, counter, node] as const;
     this.#sql.replace.run(

@@ -12,7 +12,7 @@
 import { codeOf, ignoreFailure } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { configurationOf, replicasOf } from "../../cluster/map.ts";
-import { QUORUM_PATIENCE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { type Configuration, Want } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
@@ -31,7 +31,7 @@ const SETTLE_BACKOFF_MAX_MS = 30_000;
 /** The maximum number of settles and head reads that the SuperNode runs concurrently in the background. */
 const SETTLES_IN_FLIGHT = 64;
 /** Time limit for a coordinator, and how much longer to wait for its answer. */
-const SETTLE_BUDGET_MS = 2 * QUORUM_PATIENCE_MS;
+const SETTLE_BUDGET_MS = 2 * QUORUM_TIMEOUT_MS;
 const ANSWER_SLACK_MS = 500;
 
 export class CatalogueSettler {
@@ -85,7 +85,7 @@ export class CatalogueSettler {
     const configuration = this.#configuration(pending);
     for (const node of this.#order([...candidate.reporters])) {
       const body = { read: { path: pending.path, want: Want.HEAD, version: 0 } };
-      const answer = await this.#nodes.call(node, configuration.number, body, QUORUM_PATIENCE_MS).catch(ignoreFailure);
+      const answer = await this.#nodes.call(node, configuration.number, body, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
       const held = answer?.held;
       if (held) this.#catalogue.learn(pending.path, node, held.ballot, held.chosen, held.head);
       if (pending.headless !== candidate) return; // the head has arrived, or a newer ballot

@@ -11,7 +11,7 @@
 import { BoundedCache } from "../../base/bounded-cache.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
-import { isMultipart, isOwn, isRegisterName } from "../../base/register-name.ts";
+import { isInternalName, isMultipart, isRegisterName } from "../../base/register-name.ts";
 import { configurationOf, isReplica, partitionOf } from "../../cluster/map.ts";
 import { deadOf } from "../../cluster/standing.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
@@ -122,7 +122,7 @@ export class Catalogue {
     for (const change of batch.changes) {
       if (change.sequence <= before) continue; // already read
       if (change.erased) log.erasures += 1;
-      if (isOwn(change.path) && !isMultipart(change.path)) continue;
+      if (isInternalName(change.path) && !isMultipart(change.path)) continue;
       if (!isRegisterName(change.path)) {
         this.#runtime.log.warn("ignored a change with an invalid path", { node, path: change.path });
         continue;

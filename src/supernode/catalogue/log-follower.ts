@@ -8,7 +8,7 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { Pauses } from "../../base/sleep.ts";
 import { isAnotherIncarnation } from "../../cluster/lineage.ts";
-import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_PATIENCE_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
+import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Node, NodeHealth } from "../../wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
@@ -26,7 +26,7 @@ export interface Unreached {
 }
 
 /** A DataNode that is running answers at least this often, even if one request is lost. */
-const ANSWERS_MS = 2 * (CHANGES_WAIT_MS + QUORUM_PATIENCE_MS);
+const ANSWERS_MS = 2 * (CHANGES_WAIT_MS + QUORUM_TIMEOUT_MS);
 
 /** What the requests for its change log show about a DataNode. Every SuperNode knows this, whether it leads or not. */
 export interface Contact {
@@ -127,7 +127,7 @@ export class LogFollower {
     // The first request is answered at once, because a listing needs to know how far the log reaches.
     const waitMs = this.#inTouch ? CHANGES_WAIT_MS : 0;
     const body = { changes: { after, limit: CHANGES_MAX, waitMs, heads: true } };
-    const { changes } = await this.#nodes.call(this.#number, 0, body, waitMs + QUORUM_PATIENCE_MS);
+    const { changes } = await this.#nodes.call(this.#number, 0, body, waitMs + QUORUM_TIMEOUT_MS);
     if (this.#stopped) return "later";
     if (!changes)
       throw new QdfsError("BAD_REQUEST", `${nodeName(this.#number)} sent an unexpected answer to a request for changes`);

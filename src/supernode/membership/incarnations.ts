@@ -10,7 +10,7 @@
  *
  * If both answers are yes, nothing else is needed. If the previous process still answers, the new incarnation ends. Otherwise all
  * configurations get new numbers, higher than any that others may have issued. The SuperNode also waits for as many DataNodes as
- * a recovery needs (P17), but no longer than CLAIM_PATIENCE_MS. It has to start even if DataNodes are dead, in order to replace
+ * a recovery needs (P17), but no longer than CLAIM_TIMEOUT_MS. It has to start even if DataNodes are dead, in order to replace
  * them.
  *
  * In a secure cluster, one compromised DataNode must not end every SuperNode. So a refusal counts at once only if a
@@ -34,7 +34,7 @@ import { askToFollow, Followers } from "./followers.ts";
 import { copied, outdated, stillServed, superseded } from "./replaced.ts";
 
 /** How long a starting SuperNode waits for enough DataNodes of every replica set (P36). */
-export const CLAIM_PATIENCE_MS = 5_000;
+export const CLAIM_TIMEOUT_MS = 5_000;
 
 /** Hex digits in the id of an incarnation. */
 export const INCARNATION_DIGITS = 16;
@@ -105,7 +105,7 @@ export async function takeOver(
 
   // Other SuperNodes of the cluster may be running. They only serve listings, and follow this incarnation.
   if (!alone) await requireEnded({ ...map, supernodes: map.supernodes.slice(0, 1) }, address, runtime, control);
-  const endMs = runtime.clock.monotonicMs() + CLAIM_PATIENCE_MS;
+  const endMs = runtime.clock.monotonicMs() + CLAIM_TIMEOUT_MS;
   for (;;) {
     await askAll(true); // if one refuses this incarnation, the others must not promise to follow it
     if (!map.security)

@@ -6,7 +6,7 @@ import { deadline, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
 import { NO_ADDRESS } from "../../cluster/map.ts";
-import { QUORUM_PATIENCE_MS, RECONNECT_BASE_MS } from "../../limits.ts";
+import { QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS } from "../../limits.ts";
 import type { Credentials, Runtime, Session, SessionDialer } from "../../ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
 import { type AnswerBody, type ClusterMap, type Node, NodeState, type RequestBody } from "../../wire/messages.ts";
@@ -28,7 +28,7 @@ export interface Nodes {
 }
 
 /** How long a call waits for a node that is up but cannot be reached. */
-const RECONNECT_PATIENCE_MS = 300;
+const RECONNECT_TIMEOUT_MS = 300;
 
 export class DialedNodes implements Nodes {
   readonly map: () => ClusterMap;
@@ -68,7 +68,7 @@ export class DialedNodes implements Nodes {
   async callStarting(number: NodeNumber, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const { clock, timers } = this.#runtime;
     const on = (error: unknown): boolean => codeOf(error) === "NODE_UNREACHABLE" && this.isUp(number);
-    const policy = { limit: deadline(clock, RECONNECT_PATIENCE_MS), on, between: () => sleep(timers, RECONNECT_BASE_MS) };
+    const policy = { limit: deadline(clock, RECONNECT_TIMEOUT_MS), on, between: () => sleep(timers, RECONNECT_BASE_MS) };
     return await retry(policy, () => this.call(number, 0, body, timeoutMs));
   }
 
@@ -86,7 +86,7 @@ export class DialedNodes implements Nodes {
     const { generation, version } = map;
     const body = { map: { generation, version, map: mapCodec.encode(map) } };
     const told = async (number: NodeNumber): Promise<void> => {
-      await this.callStarting(number, body, QUORUM_PATIENCE_MS).catch(ignoreFailure);
+      await this.callStarting(number, body, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
     };
     await Promise.all(numbers.map(told));
   }

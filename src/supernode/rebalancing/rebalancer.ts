@@ -20,7 +20,7 @@ import { replicasOf } from "../../cluster/map.ts";
 import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf } from "../../cluster/moves.ts";
 import { deadOf, placeable } from "../../cluster/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../cluster/up-nodes.ts";
-import { PARTITIONS_CHANGING_MAX, QUORUM_PATIENCE_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
+import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../register/quorum.ts";
 import type { Carried, ClusterMap, Configuration, Rebalance, ReplicaSet } from "../../wire/messages.ts";
@@ -281,7 +281,7 @@ export class Rebalancer {
 
   async #ask(node: NodeNumber, of: readonly { readonly partition: number; readonly number: number }[]): Promise<void> {
     try {
-      const { rescanned } = await this.#nodes.call(node, 0, { rescan: { of } }, QUORUM_PATIENCE_MS);
+      const { rescanned } = await this.#nodes.call(node, 0, { rescan: { of } }, QUORUM_TIMEOUT_MS);
       for (const { of: moving, done, files, chunks, sizeBytes, waitsFor } of rescanned?.carried ?? []) {
         const { partition, number } = moving;
         this.#carried.set(partition, { of: { partition, number }, done, files, chunks, sizeBytes, waitsFor });

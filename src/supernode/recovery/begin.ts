@@ -65,7 +65,7 @@ export interface BeginParts {
   /** Called with maps that a recovery finds. They say who takes part in the cluster. */
   readonly onMap?: ((map: ClusterMap) => void) | undefined;
   /** Timeout for a recovery to reach enough DataNodes, and for a join to reach the leader. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /**
@@ -74,7 +74,7 @@ export interface BeginParts {
  * checkJoined), SUPERSEDED, BAD_QUORUM, STORAGE_FULL, WRONG_STATE (it has moved), or any error of recoverMap and joinMembers
  */
 export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
-  const { runtime, control, maps, quorum, recoverFrom = [], join, diskId, address, patienceMs } = parts;
+  const { runtime, control, maps, quorum, recoverFrom = [], join, diskId, address, timeoutMs } = parts;
   const stored = maps.load();
   if (stored === undefined && parts.withoutOthers === true)
     throw new QdfsError("BAD_USAGE", "--without-others needs the data directory of one of the SuperNodes, and this one is empty");
@@ -85,13 +85,13 @@ export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
   } else if (stored === undefined && join !== undefined) {
     const { addresses, number = 0, isEncrypted: encrypted = false, retention } = join;
     const member = { number, address, diskId, encrypted };
-    const { map } = await joinMembers({ runtime, control, addresses, patienceMs, member, retention });
+    const { map } = await joinMembers({ runtime, control, addresses, timeoutMs, member, retention });
     await maps.save(map);
     requireSameAddress(map, diskId, address);
   } else if (stored !== undefined || parts.recoverFrom !== undefined) {
     const { onMap } = parts;
     const from = { addresses: recoverFrom, backup: stored };
-    const map = await recoverMap({ runtime, control, ...from, id: diskId, address, patienceMs, onMap });
+    const map = await recoverMap({ runtime, control, ...from, id: diskId, address, timeoutMs, onMap });
     await maps.save(map); // before any DataNode hears of it (I1)
   }
   return firstMap(maps, quorum, runtime.random);

@@ -24,7 +24,7 @@ import { andList } from "../../base/text.ts";
 import { isAnotherIncarnation } from "../../cluster/lineage.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { olderServerError, STORE_LEVEL } from "../../cluster/store-level.ts";
-import { hasSeveral, isStruckOff, memberWith } from "../../cluster/supernodes.ts";
+import { hasSeveral, isRemovedMember, memberWith } from "../../cluster/supernodes.ts";
 import { continues } from "../../cluster/votes.ts";
 import { PROBE_MS } from "../../limits.ts";
 import type { ControlDialer, Runtime } from "../../ports.ts";
@@ -132,7 +132,7 @@ export class GenerationGuard {
     const member = this.#member;
     const self = member && memberWith(own, member.diskId);
     if (member !== undefined && self === undefined && own.members?.length) return; // it has removed itself, and is about to end
-    if (self !== undefined && isNewerMap(other, own) && other.generation === own.generation && isStruckOff(other, self)) {
+    if (self !== undefined && isNewerMap(other, own) && other.generation === own.generation && isRemovedMember(other, self)) {
       this.end(removed(own, self.number));
       return;
     }

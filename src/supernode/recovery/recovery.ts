@@ -42,7 +42,7 @@ export interface RecoveryParts {
   /** HOST:PORT of this SuperNode. */
   readonly address: string;
   /** Timeout for reaching enough DataNodes. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   /** Called with each newer map that is found. */
   readonly onMap?: ((map: ClusterMap) => void) | undefined;
 }
@@ -102,13 +102,13 @@ class Recovery {
   }
 
   async run(): Promise<ClusterMap> {
-    const { runtime, control, patienceMs, address } = this.#parts;
+    const { runtime, control, timeoutMs, address } = this.#parts;
     const between = (tries: number, failure: unknown): Promise<void> => {
       this.#say(messageOf(failure));
       // Jitter, so that two concurrent recoveries do not keep colliding.
       return backoff(runtime, RECOVERY_RETRY_MS, RECOVERY_RETRY_MS)(tries);
     };
-    return await retry({ limit: deadline(runtime.clock, patienceMs - RECOVERY_RETRY_MS), between }, async () => {
+    return await retry({ limit: deadline(runtime.clock, timeoutMs - RECOVERY_RETRY_MS), between }, async () => {
       await this.#findMaps();
       const newest = this.#newest;
       if (newest !== undefined) refuseOlderServer(newest, "this SuperNode", STORE_LEVEL);

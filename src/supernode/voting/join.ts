@@ -18,17 +18,17 @@ const UNDECIDED: ReadonlySet<string | undefined> = new Set([
   "SUPERSEDED",
 ]);
 
-export interface Asking {
+export interface JoinOptions {
   readonly runtime: Runtime;
   /** HOST:PORT of SuperNodes that are already members of the cluster. */
   readonly addresses: readonly string[];
   /** Timeout: how long to retry until a server accepts or refuses the request. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   /** Returns true once the caller no longer needs the answer, which ends the retries. */
   readonly isOver?: () => boolean;
 }
 
-export interface Applying extends Asking {
+export interface Applying extends JoinOptions {
   readonly control: ControlDialer;
   /** The SuperNode that wants to join. If its number is 0, the leader assigns the next free one. */
   readonly member: Omit<SuperNodeMember, "format" | "storeLevel">;
@@ -37,12 +37,12 @@ export interface Applying extends Asking {
   readonly dryRun?: boolean;
 }
 
-/** @throws QdfsError like Members.join and askInTurn; NOT_ALLOWED: an address is not that of a SuperNode that takes others */
+/** @throws QdfsError like Members.join and askAnyMember; NOT_ALLOWED: an address is not that of a SuperNode that takes others */
 export async function joinMembers(applying: Applying): Promise<JoinSuperNodeReply> {
   const { control, dryRun = false } = applying;
   const member = { ...applying.member, format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
   const request = { member, dryRun, retention: flagsOf(applying.retention ?? {}) };
-  return await askInTurn(applying, async (address) => {
+  return await askAnyMember(applying, async (address) => {
     const connection = control.connect(address);
     try {
       return await connection.joinSuperNode(request);
@@ -60,15 +60,15 @@ export async function joinMembers(applying: Applying): Promise<JoinSuperNodeRepl
  * connect back to the caller, because the DNS name of a new container may not resolve yet.
  * @throws QdfsError CLUSTER_UNREACHABLE; that server's refusal
  */
-export async function askInTurn<T>(asking: Asking, ask: (address: string) => Promise<T>): Promise<T> {
-  const { runtime, addresses, patienceMs, isOver } = asking;
+export async function askAnyMember<T>(asking: JoinOptions, ask: (address: string) => Promise<T>): Promise<T> {
+  const { runtime, addresses, timeoutMs, isOver } = asking;
   const between = async (tries: number, failure: unknown): Promise<void> => {
     // A short wait is normal when servers start together.
     if (tries % 20 === 8) runtime.log.warn(`still waiting: ${messageOf(failure)}`);
     await sleep(runtime.timers, LEAD_MS / 2);
     if (isOver?.()) throw new QdfsError("SHUTTING_DOWN", "the SuperNode is stopping");
   };
-  return await retry<T>({ limit: deadline(runtime.clock, patienceMs), between }, async () => {
+  return await retry<T>({ limit: deadline(runtime.clock, timeoutMs), between }, async () => {
     const causes: string[] = [];
     let unreached: unknown;
     for (const address of addresses) {

@@ -8,7 +8,7 @@ import { checkedMap } from "../../cluster/check-map.ts";
 import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import { hasSeveral, isSoleVoter, isStruckOff, leaderOf, memberWith, superNodeName } from "../../cluster/supernodes.ts";
+import { hasSeveral, isRemovedMember, isSoleVoter, leaderOf, memberWith, superNodeName } from "../../cluster/supernodes.ts";
 import { baseOf, compareTerms, continues, termOf } from "../../cluster/votes.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
 import type { MapStore } from "../../supernode-ports.ts";
@@ -182,7 +182,8 @@ export class Voting {
     const { known, peers } = this.#parts;
     if (sender.toDiskId !== peers.diskId) throw new QdfsError("NOT_ALLOWED", "this SuperNode has another data directory");
     // If this SuperNode is the only member, every later map needs its vote, so no other SuperNode can be the leader.
-    if (!hasSeveral(known.map) || sender.mapGeneration !== known.map.generation || isStruckOff(known.map, sender)) return false;
+    if (!hasSeveral(known.map) || sender.mapGeneration !== known.map.generation || isRemovedMember(known.map, sender))
+      return false;
     if (memberWith(known.map, sender.diskId) !== undefined) peers.heard(sender.number);
     return true;
   }
@@ -250,7 +251,7 @@ export class Voting {
     if (leadership === undefined) return;
     const order = compareTerms(termOf(known.map), leadership.term);
     if (order > 0) leadership.stop(`${superNodeName(leaderOf(known.map))} has taken over`);
-    else if (isStruckOff(known.map, peers) && known.map.members?.length) leadership.end("it was removed");
+    else if (isRemovedMember(known.map, peers) && known.map.members?.length) leadership.end("it was removed");
     else leadership.announce();
   }
 }

@@ -436,7 +436,7 @@ export class SimCluster {
   startClient(
     name: string,
     ready: (client: Client | undefined) => void,
-    patienceMs?: number,
+    retryTimeoutMs?: number,
     chunkCache?: ChunkCache,
   ): ClientHost {
     const { network } = this;
@@ -447,7 +447,7 @@ export class SimCluster {
     assemble({
       addresses: [SUPERNODE, ...this.dataHosts.map((data) => `${data.name}:1`)],
       cache: noMapCache,
-      patienceMs,
+      retryTimeoutMs,
       chunkCache,
       runtime: proc,
       control: new MemoryControlDialer(network, endpoint, proc),

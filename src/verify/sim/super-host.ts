@@ -78,7 +78,7 @@ export async function recoveredSuperNode(boot: SuperNodeBoot): Promise<SuperNode
     alone: !disk.isCopy,
     early: boot.front,
     address,
-    patienceMs: TIMEOUT_MS,
+    timeoutMs: TIMEOUT_MS,
   });
   disk.isRestored = false;
   disk.withoutOthers = false;

@@ -1,4 +1,4 @@
-/** A client with `patienceMs` outlasts the loss of a quorum, in the cluster in memory. */
+/** A client with `retryTimeoutMs` outlasts the loss of a quorum, in the cluster in memory. */
 import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { RECONNECT_MAX_MS, RETRY_MAX_MS } from "../../src/limits.ts";
@@ -8,14 +8,14 @@ import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { someBytes } from "./fakes.ts";
 
-const PATIENCE_MS = 30_000;
+const RETRY_TIMEOUT_MS = 30_000;
 const AWAY_MS = 20_000;
 const LARGE = someBytes(3 * 4096);
 
-async function made(seed = 1, patienceMs = PATIENCE_MS) {
+async function made(seed = 1, retryTimeoutMs = RETRY_TIMEOUT_MS) {
   await warmUpChecksums(8);
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 }, seed);
-  return { cluster, client: await cluster.client("mount", patienceMs) };
+  return { cluster, client: await cluster.client("mount", retryTimeoutMs) };
 }
 
 /** Each takes the quorum away, and returns what brings it back. */
@@ -86,7 +86,7 @@ test("a chunk is read, and one is stored, as soon as their stores are back", asy
   expect((await cluster.until(storing)).sizeBytes).toBe(5);
 });
 
-test("patience has an end, and an operation's own time limit comes first", async () => {
+test("retrying has an end, and an operation's own time limit comes first", async () => {
   const { cluster, client } = await made(1, 8_000);
   crash(cluster, [1, 2, 3]);
   cluster.runtime.advance(100);

@@ -2,7 +2,7 @@
 import { ignoreFailure } from "../base/errors.ts";
 import type { Runtime } from "../ports.ts";
 
-export class Patience {
+export class BestEffortRequests {
   readonly #timers: Runtime["timers"];
   readonly #limitMs: number;
   /** The requests that have timed out but are still running. */
