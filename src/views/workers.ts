@@ -11,11 +11,11 @@ export interface WorkerRow extends WorkerReport {
 }
 
 const COLUMNS: readonly Column<WorkerRow>[] = [
-  { title: "NODE", cell: ({ node }) => node },
-  { title: "WORKER", cell: ({ name }) => name },
-  { title: "STATE", cell: ({ state }) => state },
-  { title: "DONE", cell: ({ done, unit }) => formatAmount(done, unit) },
-  { title: "REMAINING", cell: ({ remaining, unit }) => (remaining === 0 ? "" : formatAmount(remaining, unit)) },
+  { title: "node", cell: ({ node }) => node },
+  { title: "worker", cell: ({ name }) => name },
+  { title: "state", cell: ({ state }) => state },
+  { title: "done", cell: ({ done, unit }) => formatAmount(done, unit) },
+  { title: "remaining", cell: ({ remaining, unit }) => (remaining === 0 ? "" : formatAmount(remaining, unit)) },
 ];
 
 export function workerRows({ nodes, supernodes = [] }: StatusReply): readonly WorkerRow[] {
