@@ -53,7 +53,7 @@ function bad(message: string): QdfsError {
   return new QdfsError("BAD_REQUEST", message);
 }
 
-/** Nobody may use the ballots of another node (I3). Undefined if the caller obeys this rule. */
+/** Checks that the caller uses only its own ballots (I3). Returns the error, or undefined if the request is valid. */
 export function validateBallot({ prepare, accept }: Request, { address, node }: Caller): QdfsError | undefined {
   const ballot = (prepare ?? accept)?.ballot;
   if (!ballot || ballot.node === node) return undefined;
@@ -132,12 +132,13 @@ export function checkRelease({ path, uploads }: Release): void {
   if (!uploads.every((upload) => ID.test(upload))) throw bad("the id of an upload must have 16 hex digits");
 }
 
-/** One word of limited length. */
+/** Matches 1 to 300 characters without whitespace or control characters. */
 const WORD = /^[^\p{Cc}\s]{1,300}$/u;
 
 /**
- * `followed` is the generation followed now. A new one may be only a little above it, as with counters (P4). @throws QdfsError
- * BAD_REQUEST
+ * Checks a request to follow a SuperNode. `followed` is the generation that this node follows now. A new generation may be only a
+ * little higher, so that nobody can use up the numbers (P4).
+ * @throws QdfsError BAD_REQUEST
  */
 export function checkFollow({ generation, life, supernode }: Omit<FollowRequest, "clusterId">, followed: number): void {
   if (!WORD.test(life) || !WORD.test(supernode))
@@ -160,7 +161,10 @@ export function authored(mutate: Mutate, { grant }: Caller): Mutate {
   return copy ? { ...mutate, copy: { ...copy, by } } : mutate;
 }
 
-/** How high the stamp may be depends on time (dispatcher.ts). @throws QdfsError BAD_PATH, BAD_REQUEST, WRONG_STATE */
+/**
+ * Checks a client's change. The dispatcher checks the upper bound of its stamp, because that depends on the time.
+ * @throws QdfsError BAD_PATH, BAD_REQUEST, WRONG_STATE
+ */
 export function checkMutate(mutate: Mutate, map: ClusterMap): void {
   checkedName(mutate.path);
   // Only the coordinator of the file moves versions into the archive, and discards them there. It checks locks (P37).
@@ -257,7 +261,7 @@ function checkPut({ version, content, upload }: Put, path: Path, policy: Policy)
     throw new QdfsError("CORRUPT", "the content was damaged in transit: its checksum differs");
 }
 
-/** What a client says about a version besides its content. */
+/** Checks the metadata that a client has set on a version. */
 function checkAttributes(version: Version): void {
   const { headers, modifiedAtMs } = version;
   const metadataBytes = metadataBytesOf(version);

@@ -61,12 +61,12 @@ export class Coordinator {
     };
   }
 
-  /** `run` is called when a change has deleted versions for good, because a client or a bucket asks for that. */
+  /** Registers a callback for changes that have permanently deleted versions, at a client's request or by a bucket's settings. */
   onDropped(run: (path: Path, dropped: Dropped) => void): void {
     this.#onDropped = run;
   }
 
-  /** Operations queued or running. */
+  /** The number of operations that are queued or running. */
   get inFlight(): number {
     return this.#queues.size;
   }
@@ -118,7 +118,10 @@ export class Coordinator {
     return this.#settler.settledHead(path, how, elsewhereMs);
   }
 
-  /** Whether versions of the file must be kept until somebody discards them. @throws QdfsError QUORUM_UNAVAILABLE … */
+  /**
+   * Whether the file's versions must be kept until they are explicitly discarded.
+   * @throws QdfsError QUORUM_UNAVAILABLE …
+   */
   async keeps(path: Path, head: Head): Promise<boolean> {
     if (newestArchived(head) > 0) return true;
     const periods = (await this.buckets.of(path))?.periods;
@@ -133,7 +136,7 @@ export class Coordinator {
    */
   dropVersions(path: Path, choose: (head: Head) => readonly Version[], budgetMs: number): Promise<readonly Version[]> {
     const attempt = new Attempt(this.#parts.runtime, path, budgetMs);
-    // A proposal that seemed to fail may have been settled since.
+    // An earlier proposal that seemed to fail may have become chosen since, so its versions are remembered.
     let proposedBefore: readonly Version[] = [];
     return this.#queues.run(path, async () => {
       return await this.#rounds.untilDone(attempt, async (at) => {
@@ -156,7 +159,8 @@ export class Coordinator {
   }
 
   /**
-   * Deletes a register without a client's request. `expected`: only if this is its current version. False if that was refused.
+   * Deletes a register without a client's request. If `expected` is given, it must be the current version. Returns false if the
+   * deletion was refused.
    * @throws as mutate
    */
   async remove(path: Path, budgetMs: number, expected?: Version): Promise<boolean> {
@@ -165,7 +169,9 @@ export class Coordinator {
     return (await this.mutate({ ...this.#ownOperation(path, budgetMs), remove, precondition })).outcome.refusal === "";
   }
 
-  /** Deletes a version for good, without a client's request, if `expected` is the current one. Otherwise as `remove`. */
+  /**
+   * Permanently deletes a version without a client's request, if `expected` is still the current one. False if that was refused.
+   */
   async discard(path: Path, { version, operation }: Version, budgetMs: number, expected: Version): Promise<boolean> {
     const discard = { version, random: operation.random };
     const precondition = isCurrent(expected);

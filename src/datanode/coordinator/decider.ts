@@ -33,29 +33,29 @@ export interface DeciderParts {
   readonly archive: Archive;
 }
 
-/** What a change deletes for good: it discards versions, replaces them in a bucket without a trash, or ends an upload. */
+/** The versions that a change deletes permanently, by a discard, an overwrite in a bucket without a trash, or an upload's end. */
 export interface Dropped {
   readonly versions: readonly Version[];
   readonly reason: "discarded" | "replaced" | "upload-ended";
-  /** The file is deleted, and its tombstone need not wait for the grace time. */
+  /** Whether the file is deleted, and its tombstone may be erased without waiting for the grace period. */
   readonly isErasable: boolean;
 }
 
 const UPLOAD_ENDED: Dropped = { versions: [], reason: "upload-ended", isErasable: false };
 
-/** Used while the settings of the bucket cannot be read. */
+/** The versioning periods that are assumed while a bucket's settings cannot be read. They keep every version. */
 const ALWAYS = [{ fromMs: Number.NEGATIVE_INFINITY }];
 
 export class Decider {
   readonly #parts: DeciderParts;
   readonly #mutate: Mutate;
-  /** The register is in the archive itself. */
+  /** Whether the changed register holds an archived version, and not a file. */
   readonly #isArchive: boolean;
-  /** By the wall clock. The new version gets this time. An archived one keeps its own. */
+  /** The wall-clock time of the new version. A version that is being archived keeps its original time. */
   readonly #writtenAtMs: number;
   /** The archived version that becomes current again, if the last one in the head is discarded. */
   recalled: Archived | undefined;
-  /** By the latest decision. */
+  /** The versions that the latest decision deletes permanently, if any. */
   dropped: Dropped | undefined;
 
   constructor(parts: DeciderParts, mutate: Mutate) {
@@ -70,7 +70,7 @@ export class Decider {
     return this.#mutate.path;
   }
 
-  /** Undefined if it depends on something that has to be looked up. */
+  /** Decides the change from the head alone. Undefined if the decision needs the bucket's settings or the archive. */
   atOnce(base: Head): Decision | undefined {
     const { buckets, maps } = this.#parts;
     const { map } = maps;

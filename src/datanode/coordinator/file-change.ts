@@ -29,7 +29,7 @@ import { Decider, type DeciderParts, type Dropped } from "./decider.ts";
 import type { FileQueues } from "./file-queue.ts";
 import { encodeValue, type Promises, type Rounds, type Try } from "./rounds.ts";
 
-/** How long our own replica lets the others finish first (Folding). */
+/** How long the local replica delays its accept in a single-round change (P24), so that the other replicas commit first. */
 const OWN_WAIT_MS = 1;
 
 type Done = "done" | "retry";
@@ -51,7 +51,7 @@ export class FileChange implements WaitingChange {
   readonly #mutate: Mutate;
   readonly #answer: (mutated: Mutated) => void;
   readonly #decider: Decider;
-  /** The change was proposed together with an earlier one, and is chosen (P38). */
+  /** Whether this change was proposed together with an earlier one, and is already chosen (P38). */
   #isDone = false;
 
   constructor(parts: FileChangeParts, mutate: Mutate, attempt: Attempt, answer: (mutated: Mutated) => void) {
@@ -63,8 +63,8 @@ export class FileChange implements WaitingChange {
   }
 
   /**
-   * Runs until the operation is chosen, refused or found in the list of recent operations. Calls `answer` then, or earlier or
-   * later depending on `ack`. `promised`: the promise that the previous change left behind (P7).
+   * Runs until the operation is chosen, refused or found in the list of recent operations. It calls `answer` then, or earlier or
+   * later depending on `ack`. `promised` is a promise that the replicas gave with the previous change, and saves phase 1 (P7).
    */
   async run(promised: NextPromise | undefined): Promise<void> {
     const { maps, queues, rounds } = this.#parts;
@@ -125,20 +125,20 @@ export class FileChange implements WaitingChange {
     return this.#mutate.attempt > 1 || this.attempt.mayHaveChanged;
   }
 
-  /** Proposes at once on top of the value that W replicas took when they promised this ballot (P7, next-promise.ts). */
+  /** Skips phase 1, because W replicas already promised this ballot when they accepted the previous value (P7). */
   async #useNext(at: Try, { ballot, head }: NextPromise): Promise<Done> {
     const change = this.#changeUnasked(head);
     return change === undefined ? "retry" : await this.#carryOut({ ...at, ballot }, change);
   }
 
-  /** Proposes at once on top of our own accepted value, if it is known to be chosen (P24, folded.ts). */
+  /** Skips phase 1 by proposing on top of the local replica's value, if that is known to be chosen (P24). */
   async #fold(at: Try): Promise<Done> {
     const own = await this.#ownChosen(at);
     if (own === undefined) return "retry";
     const change = this.#changeUnasked(own.head);
     if (change === undefined) return "retry";
     const { maps, peers, queues, runtime } = this.#parts;
-    // Under load, our replica writes many accepts at a time, and should begin soon.
+    // Under load, the local replica commits many accepts at a time, so it must not delay them.
     const waitMs = queues.size === 1 && peers.areQuick(replicasOf(at.configuration)) ? OWN_WAIT_MS : 0;
     const { ballot: base, head } = own;
     const folding = { self: maps.self, base, forgotten: head.forgotten, waitMs, timers: runtime.timers };
@@ -207,7 +207,7 @@ export class FileChange implements WaitingChange {
       return "done";
     }
     const settled = await this.#parts.rounds.settle(this.attempt, at, prepared, (acks, chosen, open) => {
-      // it was chosen before
+      // The value was already chosen, so the answer only waits for the requested number of acknowledgements.
       if (acks >= ack || (chosen && open === 0)) this.#answer({ outcome, version, acks, chosen: true });
     });
     return settled === "chosen" ? "done" : "retry";
@@ -244,7 +244,7 @@ export class FileChange implements WaitingChange {
     const { path } = attempt;
     const { outcome } = decision;
     const version = decision.kind === "changed" ? decision.version : null;
-    // a recorded refusal needs W of every set (P13), as does an operation without --ack
+    // A recorded refusal needs W replicas of every set (P13), as does an operation without --ack.
     const early = decision.kind === "changed" ? this.#mutate.ack : 0;
     await this.#confirmChunks(version);
     const content = await this.#content(at.configuration, decision);
@@ -272,7 +272,7 @@ export class FileChange implements WaitingChange {
     return await rounds.failed(attempt, proposed);
   }
 
-  /** P21: the chunks of the new version, and of a removed one that is made current again. */
+  /** Has the DataNodes confirm that they hold the chunks of a new version, or of a deleted one that is being restored (P21). */
   async #confirmChunks(version: Version | null): Promise<void> {
     const { chunks } = this.#parts;
     const { path } = this.attempt;
@@ -281,12 +281,12 @@ export class FileChange implements WaitingChange {
     if (hasChunks(recalled)) await chunks.confirm(path, recalled, archivedName(path, recalled.version));
   }
 
-  /** The register that owns the chunks so far. Undefined if the file does. */
+  /** The register that has owned the chunks so far, such as the source of a copy. Undefined if the file already owns them. */
   get #chunksFrom(): Path | undefined {
     return this.#mutate.copy?.from ?? (this.#mutate.put?.upload || undefined);
   }
 
-  /** The inline bytes to propose; null: none. */
+  /** The inline bytes to propose, or null if the change has none. */
   async #content(configuration: Configuration, { content: source }: Change): Promise<Uint8Array | null> {
     switch (source.from) {
       case "nowhere":
