@@ -76,7 +76,7 @@ export class S3Keys {
         "WRONG_STATE",
         "this cluster is open, so each S3 key may read and write all buckets until it is revoked",
         {
-          hint: "`qdfs token create --s3 --role writer` makes such a key. Keys with limits need a secure cluster (docs/operations/security.md)",
+          hint: "`qdfs key create --role writer` makes such a key. Keys with limits need a secure cluster (docs/operations/security.md)",
         },
       );
     validateAccountName(name);
@@ -85,9 +85,9 @@ export class S3Keys {
     await changeOpenKeys(this.#client, (keys = [drawKey(random)]) => {
       requireUnusedName(keys.map(listed), name, added.madeAtMs);
       if (keys.some(({ accessKey }) => accessKey === pair.accessKey))
-        throw new QdfsError("ALREADY_EXISTS", `the access key ${pair.accessKey} exists already. See qdfs token ls`);
+        throw new QdfsError("ALREADY_EXISTS", `the access key ${pair.accessKey} exists already. See qdfs key ls`);
       if (keys.length >= ACCOUNTS_MAX)
-        throw new QdfsError("OVERLOADED", `there are ${ACCOUNTS_MAX} keys. Revoke those that nobody needs: qdfs token ls`);
+        throw new QdfsError("OVERLOADED", `there are ${ACCOUNTS_MAX} keys. Revoke those that nobody needs: qdfs key ls`);
       return [added, ...keys];
     });
     return { ...pair, account: { name, ...UNLIMITED } };
@@ -102,7 +102,7 @@ export class S3Keys {
     if (found.length === 0) throw new QdfsError("NOT_FOUND", `there is no S3 key called ${name}`);
     if (found.every(({ isOfGateway }) => isOfGateway))
       throw new QdfsError("WRONG_STATE", `${name} is the key with which a gateway was started, and cannot be revoked`, {
-        hint: "`qdfs up --host` ends its former key when it is started with another one (docs/start/one-machine.md)",
+        hint: "`qdfs up --host` revokes its previous key when it is started with another one (docs/start/one-machine.md)",
       });
     if (await this.canLimit()) await this.#client.removeAccount(name);
     else await changeOpenKeys(this.#client, (keys = []) => keys.filter((key) => key.name !== name));

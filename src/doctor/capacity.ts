@@ -8,5 +8,5 @@ import type { NodeStatus } from "../wire/messages.ts";
 export function formatOverCapacity({ node, usedBytes, capacityBytes }: NodeStatus): string | undefined {
   if (capacityBytes === 0 || usedBytes <= capacityBytes) return undefined;
   const above = `${formatSize(usedBytes - capacityBytes)} more than its --capacity of ${formatSize(capacityBytes)}`;
-  return `${nodeName(node.number)} holds ${above}; writes go on until its disk is full`;
+  return `${nodeName(node.number)} holds ${above}; writes continue until its disk is full`;
 }

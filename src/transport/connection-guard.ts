@@ -60,7 +60,7 @@ export class ConnectionGuard {
     for (const connection of ended) connection.end();
     if (ended.length === 0 || clock.monotonicMs() - this.#warnedMs < WARN_MS) return;
     this.#warnedMs = clock.monotonicMs();
-    log.warn("file descriptors are scarce: ending connections of strangers", {
+    log.warn("file descriptors are scarce: closing unauthenticated connections", {
       count: ended.length,
       from: ended.at(-1)?.address,
     });

@@ -205,3 +205,7 @@ describe("no cluster", () => {
     expect(JSON.parse(stderr.trim().split("\n").at(-1) ?? "").error.message).toContain("127.0.0.1:2");
   });
 });
+
+test("an unreachable cluster is reported with its address and the cause, each once", async () => {
+  expect((await runCli(["ls"])).stderr).toContain("no server of the cluster answers (127.0.0.1:1: connection refused).");
+});

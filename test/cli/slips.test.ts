@@ -9,7 +9,7 @@ const definitionsOf = async (name) => Cli.from(await findVerb(name).load()).defi
 
 test("a flag with a typographic dash or an invisible character is not taken for a file", () => {
   for (const word of ["—dry-run", "–-dry-run", "‑‑dry-run", "--dry-run\u00a0", "--dry-run\r"])
-    expect(() => refuseGarbledFlags(["/photos", word])).toThrow("type --dry-run anew");
+    expect(() => refuseGarbledFlags(["/photos", word])).toThrow("type --dry-run again");
   expect(() => refuseGarbledFlags(["--dry-run", "-r", "—notes.txt", "-dash.txt", "--timeout=1 s"])).not.toThrow();
 });
 

@@ -15,8 +15,10 @@ function findingsAt(usedBytes) {
   return storageFindings({ map: { supernodes: ["127.0.0.1:1"] }, status: { nodes: [node], raised: [] } });
 }
 
-test("a DataNode above its --capacity is a warning that says that writes go on", () => {
+test("a DataNode above its --capacity is a warning that says that writes continue", () => {
   expect(findingsAt(5 * GIB)).toEqual([]);
   expect(findingsAt(12 * GIB)).toMatchObject([{ severity: "warning" }]);
-  expect(JSON.stringify(findingsAt(12 * GIB))).toContain("dn-1 holds 2.0 GiB more than its --capacity of 10.0 GiB; writes go on");
+  expect(JSON.stringify(findingsAt(12 * GIB))).toContain(
+    "dn-1 holds 2.0 GiB more than its --capacity of 10.0 GiB; writes continue",
+  );
 });

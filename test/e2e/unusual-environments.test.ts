@@ -92,7 +92,7 @@ test.if(prlimit !== null)(
     await using _client = { [Symbol.asyncDispose]: () => client.close() };
     await client.put("/before", bytesOf(200_000));
     using _http = await crowd(node.ready.http);
-    expect(node.stderr()).toContain("ending connections of strangers");
+    expect(node.stderr()).toContain("closing unauthenticated connections");
     using _grpc = await crowd(node.ready.grpc);
     expect(readdirSync(`/proc/${node.pid}/fd`).length).toBeLessThan(DESCRIPTORS_MAX * 0.75);
     await client.put("/after", bytesOf(200_000));

@@ -380,7 +380,7 @@ describe("a lost majority", () => {
     expect(await codeFrom(cluster.start(third, { withoutOthers: true }))).toBeUndefined();
     const { map, leads, name } = third.superNode;
     expect([leads, name, map.policy.keepForMs, map.supernodes]).toEqual([true, "sn-3", 1, ["s3:1"]]);
-    expect(cluster.runtime.lines.join("\n")).toContain("s3: this SuperNode goes on without sn-1 and sn-2");
+    expect(cluster.runtime.lines.join("\n")).toContain("s3: this SuperNode continues without sn-1 and sn-2");
     expect(map.partitions[0].number).toBeGreaterThan(before.partitions[0].number + 100);
     await cluster.until(cluster.mark(third, 2));
     cluster.runtime.advance(1_000);

@@ -63,7 +63,7 @@ export async function lapsedPolicies(client: Client, runtime: Ports): Promise<re
       return {
         bucket,
         what: `the policy of the bucket ${bucket} allows nothing, because the S3 key ${author.accessKey} that stored it is no longer valid`,
-        fix: shellCommand`qdfs token create --s3 --role writer --policies --access-key ${author.accessKey} ${name}`,
+        fix: shellCommand`qdfs key create --role writer --policies --access-key ${author.accessKey} ${name}`,
       };
     });
   } catch (error) {

@@ -155,7 +155,7 @@ function summaryOf({
     `${seeds} seeds, ${violations === 0 ? "no violation" : `${violations} with a violation`}`,
     `${opsChecked} operations checked, ${injected} faults${kinds.length > 0 ? ` (${kinds.join(", ")})` : ""}`,
     ...(steps.length > 0 ? [`steps of erasure coding: ${steps.join(", ")}`] : []),
-    `${virtualSec} s of virtual time in ${(elapsedMs / 1_000).toFixed(1)} s: ${runsPerMinute} runs per minute, ${runsPerCpuMinute} per processor minute; digest ${digest}`,
+    `${virtualSec} s of virtual time in ${(elapsedMs / 1_000).toFixed(1)} s: ${runsPerMinute} runs per minute, ${runsPerCpuMinute} per CPU minute; digest ${digest}`,
   ].join("\n");
 }
 

@@ -19,7 +19,7 @@ export function refuseGarbledFlags(typed: readonly string[]): void {
     const [, letters] = /^\s*[\p{Pd}\u2212]{1,2}([a-zA-Z][a-z\d-]*)\s*$/u.exec(name) ?? [];
     if (letters === undefined || /^[\w-]+$/.test(name)) continue;
     const meant = `${letters.length > 2 ? "--" : "-"}${letters}`;
-    throw new QdfsError("BAD_USAGE", `${JSON.stringify(name)} has a wrong dash or an invisible character; type ${meant} anew`, {
+    throw new QdfsError("BAD_USAGE", `${JSON.stringify(name)} has a wrong dash or an invisible character; type ${meant} again`, {
       hint: "if this is a file name, write it after --",
     });
   }

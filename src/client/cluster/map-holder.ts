@@ -117,7 +117,9 @@ export class MapHolder {
       if (clock.monotonicMs() + RETRY_MAX_MS >= deadlineMs) break; // until then, a server that refuses may just be starting
       await sleep(timers, RETRY_MAX_MS);
     }
-    const shown = this.#addresses.map((address) => `${address}: ${causes.get(address) ?? "no answer"}`).join("; ");
+    // The message of a transport repeats the address.
+    const causeOf = (address: string) => causes.get(address)?.replace(`no server answers at ${address}: `, "") ?? "no answer";
+    const shown = this.#addresses.map((address) => `${address}: ${causeOf(address)}`).join("; ");
     throw new QdfsError(
       "CLUSTER_UNREACHABLE",
       `no server of the cluster answers (${shown}). Is it running? Give its address with --supernode HOST:PORT or QDFS_SUPERNODE`,

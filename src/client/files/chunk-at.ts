@@ -35,5 +35,5 @@ export async function readChunkAt(
 async function findSame(ports: GetPorts, path: Path, { version, operation }: FileVersion, { timeoutMs }: OperationOptions) {
   const found = await find(ports, path, { version, timeoutMs });
   if (found.version.operation.random === operation.random) return found;
-  throw new QdfsError("NOT_FOUND", `${path}@${version} is not kept: the file was erased and written anew`, { path, version });
+  throw new QdfsError("NOT_FOUND", `${path}@${version} is not kept: the file was erased and written again`, { path, version });
 }

@@ -114,7 +114,7 @@ export class ChunkUpload {
     if (chunks.length > CHUNKS_MAX) throw tooManyChunks(path, chunks.length);
     const extents = extentsOf(chunks, ports.holder.map.policy.chunkSizeBytes);
     if (extents.length > EXTENTS_MAX) {
-      const message = `${path} would consist of ${extents.length} extents, but at most ${EXTENTS_MAX} are allowed: write it anew`;
+      const message = `${path} would consist of ${extents.length} extents, but at most ${EXTENTS_MAX} are allowed: rewrite the whole file`;
       throw new QdfsError("BAD_USAGE", message, { path, extents: extents.length } satisfies DetailsOf<"BAD_USAGE">);
     }
     if (checksum === "" || extents.length > 1) await requireFeature(ports, "objects", `${path} can be changed in place`);

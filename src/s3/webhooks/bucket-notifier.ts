@@ -144,7 +144,10 @@ export class BucketNotifier {
     if (this.#refused.size === 0) this.#beforeRefused = this.#events.position;
     const hasRoom = this.#refused.add(key, change, status);
     if (hasRoom)
-      this.#warn(this.#refusals, "a webhook refuses a notification; it is retried, and other objects go on", { key, status });
+      this.#warn(this.#refusals, "a webhook refuses a notification; it is retried, and those of other objects are still sent", {
+        key,
+        status,
+      });
     else this.#warn(this.#waits, "notifications are waiting, because a webhook refuses too many objects", { key, status });
     return hasRoom;
   }

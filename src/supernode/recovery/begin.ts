@@ -126,7 +126,7 @@ async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
   const others = strikesOff ? superNodesOf(inForce).filter(({ number }) => number !== self.number) : [];
   if (others.length > 0) {
     const names = andList(others.map(({ number }) => superNodeName(number)));
-    runtime.log.warn(`this SuperNode goes on without ${names}. Others can join it with empty directories`);
+    runtime.log.warn(`this SuperNode continues without ${names}. Others can join it with empty directories`);
   }
 }
 
