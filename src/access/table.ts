@@ -186,8 +186,8 @@ function policyRefusal({ mutate }: RequestBody, grant: Grant): string | undefine
   if (!mutate || !isPolicy(mutate.path)) return undefined;
   if (grant.role !== "admin" && !grant.policies) return `${identityOf(grant)}, and may not change policies`;
   const change = changeIn(mutate);
-  const isOwn = change === "remove" || (change === "put" && mutate.put?.version.by === grant.name);
-  return isOwn ? undefined : `${grant.name} may only remove a policy, or put one under that name`;
+  const isPermitted = change === "remove" || (change === "put" && mutate.put?.version.by === grant.name);
+  return isPermitted ? undefined : `${grant.name} may only remove a policy, or put one under that name`;
 }
 
 /** Why the grant does not apply to this register; undefined: it does. */

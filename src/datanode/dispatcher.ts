@@ -84,11 +84,11 @@ export interface DispatcherParts {
 /** A request without the id by which its session matches the answer. */
 type Body = Omit<Request, "id">;
 
-interface Handler<Asked> {
+interface Handler<Payload> {
   /** Validates the request before `run`, unless this node has sent it to itself. @throws QdfsError */
-  readonly admit?: (asked: Asked, body: Body) => void;
+  readonly admit?: (asked: Payload, body: Body) => void;
   /** Replies once, now or later, or throws QdfsError. */
-  readonly run: (asked: Asked, reply: Reply, body: Body) => void;
+  readonly run: (asked: Payload, reply: Reply, body: Body) => void;
 }
 
 type Handlers = { readonly [Field in RequestField]: Handler<NonNullable<RequestBody[Field]>> };
@@ -127,7 +127,7 @@ export class Dispatcher {
     } else this.#received(request, reply, caller);
   }
 
-  #step<Asked extends RequestBody>(request: Asked, reply: Reply) {
+  #step<Payload extends RequestBody>(request: Payload, reply: Reply) {
     const { maps, runtime } = this.#parts;
     return step(runtime.tracer, nodeName(maps.self), request, reply);
   }
@@ -164,12 +164,12 @@ export class Dispatcher {
     });
   }
 
-  #dispatch<Field extends RequestField>(field: Field | undefined, body: Body, reply: Reply, isOwn: boolean): void {
+  #dispatch<Field extends RequestField>(field: Field | undefined, body: Body, reply: Reply, isLocalCall: boolean): void {
     const fields: RequestBody = body;
     const asked = field === undefined ? undefined : fields[field];
     if (field === undefined || !asked) throw new QdfsError("BAD_REQUEST", "this version does not know the type of the request");
     const handler: Handlers[Field] = this.#handlers[field];
-    if (!isOwn) handler.admit?.(asked, body);
+    if (!isLocalCall) handler.admit?.(asked, body);
     handler.run(asked, reply, body);
   }
 
@@ -352,12 +352,12 @@ function stepOf(request: RequestBody, parent: string, node: string): Step {
  * Begins a tracing span for a traced request, which the returned `reply` ends. The returned `request` carries the span's context,
  * so that the work which it causes becomes part of the span.
  */
-function step<Asked extends RequestBody>(
+function step<Payload extends RequestBody>(
   tracer: Tracer | undefined,
   node: string,
-  request: Asked,
+  request: Payload,
   reply: Reply,
-): { readonly request: Asked; readonly reply: Reply } {
+): { readonly request: Payload; readonly reply: Reply } {
   const context = checkedTraceparent(request.trace);
   const span = context && tracer?.begin(stepOf(request, context, node));
   if (!span) return { request: { ...request, trace: context }, reply };

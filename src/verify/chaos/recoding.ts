@@ -48,12 +48,12 @@ export class Recoding {
   async run(isOver: () => boolean): Promise<void> {
     const { clock, random, timers } = this.#ports.runtime;
     const { k, m } = this.#code;
-    for (let isOwn = true; ; isOwn = !isOwn) {
-      const untilMs = clock.monotonicMs() + (0.5 + random.unit() / 2) * (isOwn ? HOLDS_MS_MAX : HOLDS_MS_MAX / 2);
+    for (let isRunCode = true; ; isRunCode = !isRunCode) {
+      const untilMs = clock.monotonicMs() + (0.5 + random.unit() / 2) * (isRunCode ? HOLDS_MS_MAX : HOLDS_MS_MAX / 2);
       const other = k > 2 && random.unit() < 0.5 ? { k: 2, m } : COPIES;
       while (!isOver() && clock.monotonicMs() < untilMs) await sleep(timers, POLL_MS);
       if (isOver()) return;
-      await this.change(isOwn ? other : this.#code);
+      await this.change(isRunCode ? other : this.#code);
     }
   }
 

@@ -292,10 +292,14 @@ export const PART_BUGS: readonly PartBug[] = [
     edits: [
       {
         file: "src/register/quorum.ts",
-        find: "chosenNeed: Need = (set) => set.nodes.length - set.w + 1;",
-        replace: "chosenNeed: Need = () => 1;",
+        find: "chosenNeed: QuorumRule = (set) => set.nodes.length - set.w + 1;",
+        replace: "chosenNeed: QuorumRule = () => 1;",
       },
-      { file: "src/register/quorum.ts", find: "scanNeed: Need = (set) => set.r;", replace: "scanNeed: Need = () => 1;" },
+      {
+        file: "src/register/quorum.ts",
+        find: "scanNeed: QuorumRule = (set) => set.r;",
+        replace: "scanNeed: QuorumRule = () => 1;",
+      },
     ],
     test: "test/supernode/listing.test.ts",
   },

@@ -58,8 +58,8 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/register/quorum.ts",
-        find: "readNeed: Need = (set) => set.r;",
-        replace: "readNeed: Need = (set) => Math.max(1, set.nodes.length - set.w);",
+        find: "readNeed: QuorumRule = (set) => set.r;",
+        replace: "readNeed: QuorumRule = (set) => Math.max(1, set.nodes.length - set.w);",
       },
     ],
     recipe: "hot",
@@ -358,8 +358,8 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/register/quorum.ts",
-        find: "decisiveNeed: Need = (set) => set.nodes.length - set.r + 1;",
-        replace: "decisiveNeed: Need = (set) => Math.max(1, set.nodes.length - set.r);",
+        find: "decisiveNeed: QuorumRule = (set) => set.nodes.length - set.r + 1;",
+        replace: "decisiveNeed: QuorumRule = (set) => Math.max(1, set.nodes.length - set.r);",
       },
     ],
     recipe: "rift",

@@ -315,9 +315,9 @@ export class RegisterInvariants {
 
 /** Whether the current version has taken the place of one of the same file and author, and the history has stayed as it was. */
 function replacesOwn({ current, history }: Head, older: Head): boolean {
-  const isOwn = current.by === older.current.by && fileIdOf(current) === fileIdOf(older.current);
+  const isSameFileAndAuthor = current.by === older.current.by && fileIdOf(current) === fileIdOf(older.current);
   const numbers = (versions: readonly Version[]): string => versions.map(({ version }) => version).join();
-  return isOwn && numbers(history) === numbers(older.history);
+  return isSameFileAndAuthor && numbers(history) === numbers(older.history);
 }
 
 /** Whether a removal without the trash may have dropped this version. Then no version of its file is left. */

@@ -81,8 +81,8 @@ export function stepsOf({ options: { seed }, operations }: Plan): readonly Step[
     const any = pick(used, random.unit());
     const hasRival = random.unit() < (RIVAL_SHARES[kind] ?? 0);
     // Half of the races to create a name use a fresh name, which is certainly free.
-    const isOwn = hasRival && choice < 0.5 && (kind === "lock" || kind === "lock-by-rename" || kind === "mkdir");
-    const name = nameOf(kind, index, file, FILES.includes(any) ? file : any) + (isOwn ? `-${index}` : "");
+    const hasFreshName = hasRival && choice < 0.5 && (kind === "lock" || kind === "lock-by-rename" || kind === "mkdir");
+    const name = nameOf(kind, index, file, FILES.includes(any) ? file : any) + (hasFreshName ? `-${index}` : "");
     const holdMs = random.unit() < 0.02 ? 1_200 : pick([0, 0, 2, 20], random.unit());
     return { index, client, sizeBytes, pauseMs, choice, kind, name, holdMs, hasRival, machine: MACHINES[client - 1] ?? 1 };
   });
