@@ -4,13 +4,14 @@ import { freeBytes } from "../base/free-bytes.ts";
 import { S3_SILENT_MS } from "../limits.ts";
 import type { Runtime, Timers } from "../ports.ts";
 import { traffic } from "../telemetry/traffic.ts";
-import type { S3Response } from "./gateway/call.ts";
 import type { Answer, Gateway, Incoming } from "./gateway/gateway.ts";
 import type { RequestMeter } from "./request-meter.ts";
 import { traced } from "./tracing.ts";
 
 /** How long the body of a refused request is read and dropped. Then the connection is closed. */
 const LINGER_MS = 120_000;
+/** A body up to this size that comes in one piece is sent in the same call as its headers. */
+const SMALL_BODY_BYTES = 64 * 1024;
 
 /** Calls `begin` before it reads the body. Rejects if the answer cannot be sent completely. */
 export async function respond(
@@ -40,14 +41,16 @@ export async function respond(
   response.writeHead(answer.status, isAsked ? headers : { ...headers, connection: "close" });
   // Most clients read the answer only after they have sent the whole body, so the rest of the body is read and dropped.
   // The reader of a refused form has stopped halfway. Once it is closed, the body flows only if somebody listens for it.
-  void source.return(undefined);
-  request.on("data", () => {}).resume();
+  if (isStillSending(request)) {
+    void source.return(undefined);
+    request.on("data", () => {}).resume();
+  }
   if (isAsked && isStillSending(request) && typeof answer.body !== "object") {
     response.flushHeaders();
     if (answer.body) response.write(answer.body);
     await bodyEnd(request, timers);
     response.end();
-  } else await send(response, answer.body);
+  } else await send(response, answer);
 }
 
 function peerOf({ socket }: IncomingMessage): Pick<Incoming, "address" | "tlsVersion"> {
@@ -101,25 +104,29 @@ function lengthOf({ status, body = "" }: Answer, method: string): Record<string,
   return hasNone || typeof body !== "string" ? {} : { "content-length": String(Buffer.byteLength(body)) };
 }
 
-async function send(response: ServerResponse, body: S3Response["body"]): Promise<void> {
+async function send(response: ServerResponse, { body, headers }: Answer): Promise<void> {
   if (body === undefined || typeof body === "string") {
     response.end(body);
     return;
   }
+  const sizeBytes = Number(headers["content-length"]);
   for await (const piece of body) {
     if (response.destroyed) return;
     traffic.sentBytes += piece.length;
-    // The next piece overwrites this one, so it must be sent first.
-    await new Promise<void>((resolve, reject) => response.write(piece, (error) => (error ? reject(error) : resolve())));
+    // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
+    if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) response.end(Buffer.from(piece));
+    else if (piece.length > 0)
+      await new Promise<void>((resolve, reject) => response.write(piece, (error) => (error ? reject(error) : resolve())));
   }
-  response.end();
+  if (!response.writableEnded) response.end();
 }
 
 /**
  * Node writes headers as Latin-1, but clients expect UTF-8. Metadata that was not written through S3 may be invalid in HTTP
  * headers. It is left out, and x-amz-missing-meta counts it.
  */
-function sendable(headers: Readonly<Record<string, string>>): Record<string, string> {
+function sendable(headers: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  if (arePlain(headers)) return headers;
   const all = Object.entries(headers).map(([name, value]) => [name, Buffer.from(value).toString("latin1")] as const);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they would end the header
   const sent = all.filter(([name, value]) => /^[\w!#$%&'*+.^`|~-]+$/.test(name) && !/[\x00-\x08\x0a-\x1f\x7f]/.test(value));
@@ -127,4 +134,10 @@ function sendable(headers: Readonly<Record<string, string>>): Record<string, str
     ...Object.fromEntries(sent),
     ...(sent.length < all.length && { "x-amz-missing-meta": String(all.length - sent.length) }),
   };
+}
+
+/** Whether all names and values are printable ASCII, which needs no conversion. */
+function arePlain(headers: Readonly<Record<string, string>>): boolean {
+  for (const name in headers) if (!/^[\w-]+$/.test(name) || /[^ -~]/.test(headers[name] ?? "")) return false;
+  return true;
 }

@@ -3,7 +3,7 @@
  * with a key that they derive from the secret key, the date and the region.
  */
 
-import { createHash, createHmac } from "node:crypto";
+import { createHmac } from "node:crypto";
 import { dayKeyOf } from "../access/s3-keys.ts";
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { isSameSecret } from "../base/same-secret.ts";
@@ -77,15 +77,17 @@ export function verifySignature(
 
   const textOf = (kind: string, lines: readonly string[]) => [kind, claim.date, signer.scope, ...lines].join("\n");
   let usual: Readonly<Record<string, string>> | undefined;
-  const isRight = canonicalRequests(
-    request,
-    claim.signedHeaders,
-    stsBody === undefined ? contentSha256(request) : sha256Hex(stsBody),
-  ).some((canonical) => {
+  const bodyHash = stsBody === undefined ? contentSha256(request) : sha256Hex(stsBody);
+  const isSigned = (canonical: string): boolean => {
     const text = textOf(ALGORITHM, [sha256Hex(canonical)]);
     usual ??= { StringToSign: text, CanonicalRequest: canonical };
     return isSameSecret(claim.signature, signer.sign(text));
-  });
+  };
+  // Most requests need no encoding and no sorting, so their usual form is tried without computing the others.
+  const isPlain = query.size === 0 && /^[\w/.~-]*$/.test(request.path);
+  const isRight =
+    (isPlain && isSigned(canonicalRequest(request, request.path, "", claim.signedHeaders, SPACES, bodyHash))) ||
+    canonicalRequests(request, claim.signedHeaders, bodyHash).some(isSigned);
   if (!isRight) {
     const missing = claim.signedHeaders.filter((name) => !headers.has(name) && !REMOVED_BY_PROXIES.has(name));
     throw wrongSignature(usual, missing);
@@ -126,7 +128,7 @@ export function signerOf(
     throw new S3Error(fault, `The region '${itsRegion}' is wrong; expecting '${region}'.`, { Region: region });
   const scope = [day, itsRegion, service, end].join("/");
   const key = signingKey(secretOf(accessKey, secrets, token), scope);
-  return { accessKey, scope, sign: (text) => hmac(key, text).toString("hex") };
+  return { accessKey, scope, sign: (text) => new Bun.CryptoHasher("sha256", key).update(text).digest("hex") };
 }
 
 const SIGNING_KEYS_MAX = 2_000;
@@ -153,13 +155,18 @@ function hmac(key: Buffer, text: string): Buffer {
 }
 
 export function sha256Hex(text: string): string {
-  return createHash("sha256").update(text).digest("hex");
+  return Bun.CryptoHasher.hash("sha256", text, "hex");
 }
 
 interface RequestClaim extends PresentedSignature {
   /** Names in lower case. */
   readonly signedHeaders: readonly string[];
 }
+
+/** The patterns that find the fields of the Authorization header. */
+const FIELDS: ReadonlyMap<string, RegExp> = new Map(
+  ["Credential", "SignedHeaders", "Signature"].map((name) => [name, new RegExp(`(?:^|[,\\s])${name}=([^,\\s]+)`)]),
+);
 
 function claimOfHeaders(headers: ReadonlyMap<string, string>): RequestClaim {
   const [algorithm, fields = ""] = (headers.get("authorization") ?? "").split(/\s(.*)/s);
@@ -168,7 +175,7 @@ function claimOfHeaders(headers: ReadonlyMap<string, string>): RequestClaim {
   if (sent === undefined) throw new S3Error("AccessDenied", "A signed request needs the header x-amz-date or Date.");
   const httpDateMs = /^\w{3}, /.test(sent) ? Date.parse(sent) : Number.NaN;
   const date = Number.isNaN(httpDateMs) ? sent : new Date(httpDateMs).toISOString().replace(/[-:]|\.\d+/g, "");
-  const field = (name: string) => new RegExp(`(?:^|[,\\s])${name}=([^,\\s]+)`).exec(fields)?.[1];
+  const field = (name: string) => FIELDS.get(name)?.exec(fields)?.[1];
   return claimOf(field, date, "AuthorizationHeaderMalformed");
 }
 
@@ -199,19 +206,23 @@ function checkExpiry(claim: PresentedSignature, query: ReadonlyMap<string, strin
   throw new S3Error("AccessDenied", "Request has expired", { Expires, ServerTime: new Date(nowMs).toISOString() });
 }
 
+/** The date that was parsed last. All requests of the same second have the same one. */
+let lastParsed = { date: "19700101T000000Z", ms: 0 };
+
 export function timeOf({ date, fault }: Pick<PresentedSignature, "date" | "fault">): number {
+  if (date === lastParsed.date) return lastParsed.ms;
   const ms = Date.parse(date.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, "$1-$2-$3T$4:$5:$6Z"));
   if (!/^\d{8}T\d{6}Z$/.test(date) || Number.isNaN(ms)) throw new S3Error(fault, "The date must look like 20130524T000000Z.");
+  lastParsed = { date, ms };
   return ms;
 }
 
 /** An unsigned header could be added in transit, and change what the request does. */
 function checkSignedHeaders(headers: ReadonlyMap<string, string>, signed: readonly string[]): void {
-  const unsigned = ["host", ...headers.keys()].filter(
-    (name) => (name === "host" || name.startsWith("x-amz-")) && !signed.includes(name),
-  );
+  const unsigned = signed.includes("host") ? [] : ["host"];
+  for (const name of headers.keys()) if (name.startsWith("x-amz-") && !signed.includes(name)) unsigned.push(name);
   if (unsigned.length === 0) return;
-  const HeadersNotSigned = [...new Set(unsigned)].join(", ");
+  const HeadersNotSigned = unsigned.join(", ");
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", { HeadersNotSigned });
 }
 
@@ -261,7 +272,7 @@ function canonicalRequest(
 ): string {
   const headers = signedHeaders.map((name) => {
     const value = request.headers.get(name) ?? REMOVED_BY_PROXIES.get(name) ?? "";
-    return `${name}:${value.replace(spaces, " ").replace(/^ | $/g, "")}`;
+    return `${name}:${/\s/.test(value) ? value.replace(spaces, " ").replace(/^ | $/g, "") : value}`;
   });
   return [request.method, path, query, ...headers, "", signedHeaders.join(";"), bodyHash].join("\n");
 }

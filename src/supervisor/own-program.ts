@@ -1,9 +1,11 @@
 /** The arguments and environment with which qdfs starts another long-lived process of itself. */
 
+/** Returns freed memory to the OS after this many ms instead of 100, so that the next chunk reuses its pages. */
+export const ALLOCATOR_ENV = { MIMALLOC_PURGE_DELAY: process.env.MIMALLOC_PURGE_DELAY ?? "2000" } as const;
+
 export const ENGINE_ENV = {
   BUN_JSC_useFTLJIT: "0",
-  // Return freed memory to the OS after this many ms instead of 100, so that the next chunk reuses its pages.
-  MIMALLOC_PURGE_DELAY: process.env.MIMALLOC_PURGE_DELAY ?? "2000",
+  ...ALLOCATOR_ENV,
   // Bun loads SQLite from a copy in this directory, which fails where /tmp is mounted noexec. On Linux it loads it from memory if
   // it cannot write there, and programs may run from that file system. The executable's own path is always such a place.
   ...(process.platform === "linux" && { BUN_TMPDIR: process.env.BUN_TMPDIR ?? process.execPath }),
