@@ -55,7 +55,7 @@ const BY_CODE = {
   // `sqlite`: the error code of SQLite. `damaged`: a stored value is invalid.
   DATA_DIR_UNUSABLE: { sqlite: "string", damaged: "boolean" },
   CLIENT_TOO_OLD: { clusterId: "string" },
-  NODE_UNREACHABLE: S3_REFUSAL,
+  NODE_UNREACHABLE: { retryAfterMs: "number", ...S3_REFUSAL },
   NOT_ALLOWED: S3_REFUSAL,
 } as const satisfies Partial<Record<ErrorCode, Fields>>;
 

@@ -12,7 +12,7 @@
 
 import { backoffMs } from "../base/backoff.ts";
 import { detailsOf, leaseRefusalOf } from "../base/error-details.ts";
-import { assert, codeOf, hasCode, lostRace, messageOf, QdfsError } from "../base/errors.ts";
+import { assert, codeOf, hasCode, ignoreFailure, lostRace, messageOf, QdfsError } from "../base/errors.ts";
 import { retry } from "../base/retry.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Base } from "../client/files/draft.ts";
@@ -73,12 +73,8 @@ async function confirmWriteBack({ ports: { client } }: Tree, node: Node, file: O
   const { writtenBack } = file;
   if (writtenBack === undefined || node.standing === "unlinked") return;
   file.writtenBack = undefined;
-  try {
-    const id = { version: writtenBack.version, random: writtenBack.operation.random };
-    await client.markClosed(node.path, id, { timeoutMs: QUORUM_TIMEOUT_MS });
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-  }
+  const id = { version: writtenBack.version, random: writtenBack.operation.random };
+  await client.markClosed(node.path, id, { timeoutMs: QUORUM_TIMEOUT_MS }).catch(ignoreFailure);
 }
 
 /**

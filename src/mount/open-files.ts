@@ -1,7 +1,9 @@
 /** Opening, reading, writing and closing. An open reads the file's head, and a close commits. */
+
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { NO_BYTES } from "../base/bytes.ts";
-import { assert, codeOf, QdfsError } from "../base/errors.ts";
+import { detailsOf } from "../base/error-details.ts";
+import { assert, codeOf } from "../base/errors.ts";
 import { several } from "../base/parallel.ts";
 import { FILES_IN_FLIGHT } from "../limits.ts";
 import { setAttributes } from "./attributes.ts";
@@ -388,6 +390,6 @@ async function tooLargeAsErrno<T>(change: Promise<T>): Promise<T> {
   try {
     return await change;
   } catch (error) {
-    throw error instanceof QdfsError && error.details.sizeBytesMax !== undefined ? new MountError("EFBIG") : error;
+    throw detailsOf(error, "BAD_USAGE").sizeBytesMax !== undefined ? new MountError("EFBIG") : error;
   }
 }

@@ -1,6 +1,8 @@
 import { Command, Option } from "clipanion";
+import { detailsOf } from "../../base/error-details.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
+import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatSize, formatTime, isoTime } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
@@ -49,14 +51,12 @@ export class WatchCommand extends ClientCommand {
 
   /** Waits for servers that were reached before. Any other address may be a mistake, which waiting would not fix. */
   override async connectClient(cluster?: string): Promise<Client> {
-    for (let tries = 0; ; tries += 1) {
-      try {
-        return await super.connectClient(cluster); // fails only after some seconds
-      } catch (error) {
-        if (!(error instanceof QdfsError) || error.details.isKnown !== true) throw error;
-        if (tries === 0) this.#onTrouble(error);
-      }
-    }
+    const on = (error: unknown): boolean => detailsOf(error, "CLUSTER_UNREACHABLE").isKnown === true;
+    // No pause is needed, because each attempt fails only after some seconds.
+    const between = async (tries: number, error: unknown): Promise<void> => {
+      if (tries === 1 && error instanceof QdfsError) this.#onTrouble(error);
+    };
+    return await retry({ limit: NEVER_GIVE_UP, on, between }, () => super.connectClient(cluster));
   }
 }
 

@@ -9,7 +9,8 @@ import { request as httpsRequest } from "node:https";
 import { sign } from "aws4";
 import { backoffMs } from "../../base/backoff.ts";
 import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
-import { type Details, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
+import { assert, type Details, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
+import { type RetryPolicy, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Cancel, Runtime } from "../../ports.ts";
 import { parseXml, type XmlNode } from "../parse-xml.ts";
@@ -56,6 +57,11 @@ export class TransientError extends QdfsError {
   }
 }
 
+function transient(error: unknown): TransientError {
+  assert(error instanceof TransientError, "only transient errors are retried");
+  return error;
+}
+
 /** For an answer with the status 200 that is not what was asked for. */
 export function wrongAnswer(message: string, code: ErrorCode = "NODE_UNREACHABLE"): TransientError {
   return new TransientError(code, message, {}, WRONG_ANSWER_TRIES_MAX);
@@ -78,23 +84,24 @@ export class Connection {
   /** Retries `work` on TransientError. The final error is not transient, so nested calls do not multiply the retries. */
   async retrying<Result>(work: () => Promise<Result>): Promise<Result> {
     const { runtime, onRetry } = this.#options;
-    for (let tries = 1; ; tries += 1) {
-      try {
-        const result = await work();
-        this.#givenUp = 0;
-        return result;
-      } catch (error) {
-        if (!(error instanceof TransientError)) throw error;
-        const { retryAfterMs = 0, ...details } = error.details;
-        if (tries >= error.triesMax || this.#givenUp >= GIVEN_UP_MAX) {
-          this.#givenUp += 1;
-          throw new QdfsError(error.code, tries === 1 ? error.message : `${error.message} (tried ${tries} times)`, details);
-        }
-        onRetry?.(error, tries);
-        const pauseMs = backoffMs(runtime.random, PAUSE_BASE_MS, tries - 1, PAUSE_MS_MAX);
-        await sleep(runtime.timers, Math.max(pauseMs, Number(retryAfterMs)));
-      }
-    }
+    const policy: RetryPolicy = {
+      on: (error) => error instanceof TransientError,
+      limit: (tries, error) => tries >= transient(error).triesMax || this.#givenUp >= GIVEN_UP_MAX,
+      between: (tries, error) => {
+        onRetry?.(transient(error), tries);
+        const { retryAfterMs = 0 } = detailsOf(error, "NODE_UNREACHABLE");
+        return sleep(runtime.timers, Math.max(backoffMs(runtime.random, PAUSE_BASE_MS, tries - 1, PAUSE_MS_MAX), retryAfterMs));
+      },
+      exhausted: (error, tries) => {
+        this.#givenUp += 1;
+        const { code, message, details } = transient(error);
+        const { retryAfterMs: _, ...shown } = details;
+        return new QdfsError(code, tries === 1 ? message : `${message} (tried ${tries} times)`, shown);
+      },
+    };
+    const result = await retry<Result>(policy, work);
+    this.#givenUp = 0;
+    return result;
   }
 
   /**

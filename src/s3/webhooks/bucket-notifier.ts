@@ -3,8 +3,10 @@
  * here: if the receiver is away for a day, the gateway waits, and then resumes at the same position. Each change is sent at least
  * once, and the changes of one object are sent in order. An object whose notification is refused is set aside (refused.ts).
  */
+
 import { backoffMs } from "../../base/backoff.ts";
 import { LineLimit } from "../../base/line-limit.ts";
+import { again, backoff, NEVER_GIVE_UP, retry } from "../../base/retry.ts";
 import { pause, sleep } from "../../base/sleep.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
 import { storedVersions } from "../../buckets/versions.ts";
@@ -120,11 +122,13 @@ export class BucketNotifier {
 
   /** Retries until the webhook has accepted the change, or its object is set aside. Returns false if the notifier ended first. */
   async #notify(change: WatchedVersion): Promise<boolean> {
-    const { random, timers } = this.#parts.runtime;
     const { signal } = this.#ended;
     const key = change.path.slice(this.#bucket.length + 2);
     if (this.#refused.holdsBack(key, change)) return true;
-    for (let tries = 0, refusals = 0; !signal.aborted; tries += 1) {
+    let refusals = 0;
+    const between = backoff(this.#parts.runtime, RETRY_MS, RETRY_MS_MAX, signal);
+    return await retry({ limit: NEVER_GIVE_UP, between }, async () => {
+      if (signal.aborted) return false;
       try {
         const status = await this.#send(key, change, () => storedVersionOf(this.#parts, change));
         if (status === undefined) return true;
@@ -134,9 +138,8 @@ export class BucketNotifier {
         // Retry after any error, even a bug: nothing may be lost.
         this.#warn(this.#waits, "notifications are waiting", { key, error });
       }
-      await pause(timers, backoffMs(random, RETRY_MS, tries, RETRY_MS_MAX), signal);
-    }
-    return false;
+      return again();
+    });
   }
 
   /** Returns false if too many objects are set aside already. */
