@@ -1,5 +1,6 @@
 /** The interfaces between a DataNode and its disk. The ports that every process has are in ports.ts. */
 
+import type { AllocateBytes } from "./base/buffer-pool.ts";
 import type { Histogram } from "./base/histogram.ts";
 import type { ChunkId, Path } from "./base/ids.ts";
 import type { SealedBlob } from "./ports.ts";
@@ -275,8 +276,11 @@ export interface ChunkFiles {
    * `bytesMax`), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
    */
   write(chunk: ChunkId, body: AsyncIterable<Uint8Array>, checksum: string, bytesMax: number, indexed: boolean): Promise<number>;
-  /** The whole file; undefined: there is none. */
-  read(chunk: ChunkId): Promise<Uint8Array | undefined>;
+  /**
+   * Reads the whole file, or returns undefined if there is none. Background work passes `allocate`: the bytes are then read into
+   * its memory, and bypass the page cache if possible.
+   */
+  read(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined>;
   /** A blob that an HTTP response can stream without copying, unless the files are encrypted; undefined: there is none. */
   blob(chunk: ChunkId): Blob | SealedBlob | undefined;
   /** Moves a damaged copy aside, where reads do not find it. If there is no copy at all, records the chunk's name there. */

@@ -1,3 +1,17 @@
+import { freeBytes } from "./free-bytes.ts";
+
+/** Returns memory of this size. It may hold old bytes. */
+export type AllocateBytes = (sizeBytes: number) => Uint8Array;
+
+export const newBytes: AllocateBytes = (sizeBytes) => new Uint8Array(sizeBytes);
+
+/** Copies bytes into memory from `allocate`. */
+export function copyOf(bytes: Uint8Array, allocate = newBytes): Uint8Array {
+  const copy = allocate(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
 /** The maximum number of pooled buffers. It is small because `take` searches them linearly. */
 const BUFFERS_MAX = 256;
 
@@ -32,6 +46,12 @@ export class BufferPool {
     this.#keptBytes += buffer.byteLength;
     while (this.#free.length > BUFFERS_MAX || (this.#keptBytes > this.#keptBytesMax && this.#free.length > 1))
       this.#keptBytes -= this.#free.shift()?.byteLength ?? 0;
+  }
+
+  /** Frees the idle buffers at once, without waiting for a garbage collection. */
+  clear(): void {
+    for (const buffer of this.#free.splice(0)) freeBytes(new Uint8Array(buffer));
+    this.#keptBytes = 0;
   }
 }
 

@@ -14,6 +14,7 @@ import { BallotCounter } from "../register/counter.ts";
 import { LeapBudget } from "../register/leap-budget.ts";
 import type { ClusterMap, Hello, JoinRequest } from "../wire/messages.ts";
 import { Workers } from "../workers/workers.ts";
+import { ChunkBuffers } from "./chunks/chunk-buffers.ts";
 import { ChunkStore } from "./chunks/chunk-store.ts";
 import { Holders } from "./chunks/shard-holders.ts";
 import { StripeRecords } from "./chunks/stripe-records.ts";
@@ -145,7 +146,9 @@ function withBackgroundWork(below: ReturnType<typeof withRegisters>) {
   const hasClients = (): boolean => clientLoad.perSec() > QUIET_OPERATIONS_PER_SEC || below.heartbeats.clusterHasClients;
   const workers = new Workers({ runtime: below.runtime, hasClients, onFatal: below.onFatal });
   const holders = new Holders(below);
-  const base = { ...below, ...health, clientLoad, workers, holders, stripeRecords: new StripeRecords({ ...below, holders }) };
+  const stripeRecords = new StripeRecords({ ...below, holders });
+  const buffers = new ChunkBuffers(below.runtime.clock);
+  const base = { ...below, ...health, clientLoad, workers, holders, stripeRecords, buffers };
   const chunks = new ChunkStore(base);
   const stripes = new Stripes({ ...base, chunks, stripeTiming: stripeTiming(below.stripesSpeed) });
   const ownHealth = new OwnHealth(

@@ -1,4 +1,5 @@
 /** Cuts a chunk into shards. Pure. */
+import { type AllocateBytes, newBytes } from "../base/buffer-pool.ts";
 import { checksumOf, sha256 } from "../base/checksum.ts";
 import type { Stripe } from "../wire/messages.ts";
 import { NO_HOLDER, shardBytesOf } from "../wire/stripe.ts";
@@ -11,17 +12,26 @@ export interface EncodedStripe {
   readonly shards: readonly Uint8Array[];
 }
 
-export function encodeStripe(bytes: Uint8Array, { k, m }: Pick<Stripe, "k" | "m">): EncodedStripe {
+export interface EncodeOptions {
+  /** Provides the memory for parity and for padded data shards. The default is new memory. */
+  readonly allocate?: AllocateBytes;
+}
+
+export function encodeStripe(
+  bytes: Uint8Array,
+  { k, m }: Pick<Stripe, "k" | "m">,
+  { allocate = newBytes }: EncodeOptions = {},
+): EncodedStripe {
   const sizeBytes = bytes.length;
   const shardBytes = shardBytesOf({ k, sizeBytes });
   const data = Array.from({ length: k }, (_, place) => {
     const part = bytes.subarray(place * shardBytes, (place + 1) * shardBytes);
     if (part.length === shardBytes) return part;
-    const filled = new Uint8Array(shardBytes);
+    const filled = allocate(shardBytes);
     filled.set(part);
-    return filled;
+    return filled.fill(0, part.length);
   });
-  const parity = Array.from({ length: m }, () => new Uint8Array(shardBytes));
+  const parity = Array.from({ length: m }, () => allocate(shardBytes));
   encodeParity(data, parity);
   const shards = [...data, ...parity];
   const [checksums, holders] = [shards.map(checksumOf), shards.map(() => NO_HOLDER)];

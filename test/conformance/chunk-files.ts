@@ -49,6 +49,12 @@ export function chunkFilesConformance(name: string, open: () => OpenChunkFiles):
             expect(written).toBe(size);
           }
           expect(checksumOf((await files.read(CHUNK)) ?? new Uint8Array(9))).toBe(checksumOf(whole));
+          // Direct reads need aligned memory, and must also work without it.
+          for (const offset of [0, 1]) {
+            const memory = new Uint8Array(size + offset).fill(255);
+            const read = await files.read(CHUNK, (sizeBytes) => memory.subarray(offset, offset + sizeBytes));
+            expect([read?.buffer === memory.buffer, read && checksumOf(read)]).toEqual([true, checksumOf(whole)]);
+          }
           const blob = files.blob(CHUNK);
           expect(blob?.size).toBe(size);
           const sent = blob instanceof Blob ? blob : await blob?.open();

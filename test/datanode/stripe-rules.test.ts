@@ -5,6 +5,7 @@ import { once } from "../../src/base/bytes.ts";
 import { checksumOf } from "../../src/base/checksum.ts";
 import { QdfsError } from "../../src/base/errors.ts";
 import { isReplica } from "../../src/cluster/map.ts";
+import { ChunkBuffers } from "../../src/datanode/chunks/chunk-buffers.ts";
 import { ChunkStore } from "../../src/datanode/chunks/chunk-store.ts";
 import { Holders } from "../../src/datanode/chunks/shard-holders.ts";
 import { StripeRecords } from "../../src/datanode/chunks/stripe-records.ts";
@@ -99,6 +100,7 @@ class Cluster {
     const base = {
       ...{ store, files, maps, replica, bulk },
       runtime,
+      buffers: new ChunkBuffers(runtime.clock),
       stripeTiming: stripeTiming(),
       workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       peers: { call, doubtful: () => false, inOrder: (nodes) => nodes },
@@ -324,4 +326,59 @@ test("bytes that do not have the stripe's digest are not stored again", async ()
   const replica = (await after(2)).at(1);
   const forged = { ...STRIPE, holders: [4, 5, 6], digest: `${STRIPE.digest.slice(0, 32)}${"0".repeat(32)}` };
   expect(await replica.holders.readToStore(CHUNK, forged).catch(({ code }) => code)).toBe("CORRUPT");
+});
+
+/** Overwrites the buffers that a node would use for its next chunks. */
+function overwriteIdleBuffers({ buffers }) {
+  return buffers.lend(async (allocate) => {
+    for (let round = 0; round < 8; round += 1) for (const size of [BYTES.length, SHARD_BYTES[0].length]) allocate(size).fill(255);
+  });
+}
+
+for (const [step, stepsBefore] of [
+  ["encoding", 0],
+  ["a rebuild", 1],
+] as const)
+  for (const place of [0, 2])
+    test(`after ${step}, a send of shard ${place} that timed out still reads and writes the right bytes`, async () => {
+      const cluster = await after(stepsBefore);
+      const [replica, holder] = [cluster.at(1), cluster.at(4 + place)];
+      await holder.files.remove(SHARDS[place]);
+      await replica.steps.check(CHUNK, true);
+      const { putChunk } = replica.bulk;
+      const late = [];
+      replica.bulk.putChunk = async (http, shard, ...rest) => {
+        if (shard !== SHARDS[place]) return await putChunk(http, shard, ...rest);
+        late.push(() => putChunk(http, shard, ...rest));
+        throw new QdfsError("NODE_SILENT", "timed out");
+      };
+      await replica.step();
+      await overwriteIdleBuffers(replica);
+      expect(late).toHaveLength(1);
+      await late[0]();
+      expect(holder.files.peek(SHARDS[place])).toEqual(SHARD_BYTES[place]);
+    });
+
+test("the buffers of an encoding are reused only after its slowest disk write has ended", async () => {
+  const cluster = await after(0);
+  const [replica, { files }] = [cluster.at(1), cluster.at(6)];
+  const [began, disk] = [Promise.withResolvers(), Promise.withResolvers()];
+  const write = files.write.bind(files);
+  files.write = async (...written) => {
+    began.resolve();
+    await disk.promise;
+    return await write(...written);
+  };
+  const sent = [];
+  const { putChunk } = replica.bulk;
+  replica.bulk.putChunk = (...put) => sent.push(put[3]) && putChunk(...put);
+  const coding = replica.step();
+  await began.promise;
+  await Bun.sleep(0);
+  await overwriteIdleBuffers(replica);
+  disk.resolve();
+  await coding;
+  await overwriteIdleBuffers(replica);
+  expect(files.peek(SHARDS[2])).toEqual(SHARD_BYTES[2]);
+  expect(sent.map((bytes) => bytes.every((byte) => byte === 255))).toEqual([true, true, true]);
 });

@@ -7,6 +7,7 @@
  *
  * A copy that is found damaged or missing is not held until it is replaced (bad-copies.ts).
  */
+import type { AllocateBytes } from "../../base/buffer-pool.ts";
 import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -24,6 +25,7 @@ import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { BadCopies } from "./bad-copies.ts";
+import type { ChunkBuffers } from "./chunk-buffers.ts";
 import type { Holders } from "./shard-holders.ts";
 import type { StripeRecords } from "./stripe-records.ts";
 
@@ -35,6 +37,7 @@ export interface ChunkStoreParts {
   readonly store: NodeStore;
   readonly replica: Replica;
   readonly files: ChunkFiles;
+  readonly buffers: ChunkBuffers;
   readonly maps: AdoptedMap;
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
@@ -173,21 +176,24 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return { ...opened, blob };
   }
 
-  /** Handles a reader's report of a damaged copy: verifies the copy, and quarantines it if the reader is right. */
+  /**
+   * Handles a reader's report of a damaged copy: verifies the copy, and quarantines it if the reader is right. It reads through
+   * the page cache, as the reader did.
+   */
   async reportChunk(chunk: ChunkId): Promise<void> {
     const [row] = this.held(chunk);
-    if (row !== undefined) await this.verify(row);
+    if (row !== undefined && !this.isDoomed(row)) await this.readCopy(row);
   }
 
   /** Reads a copy, and quarantines it if it is damaged. The shards of an erasure-coded chunk are verified by their holders. */
   async verify(row: ChunkRow): Promise<void> {
-    if (!this.isDoomed(row)) await this.readCopy(row);
+    if (!this.isDoomed(row)) await this.#parts.buffers.lend((allocate) => this.readCopy(row, allocate));
   }
 
   /** Reads and verifies the local copy, and quarantines it if it is damaged. Undefined if there is no usable copy. */
-  async readCopy(row: ChunkRow): Promise<Uint8Array | undefined> {
+  async readCopy(row: ChunkRow, allocate?: AllocateBytes): Promise<Uint8Array | undefined> {
     if (!this.hasCopy(row.chunk)) return undefined;
-    const bytes = await this.#readFile(row.chunk);
+    const bytes = await this.#readFile(row.chunk, allocate);
     if (bytes === NO_FILE_HANDLE) return undefined;
     const found = bytes instanceof Uint8Array ? checksumOf(bytes) : bytes;
     if (found === row.checksum && bytes instanceof Uint8Array) return bytes;
@@ -204,9 +210,9 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 
   /** Reads a chunk's file. Returns undefined if there is no file, and an error message if it cannot be read. */
-  async #readFile(chunk: ChunkId): Promise<Uint8Array | string | undefined> {
+  async #readFile(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | string | undefined> {
     try {
-      return await this.#parts.files.read(chunk);
+      return await this.#parts.files.read(chunk, allocate);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       return codeOf(error) === "OVERLOADED" ? NO_FILE_HANDLE : messageOf(error);

@@ -4,6 +4,7 @@
  *
  * A shard that is found damaged or missing keeps its row, and is not held until a replica sends it again.
  */
+import type { AllocateBytes } from "../../base/buffer-pool.ts";
 import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
@@ -16,6 +17,7 @@ import { CHUNK_BYTES_MAX } from "../../limits.ts";
 import type { OpenedChunk, Receipt, Runtime } from "../../ports.ts";
 import type { Vouch } from "../../wire/messages.ts";
 import { checksumOfShard, chunkOfShard, type ShardName } from "../../wire/stripe.ts";
+import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -30,6 +32,7 @@ export interface ShardStoreParts {
   readonly store: NodeStore;
   readonly replica: Replica;
   readonly files: ChunkFiles;
+  readonly buffers: ChunkBuffers;
   readonly maps: AdoptedMap;
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
@@ -152,9 +155,18 @@ export class ShardStore {
 
   /** Verifies a shard's checksum, and quarantines the shard if it is damaged. */
   async verify(shard: ShardName): Promise<void> {
+    await this.#parts.buffers.lend((allocate) => this.#verify(shard, allocate));
+  }
+
+  /** Verifies a shard that a reader has reported as damaged. It reads through the page cache, as the reader did. */
+  async report(shard: ShardName): Promise<void> {
+    await this.#verify(shard);
+  }
+
+  async #verify(shard: ShardName, allocate?: AllocateBytes): Promise<void> {
     if (this.#bad.has(shard)) this.#onBad(shard); // the first hint may have been lost
     if (this.#held(shard) === undefined) return;
-    const why = await this.#parts.files.read(shard).then(
+    const why = await this.#parts.files.read(shard, allocate).then(
       (bytes) => (bytes && checksumOf(bytes) === checksumOfShard(shard) ? undefined : "its bytes do not match their checksum"),
       (error: unknown) => {
         if (codeOf(error) === undefined) throw error;

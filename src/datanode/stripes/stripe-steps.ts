@@ -4,6 +4,7 @@
  *
  *     copy  --code-->  copy and stripe  --drop-copy-->  stripe  --rebuild, move-->  stripe  --restore-copy-->  copy
  */
+import type { AllocateBytes } from "../../base/buffer-pool.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
@@ -15,6 +16,7 @@ import type { Runtime } from "../../ports.ts";
 import { partsOfId } from "../../wire/extents.ts";
 import type { ChunkAt, Stripe } from "../../wire/messages.ts";
 import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
+import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders, Vouched } from "../chunks/shard-holders.ts";
 import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
@@ -28,6 +30,7 @@ export interface StripeStepsParts {
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly chunks: ChunkStore;
+  readonly buffers: ChunkBuffers;
   readonly holders: Holders;
   readonly stripeRecords: StripeRecords;
 }
@@ -48,17 +51,17 @@ export class StripeSteps {
 
   /** Takes the next step with a chunk, if there is one that need not wait. @throws QdfsError if it has failed */
   async take(chunk: ChunkId): Promise<void> {
-    const { chunks, maps, stripeRecords } = this.#parts;
+    const { buffers, chunks, maps, stripeRecords } = this.#parts;
     await stripeRecords.attempt(chunk, async (attempt) => {
       const [row] = chunks.held(chunk);
       if (row === undefined || maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) === undefined) return;
       const recorded = stripeRecords.of(chunk);
       const next = nextStep(this.situation, chunk, row.sizeBytes, recorded);
       if (next === undefined || next.waitMs > 0 || next.waitsFor.length > 0) return;
-      if (recorded === undefined) await this.#code(attempt, row);
+      if (recorded === undefined) await buffers.lend((allocate) => this.#code(attempt, row, allocate));
       else if (next.step === "drop-copy") await this.#dropCopy(attempt, recorded);
       else if (next.step === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
-      else await this.#move(attempt, row, recorded, next);
+      else await buffers.lend((allocate) => this.#move(attempt, row, recorded, next, allocate));
     });
   }
 
@@ -66,12 +69,12 @@ export class StripeSteps {
    * Encodes the chunk, sends its shards and records the stripe (P40). Every replica encodes its own copy, so none relies on
    * parity that another has computed.
    */
-  async #code(attempt: Attempt, row: ChunkRow): Promise<void> {
+  async #code(attempt: Attempt, row: ChunkRow, allocate: AllocateBytes): Promise<void> {
     const { chunks, holders, maps } = this.#parts;
     const code = maps.map.storage;
-    const bytes = await chunks.readCopy(row);
+    const bytes = await chunks.readCopy(row, allocate);
     if (bytes === undefined || !code) return;
-    const { stripe, shards } = encodeStripe(bytes, code);
+    const { stripe, shards } = encodeStripe(bytes, code, { allocate });
     const wanted = holders.wantedFor(row.chunk, stripe);
     const { vouching, failure } = await this.#ensureShardsStored(
       row.chunk,
@@ -111,7 +114,13 @@ export class StripeSteps {
    * Sends shards to the holders that the map assigns (P43). A shard is fetched from its old holder, or else rebuilt from the
    * chunk.
    */
-  async #move(attempt: Attempt, row: ChunkRow, recorded: StripeRow, { places }: NextStep): Promise<void> {
+  async #move(
+    attempt: Attempt,
+    row: ChunkRow,
+    recorded: StripeRow,
+    { places }: NextStep,
+    allocate: AllocateBytes,
+  ): Promise<void> {
     const { holders } = this.#parts;
     const { chunk, stripe } = recorded;
     const wanted = holders.wantedFor(chunk, stripe);
@@ -119,7 +128,7 @@ export class StripeSteps {
     const { vouching, failure } = await this.#ensureShardsStored(chunk, stripe, wanted, places, async (place) => {
       const moved = await holders.fetch(stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place));
       if (moved !== undefined) return moved;
-      encoding ??= this.#read(row, recorded).then((bytes) => encodeStripe(bytes, stripe));
+      encoding ??= this.#read(row, recorded, allocate).then((bytes) => encodeStripe(bytes, stripe, { allocate }));
       const rebuilt = (await encoding).shards[place];
       this.rebuiltBytes += rebuilt?.length ?? 0;
       return rebuilt;
@@ -133,7 +142,8 @@ export class StripeSteps {
 
   /**
    * Asks the nodes whether they have the shards at these positions of the stripe, and sends the missing ones. Returns the
-   * positions whose shards are confirmed, and the last error.
+   * positions whose shards are confirmed, and the last error. The caller must throw that error in the end, so that the buffer
+   * of a failed send is not reused.
    */
   async #ensureShardsStored(
     chunk: ChunkId,
@@ -164,10 +174,10 @@ export class StripeSteps {
   }
 
   /** The chunk's verified bytes. If they are lost here, the chunk is repaired from other replicas. @throws as readStripe */
-  async #read(row: ChunkRow, { stripe, hasCopy }: StripeRow): Promise<Uint8Array> {
+  async #read(row: ChunkRow, { stripe, hasCopy }: StripeRow, allocate?: AllocateBytes): Promise<Uint8Array> {
     const { chunks, holders, stripeRecords } = this.#parts;
     if (hasCopy) {
-      const bytes = await chunks.readCopy(row);
+      const bytes = await chunks.readCopy(row, allocate);
       if (bytes === undefined) throw new QdfsError("CORRUPT", `the copy of chunk ${row.chunk} is being repaired`);
       return bytes;
     }

@@ -50,7 +50,7 @@ export class Stripes {
         isShardName(name) ? shards.put(name, body) : chunks.putChunk(name, owner, body, checksum),
       openChunk: async (name) => (isShardName(name) ? shards.open(name) : await chunks.openChunk(name)),
       reportChunk: async (name) => {
-        if (isShardName(name)) return await shards.verify(name);
+        if (isShardName(name)) return await shards.report(name);
         if (parts.stripeRecords.of(name) !== undefined) this.audit.hint([name]);
         await chunks.reportChunk(name);
       },
@@ -70,9 +70,10 @@ export class Stripes {
     });
   }
 
-  /** Wakes the workers of erasure coding, and clears the faults of stripes that are complete again. Call this regularly. */
+  /** Wakes the workers, frees idle buffers, and clears the faults of stripes that are complete again. Call this regularly. */
   tick(): void {
-    const { chunks, copyFaults, runtime, stripeTiming } = this.#parts;
+    const { buffers, chunks, copyFaults, runtime, stripeTiming } = this.#parts;
+    buffers.tick();
     if (chunks.transfers !== this.#transfers) this.#busyUntilMs = runtime.clock.monotonicMs() + stripeTiming.transferBusyMs;
     this.#transfers = chunks.transfers;
     for (const { worker } of [this.#keeper, this.audit, this.#collector]) if (!worker.isRunning) worker.wake();

@@ -13,6 +13,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { type AllocateBytes, copyOf } from "../../base/buffer-pool.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
@@ -21,6 +22,7 @@ import type { ChunkFiles } from "../../datanode-ports.ts";
 import type { SealedBlob } from "../../ports.ts";
 import { hasZerosIndex } from "../../wire/extents.ts";
 import { isShardName } from "../../wire/stripe.ts";
+import { readDirectly } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
@@ -96,10 +98,11 @@ export class DiskChunkFiles implements ChunkFiles {
     }
   }
 
-  async read(chunk: ChunkId): Promise<Uint8Array | undefined> {
+  async read(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined> {
     const key = this.#key;
-    if (key === undefined) return await this.#reading(chunk, (path) => readFile(path));
-    return await this.#reading(chunk, (path) => readSealed(path, key, nameOf(chunk), (bytes) => new Uint8Array(bytes)));
+    if (key === undefined)
+      return await this.#reading(chunk, (path) => (allocate ? readDirectly(path, allocate) : readFile(path)));
+    return await this.#reading(chunk, (path) => readSealed(path, key, nameOf(chunk), (bytes) => copyOf(bytes, allocate)));
   }
 
   /** Runs `read` on the chunk's file. Returns undefined if the file does not exist. */

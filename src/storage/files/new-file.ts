@@ -9,8 +9,8 @@ import { systemCode } from "./file-failure.ts";
 
 /** Direct writes begin and end at a multiple of this, in the file and in memory. No disk has larger blocks. */
 const BLOCK_BYTES = 4096;
-/** The minimum size of a direct write. Smaller pieces go through the page cache. */
-const DIRECT_BYTES_MIN = 2 ** 18;
+/** The minimum size of a direct read or write. Smaller pieces go through the page cache. */
+export const DIRECT_BYTES_MIN = 2 ** 18;
 const ZEROS = Buffer.alloc(16 * BLOCK_BYTES);
 
 // Each call in the thread pool costs two switches of threads. So only calls that may wait for the disk go there.
@@ -98,6 +98,7 @@ function isAllZeros(bytes: Uint8Array): boolean {
   return true;
 }
 
-function wholeBlocks(bytes: number): number {
+/** Rounds down to the alignment of direct reads and writes. */
+export function wholeBlocks(bytes: number): number {
   return bytes - (bytes % BLOCK_BYTES);
 }

@@ -1,4 +1,5 @@
 /** Chunk files in memory, for tests and the simulator. */
+import { type AllocateBytes, copyOf } from "../../base/buffer-pool.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
@@ -46,8 +47,9 @@ export class MemoryChunkFiles implements ChunkFiles {
     return sizeBytes;
   }
 
-  async read(chunk: ChunkId): Promise<Uint8Array | undefined> {
-    return this.#chunks.get(checkChunkId(chunk));
+  async read(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined> {
+    const held = this.#chunks.get(checkChunkId(chunk));
+    return held && allocate ? copyOf(held, allocate) : held;
   }
 
   blob(chunk: ChunkId): Blob | undefined {

@@ -137,7 +137,7 @@ export function filesOf(disk: Disk, proc: SimProcess): ChunkFiles {
   return {
     write: (chunk, body, checksum, sizeBytesMax, indexed) =>
       alive(() => files.write(chunk, body, checksum, sizeBytesMax, indexed)),
-    read: (chunk) => alive(() => files.read(chunk)),
+    read: (chunk, allocate) => alive(() => files.read(chunk, allocate)),
     blob: (chunk) => files.blob(chunk),
     quarantine: (chunk) => alive(() => files.quarantine(chunk)),
     quarantined: () => files.quarantined(),

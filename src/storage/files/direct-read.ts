@@ -1,0 +1,45 @@
+/**
+ * Reads a whole file past the page cache (O_DIRECT), if the file system and the alignment of the memory allow it. For a file that
+ * is read only once, filling the cache would cost several times as much CPU time as the read, and evict pages that are needed.
+ */
+import { closeSync, constants, fstatSync, open, openSync, read } from "node:fs";
+import { promisify } from "node:util";
+import type { AllocateBytes } from "../../base/buffer-pool.ts";
+import { systemCode } from "./file-failure.ts";
+import { DIRECT_BYTES_MIN, wholeBlocks } from "./new-file.ts";
+
+const openInPool = promisify(open);
+const readInPool = promisify(read);
+
+/** Returns the file's bytes in memory from `allocate`. @throws what `open` and `read` throw: ENOENT, EIO … */
+export async function readDirectly(path: string, allocate: AllocateBytes): Promise<Uint8Array> {
+  const file = await openInPool(path, "r");
+  try {
+    const bytes = allocate(fstatSync(file).size);
+    let filled = await readBlocks(path, bytes);
+    while (filled < bytes.length) {
+      const { bytesRead } = await readInPool(file, bytes, filled, bytes.length - filled, filled);
+      if (bytesRead === 0) return bytes.subarray(0, filled); // the file was truncated meanwhile
+      filled += bytesRead;
+    }
+    return bytes;
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Reads whole blocks from the start of the file, and returns the number of bytes. */
+async function readBlocks(path: string, bytes: Uint8Array): Promise<number> {
+  const length = wholeBlocks(bytes.length);
+  if (length < DIRECT_BYTES_MIN) return 0;
+  let direct: number | undefined;
+  try {
+    direct = openSync(path, constants.O_RDONLY | (constants.O_DIRECT ?? 0));
+    return (await readInPool(direct, bytes, 0, length, 0)).bytesRead;
+  } catch (error) {
+    if (systemCode(error) === "EINVAL") return 0; // not supported by this file system or for this memory
+    throw error;
+  } finally {
+    if (direct !== undefined) closeSync(direct);
+  }
+}
