@@ -1,6 +1,8 @@
-import { codeOf } from "../../base/errors.ts";
+import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
+import { again, retry } from "../../base/retry.ts";
+import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import { isArchived } from "../../register/archived.ts";
 import type { Amend } from "../../wire/messages.ts";
 import { checkedAttributes, checkedHeaders } from "../check-options.ts";
@@ -32,18 +34,22 @@ export async function amend(
       ack: 0,
       budgetMs,
     });
-  let done: MutationDone | undefined;
-  while (done === undefined) {
+  const exhausted = () =>
+    new QdfsError(
+      "OUTCOME_UNKNOWN",
+      `version ${version} of ${path} kept moving between its head and the archive while it was changed`,
+    );
+  const done = await retry<MutationDone>({ limit: RACE_ATTEMPTS_MAX, exhausted }, async () => {
     try {
-      done = await amendIn(path, version);
+      return await amendIn(path, version);
     } catch (error) {
       if (codeOf(error) !== "VERSION_DIFFERS" || !(await isInArchive(ports, path, version))) throw error;
       const register = archivedName(path, version);
       const amended = await amendIn(register, (await stat(ports, register, {})).version.version);
       // If the version has come back into the file's head meanwhile, it may lack the amendment.
-      if (isArchived(await settledAnew(ports, path, budgetMs), version)) done = amended;
+      return isArchived(await settledAnew(ports, path, budgetMs), version) ? amended : again();
     }
-  }
+  });
   return { path, version, random, elapsedMs: clock.monotonicMs() - startedMs, node: nodeName(done.coordinator) };
 }
 
