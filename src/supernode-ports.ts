@@ -157,7 +157,7 @@ export interface CatalogueWrites {
   readonly files: readonly ListedFile[];
   /** Erased files. The entry is removed, even a tombstone, unless its ballot is higher than this one. */
   readonly erased?: readonly ErasedFile[];
-  /** How far each disk's change log is included. Never ahead of the listed files. */
+  /** The position in each disk's change log up to which the stored listing is complete. It is never ahead of the listing. */
   readonly cursors?: readonly { readonly diskId: string; readonly sequence: number }[];
   /** By disk: what it has last said of itself in its change log (P34). */
   readonly heard?: ReadonlyMap<string, Heard>;

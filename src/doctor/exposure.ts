@@ -58,7 +58,7 @@ export function outcomeOf(map: ObservedMap, live: ReadonlySet<NodeNumber>, among
   };
 }
 
-/** How many partitions could not be read, or not written. Some may be unwritable already, and become unreadable. */
+/** How many partitions a failure would stop. A partition that is unwritable already counts if it becomes unreadable. */
 export function stoppedBy({ unreadable, unwritable }: Outcome): number {
   return new Set([...unreadable, ...unwritable]).size;
 }
