@@ -410,10 +410,12 @@ export interface CacheRead extends CacheUse {
   readonly signal: AbortSignal;
   /** The whole chunk, verified, in one of these buffers. It then belongs to the cache. */
   fetch(buffers: BufferPool): Promise<Uint8Array>;
+  /** Like `fetch`, but only for the wanted bytes. It resolves with undefined if `fetch` has to be used instead. */
+  readonly fetchRange?: ((buffers: BufferPool) => Promise<Uint8Array | undefined>) | undefined;
 }
 
 export interface CacheCounts {
-  /** Reads, and the bytes that they asked for. A miss has fetched its chunk. */
+  /** Reads, and the bytes that they asked for. A miss has fetched its chunk, or a range of it. */
   readonly reads: Readonly<Record<"memory" | "disk" | "miss", { readonly count: number; readonly bytes: number }>>;
   readonly memoryBytes: number;
   readonly diskBytes: number;

@@ -30,6 +30,7 @@ const REQUESTS = {
   prepare: DATANODES,
   changes: SERVERS,
   fetch: READERS,
+  blocks: READERS, // its handler also checks the owners of the chunk
   settle: READERS,
   "settle anew": [...WRITERS, ...SERVERS], // it always writes, also for files that do not exist
   confirm: READERS,

@@ -14,6 +14,7 @@ import { BallotCounter } from "../register/counter.ts";
 import { LeapBudget } from "../register/leap-budget.ts";
 import type { ClusterMap, Hello, JoinRequest } from "../wire/messages.ts";
 import { Workers } from "../workers/workers.ts";
+import { BlockReads } from "./chunks/block-reads.ts";
 import { ChunkBuffers } from "./chunks/chunk-buffers.ts";
 import { ChunkStore } from "./chunks/chunk-store.ts";
 import { Holders } from "./chunks/shard-holders.ts";
@@ -174,6 +175,7 @@ function withServices(node: ReturnType<typeof withBackgroundWork>) {
   const dispatcher = new Dispatcher({
     ...node,
     changes: new ChangeLog(runtime, store, replica, diskId, maps, () => node.ownHealth.report()),
+    blockReads: new BlockReads(node.stripes.bulk, node.files),
     heardOf: (other) => witness.about(other),
     backfill: new Backfill({ ...node, reconciler: repairs.reconciler, chunkRepair: repairs.chunks }),
     inventory: new InventoryService(store, maps, replica, onFatal),

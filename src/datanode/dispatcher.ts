@@ -1,7 +1,7 @@
 /** Dispatches the requests of a DataNode: checks them, and passes each kind to the part that answers it. */
 
 import { changeIn, fieldOf, kindOf, type RequestField } from "../access/table.ts";
-import { AssertionFailed, messageOf, QdfsError } from "../base/errors.ts";
+import { AssertionFailed, assert, messageOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
 import { checkedName, isWritableWhenFull } from "../base/register-name.ts";
 import { checkedTraceparent } from "../base/trace-context.ts";
@@ -33,6 +33,7 @@ import {
   validateBallot,
   validateOutsider,
 } from "./check-request.ts";
+import type { BlockReads } from "./chunks/block-reads.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { StripeRecords } from "./chunks/stripe-records.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
@@ -63,6 +64,7 @@ export interface DispatcherParts {
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
+  readonly blockReads: BlockReads;
   readonly stripes: Stripes;
   readonly stripeRecords: StripeRecords;
   readonly changes: ChangeLog;
@@ -87,8 +89,8 @@ type Body = Omit<Request, "id">;
 interface Handler<Payload> {
   /** Validates the request before `run`, unless this node has sent it to itself. @throws QdfsError */
   readonly admit?: (asked: Payload, body: Body) => void;
-  /** Replies once, now or later, or throws QdfsError. */
-  readonly run: (asked: Payload, reply: Reply, body: Body) => void;
+  /** Replies once, now or later, or throws QdfsError. `caller` is undefined if this node has sent the request to itself. */
+  readonly run: (asked: Payload, reply: Reply, body: Body, caller: Caller | undefined) => void;
 }
 
 type Handlers = { readonly [Field in RequestField]: Handler<NonNullable<RequestBody[Field]>> };
@@ -146,7 +148,7 @@ export class Dispatcher {
       const { map } = this.#parts.maps;
       const problem = validateOutsider(request, caller, map) ?? olderCallerError(request, caller, map);
       if (problem !== undefined) throw problem;
-      this.#dispatch(fieldOf(request), request, answer, false);
+      this.#dispatch(fieldOf(request), request, answer, caller);
     } catch (error) {
       if (mayWait && isBehind(error)) void this.#withNewerMap().then(() => this.#answer(request, answer, caller, false));
       else answer(this.#failed(error));
@@ -164,13 +166,13 @@ export class Dispatcher {
     });
   }
 
-  #dispatch<Field extends RequestField>(field: Field | undefined, body: Body, reply: Reply, isLocalCall: boolean): void {
+  #dispatch<Field extends RequestField>(field: Field | undefined, body: Body, reply: Reply, caller?: Caller): void {
     const fields: RequestBody = body;
     const asked = field === undefined ? undefined : fields[field];
     if (field === undefined || !asked) throw new QdfsError("BAD_REQUEST", "this version does not know the type of the request");
     const handler: Handlers[Field] = this.#handlers[field];
-    if (!isLocalCall) handler.admit?.(asked, body);
-    handler.run(asked, reply, body);
+    if (caller !== undefined) handler.admit?.(asked, body);
+    handler.run(asked, reply, body, caller);
   }
 
   /** A handler for each kind of request. Who may send it is in access/table.ts. */
@@ -237,6 +239,12 @@ export class Dispatcher {
         run: (read, reply, body) => replica.submit(body, read.age ? this.#withAge(read.path, reply) : reply),
       },
       fetch: { admit: checkConfiguration, run: (_, reply, body) => replica.submit(body, reply) },
+      blocks: {
+        run: (asked, reply, _, caller) => {
+          assert(caller !== undefined, "a DataNode does not ask itself for blocks");
+          this.#answerLater(parts.blockReads.read(asked, caller), (blocks) => reply({ blocks }), reply);
+        },
+      },
       erase: {
         admit: checkConfiguration,
         run: (erase, reply, { configuration }) => replica.erase({ ...erase, configuration }, reply),
@@ -310,8 +318,8 @@ export class Dispatcher {
   own(body: Body, reply: Reply): void {
     if (body.trace) {
       const { request, reply: answer } = this.#step(body, reply);
-      this.#dispatch(fieldOf(request), request, answer, true);
-    } else this.#dispatch(fieldOf(body), body, reply, true);
+      this.#dispatch(fieldOf(request), request, answer);
+    } else this.#dispatch(fieldOf(body), body, reply);
   }
 
   /**

@@ -179,7 +179,7 @@ export class OpenFiles {
     const { node, file, reader } = this.#get(id);
     if (file.failure !== undefined) throw file.failure;
     const { stored } = node;
-    const read = file.draft.read(offset, sizeBytes);
+    const read = file.draft.read(offset, sizeBytes, reader.isRandom(offset));
     this.#readAhead.follow(reader, node.register, file.draft, offset, sizeBytes);
     try {
       return await read;

@@ -22,6 +22,18 @@ export class Reader {
   to = 0;
   /** Chunks that begin at or before this offset have been requested. */
   aheadTo = 0;
+  /** How many bytes the run has read. Random reads that happen to be close to each other cover a long range, but read little. */
+  readBytes = 0;
+
+  /** Whether a read at this offset looks like random access. A read from the beginning is expected to continue. */
+  isRandom(offset: number): boolean {
+    return offset > 0 && (this.readBytes < PROOF_BYTES || this.jumpsTo(offset));
+  }
+
+  /** Whether a read at this offset begins a new run. */
+  jumpsTo(offset: number): boolean {
+    return Math.abs(offset - this.to) > SLACK_BYTES;
+  }
 }
 
 export class ReadAhead {
@@ -34,9 +46,10 @@ export class ReadAhead {
 
   /** Call it after the read itself has begun, so that its chunk is asked for first. */
   follow(reader: Reader, path: Path, draft: Draft, offset: number, sizeBytes: number): void {
-    if (Math.abs(offset - reader.to) > SLACK_BYTES) Object.assign(reader, { from: offset, to: offset, aheadTo: offset });
+    if (reader.jumpsTo(offset)) Object.assign(reader, { from: offset, to: offset, aheadTo: offset, readBytes: 0 });
     reader.to = Math.max(reader.to, offset + sizeBytes);
-    if (reader.to - reader.from < PROOF_BYTES) return;
+    reader.readBytes += sizeBytes;
+    if (reader.readBytes < PROOF_BYTES) return;
     const isStreamed = draft.sizeBytes - reader.from >= STREAM_BYTES;
     for (const { start, chunk } of draft.chunksAfter(Math.max(reader.aheadTo, offset + sizeBytes - 1))) {
       if (start > reader.to + AHEAD_BYTES || this.#fetches >= FETCHES_MAX) return;

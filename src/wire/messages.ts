@@ -257,6 +257,7 @@ export interface RequestBody {
   readonly vouch?: Vouch | null;
   readonly needs?: Needs | null;
   readonly recheck?: Recheck | null;
+  readonly blocks?: ReadBlocks | null;
   /**
    * Where the request belongs in a trace: a `traceparent` (W3C Trace Context). Only sent with traced operations. Callers may send
    * anything.
@@ -677,6 +678,30 @@ export interface Recheck {
 }
 
 /**
+ * Asks for the blocks of a chunk or a shard that contain a range of at most 512 KiB. It needs the same permissions as reading the
+ * whole chunk over HTTP. DataNodes before version 0.3.0 answer BAD_REQUEST.
+ */
+export interface ReadBlocks {
+  /** a chunk's id or a shard's name */
+  readonly name: string;
+  /** of the whole chunk or shard. The answer is CORRUPT if the receiver holds other bytes */
+  readonly checksum: string;
+  readonly start: number;
+  readonly sizeBytes: number;
+}
+
+export interface Blocks {
+  /** the size of a block. The last block of a chunk or shard may be shorter */
+  readonly blockBytes: number;
+  /** whole blocks, beginning with the one that contains `start` */
+  readonly content: Uint8Array;
+  /** the xxh3 of each of these blocks: 8 bytes, big-endian */
+  readonly checksums: Uint8Array;
+  /** sent instead of the other fields if the replica has no copy */
+  readonly stripe?: Stripe | null;
+}
+
+/**
  * Asks for digests of the files or chunks in the partitions that the receiver shares with `node`, whose map has this generation
  * and version. They cover the names after `after`, up to `through` (empty: to the end), in ranges of `size` names.
  */
@@ -716,6 +741,7 @@ export interface AnswerBody {
   readonly remembered?: Remembered | null;
   readonly vouched?: Vouched | null;
   readonly needed?: Needed | null;
+  readonly blocks?: Blocks | null;
 }
 
 export interface Answer extends AnswerBody {
@@ -2477,6 +2503,8 @@ export interface Messages {
   readonly Needs: Needs;
   readonly Needed: Needed;
   readonly Recheck: Recheck;
+  readonly ReadBlocks: ReadBlocks;
+  readonly Blocks: Blocks;
   readonly Compare: Compare;
   readonly Answer: Answer;
   readonly Failure: Failure;

@@ -15,6 +15,7 @@ const MAY_BE_ABSENT = new Set([
   "Amend.attributes",
   "AuditPage.written",
   "Batch.hello",
+  "Blocks.stripe",
   "ChangeBatch.health",
   "ClusterMap.leader",
   "ClusterMap.security",

@@ -1,7 +1,7 @@
 /**
  * Downloads the chunks of a version, in order. A few chunks are fetched ahead. Each is verified against its checksum in the head
  * before any of it is passed on (I10). If a copy is missing, slow or corrupt, the next replica is asked, and the store with the
- * bad copy is told.
+ * bad copy is told. Of a chunk that is only needed in part, just that range is read (range-read.ts).
  */
 
 import { backoffMs } from "../../base/backoff.ts";
@@ -19,26 +19,20 @@ import {
   TRANSFER_BUFFER_BYTES_MAX,
   UNAVAILABLE_TIMEOUT_MS,
 } from "../../limits.ts";
-import type { CacheUse, Runtime } from "../../ports.ts";
+import type { CacheUse } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
-import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
-import type { MapHolder } from "../cluster/map-holder.ts";
 import type { CallerCache } from "./chunk-cache.ts";
-import type { ChunkStores } from "./chunk-stores.ts";
+import { isWorthRanging, type RangePorts, readRange, reportBadCopy, saysItHasNone } from "./range-read.ts";
 import type { TransferLimits } from "./transfer-limits.ts";
 import { isZeros } from "./zeros.ts";
 
 /** A chunk read that is unanswered for this long, or four times the usual time if longer, is repeated at another replica. */
 const CHUNK_HEDGE_MS = 500;
 
-export interface DownloadPorts {
-  readonly stores: ChunkStores;
+export interface DownloadPorts extends RangePorts {
   readonly limits: TransferLimits;
-  readonly holder: MapHolder;
-  readonly runtime: Runtime;
-  readonly badCopies: BadCopyReports;
   readonly chunkCache?: CallerCache | undefined;
 }
 
@@ -49,7 +43,10 @@ export interface ByteRange {
 }
 
 /** A range of one chunk, and how its reader uses the cache. */
-export type ChunkRead = ByteRange & CacheUse;
+export interface ChunkRead extends ByteRange, CacheUse {
+  /** The reader is not expected to need the rest of the chunk, so only the range may be fetched. */
+  readonly isIsolated?: boolean;
+}
 
 /** A placeholder signal for reads that cannot be aborted. */
 const NEVER_ABORTED = new AbortController().signal;
@@ -136,8 +133,9 @@ function* chunksWithin(path: Path, version: Version, start: number, end: number)
       const last = Math.min(chunk.sizeBytes - 1, end - startByte);
       // A large chunk of zeros is generated in parts, which takes less memory.
       const stepBytes = isZeros(chunk) ? CHUNK_BYTES_DEFAULT : chunk.sizeBytes;
+      const what = `chunk ${index} of ${path}`;
       for (let at = Math.max(0, start - startByte); at <= last; at += stepBytes)
-        yield { ...chunk, start: at, end: Math.min(last, at + stepBytes - 1), owner: path, what: `chunk ${index} of ${path}` };
+        yield { ...chunk, start: at, end: Math.min(last, at + stepBytes - 1), isIsolated: true, owner: path, what };
     }
     index += 1;
     startByte += chunk.sizeBytes;
@@ -154,9 +152,11 @@ async function getChunk(
   const { owner, start, end, mayBorrow, isStreamed } = wanted;
   if (isZeros(wanted)) return buffers?.take(end + 1 - start).fill(0) ?? new Uint8Array(end + 1 - start);
   const fetch = (into: BufferPool | undefined) => fetchChunk(ports, wanted, signal, into);
+  const isRanged = wanted.isIsolated && isWorthRanging(wanted);
+  const fetchRange = isRanged ? (into: BufferPool | undefined) => readRange(ports, wanted, into) : undefined;
   if (ports.chunkCache !== undefined)
-    return await ports.chunkCache.read(owner, wanted, { start, end, mayBorrow, isStreamed, buffers, signal, fetch });
-  return (await fetch(buffers)).subarray(start, end + 1);
+    return await ports.chunkCache.read(owner, wanted, { start, end, mayBorrow, isStreamed, buffers, signal, fetch, fetchRange });
+  return (fetchRange && (await fetchRange(buffers))) ?? (await fetch(buffers)).subarray(start, end + 1);
 }
 
 /** Fetches one valid copy from any replica. Unreachable replicas are retried until the client's retry timeout. */
@@ -290,19 +290,7 @@ class ChunkGet {
   #failed(node: NodeNumber, error: unknown): void {
     if (codeOf(error) === undefined) throw error;
     this.#causes.set(node, error);
-    if (saysItHasNone(error)) this.#tell(node, error);
+    reportBadCopy(this.#ports, node, this.#wanted, error);
     this.#askNext();
   }
-
-  /** Tells a replica to check its copy. If it does not know the chunk, it is also told to check the file that owns the chunk. */
-  #tell(node: NodeNumber, error: unknown): void {
-    const { stores, badCopies } = this.#ports;
-    stores.report(node, this.#wanted.chunk);
-    if (codeOf(error) === "NOT_FOUND") badCopies.bad(node, this.#wanted.owner);
-  }
-}
-
-function saysItHasNone(error: unknown): boolean {
-  const code = codeOf(error);
-  return code === "CORRUPT" || code === "NOT_FOUND";
 }

@@ -27,7 +27,12 @@ export class Peers {
   }
 
   /** One request to one node; rejects as Session.call does. */
-  call(node: NodeNumber, configuration: Configuration, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
+  call(
+    node: NodeNumber,
+    configuration: Pick<Configuration, "number">,
+    body: RequestBody,
+    timeoutMs: number,
+  ): Promise<AnswerBody> {
     const traced = this.#trace === undefined ? body : { ...body, trace: this.#trace };
     return this.session(node).call(configuration.number, traced, timeoutMs);
   }

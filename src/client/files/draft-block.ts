@@ -103,11 +103,12 @@ export class Block implements Tenant {
     for (let slice = Math.floor(from / sliceBytes); slice * sliceBytes < to; slice += 1) this.#written.add(slice);
   }
 
-  /** Returns the current bytes from `from` up to `to`. The caller must not modify them. */
-  async read(from: number, to: number): Promise<Uint8Array> {
+  /** Returns the current bytes from `from` up to `to`. The caller must not modify them. See ChunkRead for `isIsolated`. */
+  async read(from: number, to: number, isIsolated = false): Promise<Uint8Array> {
     const stored = this.#spooled === undefined ? this.#stored : undefined;
     if (stored instanceof Uint8Array) return new Uint8Array(stored.subarray(from, to));
-    if (stored !== undefined) return await this.#ports.readChunk(stored, { start: from, end: to - 1, mayBorrow: true });
+    if (stored !== undefined)
+      return await this.#ports.readChunk(stored, { start: from, end: to - 1, mayBorrow: true, isIsolated });
     const bytes = new Uint8Array(to - from);
     this.#spooled?.read(from, bytes);
     return bytes;

@@ -107,12 +107,13 @@ export class Draft {
 
   /**
    * Returns the current bytes of a range, which is short only at the end of the file. The buffers may be borrowed from the cache,
-   * so the caller must not modify them, and releases them with `freeBytes`.
+   * so the caller must not modify them, and releases them with `freeBytes`. See ChunkRead for `isIsolated`.
    */
-  read(offset: number, sizeBytes: number): Promise<readonly Uint8Array[]> {
+  read(offset: number, sizeBytes: number, isIsolated = false): Promise<readonly Uint8Array[]> {
     assert(!this.#isClosed, "a closed draft is not read");
     const end = offset + sizeBytes;
-    const read = (block: Block) => block.read(Math.max(0, offset - block.start), Math.min(block.sizeBytes, end - block.start));
+    const read = (block: Block) =>
+      block.read(Math.max(0, offset - block.start), Math.min(block.sizeBytes, end - block.start), isIsolated);
     return Promise.all(this.#within(offset, end).map(read));
   }
 

@@ -17,7 +17,16 @@ import type { Reply } from "../replica/commit-batch.ts";
 const SLOW_OPERATION_MS = 1_000;
 
 /** The kinds of requests that are counted separately, the most frequent first. */
-const KINDS = ["read", "accept", "mutate", "prepare", "settle", "fetch", "confirm"] as const satisfies (keyof RequestBody)[];
+const KINDS = [
+  "read",
+  "accept",
+  "mutate",
+  "prepare",
+  "settle",
+  "fetch",
+  "confirm",
+  "blocks",
+] as const satisfies (keyof RequestBody)[];
 
 type Operation = "read" | "settle" | ChangeKind;
 

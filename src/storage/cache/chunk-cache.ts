@@ -6,6 +6,9 @@
  * Most large files are read only once. So on its first pass, a streamed chunk is not written to the disk, and leaves the memory
  * as soon as it has been read. A few buffers then go round, and the other chunks stay in the cache.
  *
+ * A small range of a chunk that is not cached is fetched alone, and is kept only in memory. Once such ranges have moved as many
+ * bytes as the chunk has, the whole chunk is fetched and cached.
+ *
  * Chunks are written to the disk from memory, one at a time, and no reader waits for that. One that is dropped from memory before
  * its turn is not written.
  */
@@ -16,6 +19,7 @@ import { lendBytes } from "../../base/free-bytes.ts";
 import { HeapCollector } from "../../base/heap-collector.ts";
 import { KIB, MIB } from "../../limits.ts";
 import type { CacheCounts, CacheRead, Log, OpenChunkCache } from "../../ports.ts";
+import { blockBytesOf } from "../../wire/blocks.ts";
 import { DiskCache } from "./disk-cache.ts";
 
 const MEMORY_BYTES = 128 * MIB;
@@ -31,6 +35,8 @@ const ENTRY_BYTES_MIN = 16 * KIB;
 const STREAMING_BYTES_PER_MS = (128 * MIB) / 1_000;
 /** How many streamed chunks are remembered, so that a second pass over them is recognised. */
 const STREAMED_KEYS_MAX = 16 * KIB;
+/** For how many chunks the bytes of ranged reads are counted. */
+const RANGED_KEYS_MAX = 16 * KIB;
 /** How long `close` keeps writing pending chunks to disk. */
 const CLOSE_MS = 2_000;
 
@@ -74,6 +80,8 @@ class TieredCache implements OpenChunkCache {
   /** The chunks in #held that are still to be written to disk. */
   readonly #unwritten = new Map<string, Held>();
   readonly #streamed = new BoundedCache<string, null>(STREAMED_KEYS_MAX);
+  /** For chunks that are not cached, how many bytes their ranges have moved. */
+  readonly #rangedBytes = new BoundedCache<string, number>(RANGED_KEYS_MAX);
   readonly #reads = { memory: { count: 0, bytes: 0 }, disk: { count: 0, bytes: 0 }, miss: { count: 0, bytes: 0 } };
   #disk: DiskCache | undefined;
   #bytes = 0;
@@ -92,6 +100,10 @@ class TieredCache implements OpenChunkCache {
     if (!this.#held.has(key) && this.#disk?.use(key)) {
       const target = this.#allocate(read);
       if (await this.#disk.read(key, sizeBytes, start, target)) return this.#counted("disk", target);
+    }
+    if (read.fetchRange !== undefined && !this.#held.has(key) && !this.#fetches.has(key)) {
+      const bytes = await this.#readRange(read);
+      if (bytes !== undefined) return bytes;
     }
     for (;;) {
       const held = this.#held.get(key);
@@ -142,6 +154,28 @@ class TieredCache implements OpenChunkCache {
     await this.#writing;
     clearTimeout(late);
     disk?.close();
+  }
+
+  /** Reads a range without its chunk. Returns undefined if the whole chunk should be fetched instead. */
+  async #readRange(read: CacheRead): Promise<Uint8Array | undefined> {
+    const { key, sizeBytes, start, end } = read;
+    const range = { ...read, key: `${key} ${start}-${end}`, start: 0, end: end - start };
+    const cached = this.#held.get(range.key);
+    if (cached !== undefined) {
+      this.#held.delete(range.key);
+      this.#held.set(range.key, cached);
+      return this.#counted("memory", this.#serve(cached, range));
+    }
+    const movedBytes = (this.#rangedBytes.get(key) ?? 0) + Math.max(blockBytesOf(sizeBytes), end + 1 - start);
+    const isDue = movedBytes > sizeBytes;
+    this.#rangedBytes.set(key, isDue ? 0 : movedBytes);
+    const fetched = isDue ? undefined : await read.fetchRange?.(this.#buffers);
+    if (fetched === undefined) return undefined;
+    const held = { bytes: fetched, users: 1 };
+    const bytes = this.#serve(held, range);
+    this.#drop(range.key); // another reader may have been faster
+    this.#hold(range.key, held);
+    return this.#counted("miss", bytes);
   }
 
   #fetch({ key, signal, fetch, isStreamed = false }: CacheRead): Fetch {

@@ -1,5 +1,6 @@
 /** Upper bounds for encoded sizes, which decide where a batch ends. Cheap enough to compute for every operation. */
 import { BATCH_BYTES_MAX, INLINE_BYTES_MAX } from "../../limits.ts";
+import { BLOCK_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
 import { type AnswerBody, type Request, type RequestBody, Want } from "../../wire/messages.ts";
 import { storedBytes } from "../../wire/stored-bytes.ts";
 
@@ -22,6 +23,7 @@ export function requestSizeBytes(body: RequestBody): number {
 
 export function answerSizeBytes(body: AnswerBody): number {
   if (body.held) return OVERHEAD_BYTES + body.held.head.length + body.held.content.length;
+  if (body.blocks && !body.blocks.stripe) return OVERHEAD_BYTES + body.blocks.content.length + body.blocks.checksums.length;
   if (body.accepted || body.refused) return OVERHEAD_BYTES;
   if (body.promised) return OVERHEAD_BYTES + body.promised.head.length;
   return OVERHEAD_BYTES + sizeBytes(body);
@@ -41,6 +43,7 @@ function sizeBytes(value: unknown): number {
 /** Expected maximum size of the answer to a request. The server reserves this before it starts. */
 export function reservedBytes(request: Request): number {
   if (request.read?.want === Want.CONTENT || request.fetch) return INLINE_BYTES_MAX;
+  if (request.blocks) return Math.min(request.blocks.sizeBytes, RANGE_REQUEST_BYTES_MAX) + 2 * BLOCK_BYTES_MAX;
   if (request.changes || request.scan || request.compare) return BATCH_BYTES_MAX;
   return 1024;
 }

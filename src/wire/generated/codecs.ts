@@ -400,6 +400,7 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 330: if (m.vouch === undefined) body += 1; m.vouch = m.vouch == null && !r.merges ? readVouch(r, r.enter()) : r.merged(tag, m.vouch, readVouch); break;
       case 338: if (m.needs === undefined) body += 1; m.needs = m.needs == null && !r.merges ? readNeeds(r, r.enter()) : r.merged(tag, m.needs, readNeeds); break;
       case 346: if (m.recheck === undefined) body += 1; m.recheck = m.recheck == null && !r.merges ? readRecheck(r, r.enter()) : r.merged(tag, m.recheck, readRecheck); break;
+      case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readReadBlocks(r, r.enter()) : r.merged(tag, m.blocks, readReadBlocks); break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -434,6 +435,7 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.vouch != null) { w.uint32(330).fork(); writeVouch(w, m.vouch); w.ldelim(); }
   if (m.needs != null) { w.uint32(338).fork(); writeNeeds(w, m.needs); w.ldelim(); }
   if (m.recheck != null) { w.uint32(346).fork(); writeRecheck(w, m.recheck); w.ldelim(); }
+  if (m.blocks != null) { w.uint32(402).fork(); writeReadBlocks(w, m.blocks); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -1311,6 +1313,48 @@ function writeRecheck(w: DirectWriter, m: Message): void {
   if (m.chunks != null) for (const value of m.chunks) w.uint32(10).string(value);
   if (m.shards != null) for (const value of m.shards) w.uint32(18).string(value);
 }
+function readReadBlocks(r: StrictReader, outer: number): Message {
+  const m: Message = { name: "", checksum: "", start: 0, sizeBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.name = r.string(); break;
+      case 18: m.checksum = r.string(); break;
+      case 24: m.start = r.uint32(); break;
+      case 32: m.sizeBytes = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReadBlocks(w: DirectWriter, m: Message): void {
+  if (m.name != null) w.uint32(10).string(m.name);
+  if (m.checksum != null) w.uint32(18).string(m.checksum);
+  if (m.start != null) w.uint32(24).uint32(m.start);
+  if (m.sizeBytes != null) w.uint32(32).uint32(m.sizeBytes);
+}
+function readBlocks(r: StrictReader, outer: number): Message {
+  const m: Message = { blockBytes: 0, content: NO_BYTES, checksums: NO_BYTES, stripe: null };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.blockBytes = r.uint32(); break;
+      case 18: m.content = r.bytes(); break;
+      case 26: m.checksums = r.bytes(); break;
+      case 34: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeBlocks(w: DirectWriter, m: Message): void {
+  if (m.blockBytes != null) w.uint32(8).uint32(m.blockBytes);
+  if (m.content != null) w.uint32(18).bytes(m.content);
+  if (m.checksums != null) w.uint32(26).bytes(m.checksums);
+  if (m.stripe != null) { w.uint32(34).fork(); writeStripe(w, m.stripe); w.ldelim(); }
+}
 function readCompare(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, generation: 0, version: 0, chunks: false, after: "", through: "", size: 0 };
   while (r.pos < r.len) {
@@ -1367,6 +1411,7 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 258: if (m.remembered === undefined) body += 1; m.remembered = m.remembered == null && !r.merges ? readRemembered(r, r.enter()) : r.merged(tag, m.remembered, readRemembered); break;
       case 330: if (m.vouched === undefined) body += 1; m.vouched = m.vouched == null && !r.merges ? readVouched(r, r.enter()) : r.merged(tag, m.vouched, readVouched); break;
       case 338: if (m.needed === undefined) body += 1; m.needed = m.needed == null && !r.merges ? readNeeded(r, r.enter()) : r.merged(tag, m.needed, readNeeded); break;
+      case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readBlocks(r, r.enter()) : r.merged(tag, m.blocks, readBlocks); break;
       default: r.skip(tag);
     }
   }
@@ -1398,6 +1443,7 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.remembered != null) { w.uint32(258).fork(); writeRemembered(w, m.remembered); w.ldelim(); }
   if (m.vouched != null) { w.uint32(330).fork(); writeVouched(w, m.vouched); w.ldelim(); }
   if (m.needed != null) { w.uint32(338).fork(); writeNeeded(w, m.needed); w.ldelim(); }
+  if (m.blocks != null) { w.uint32(402).fork(); writeBlocks(w, m.blocks); w.ldelim(); }
 }
 function readFailure(r: StrictReader, outer: number): Message {
   const m: Message = { code: "", message: "", details: "" };
@@ -4675,6 +4721,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Needs: { read: readNeeds, write: writeNeeds },
   Needed: { read: readNeeded, write: writeNeeded },
   Recheck: { read: readRecheck, write: writeRecheck },
+  ReadBlocks: { read: readReadBlocks, write: writeReadBlocks },
+  Blocks: { read: readBlocks, write: writeBlocks },
   Compare: { read: readCompare, write: writeCompare },
   Answer: { read: readAnswer, write: writeAnswer },
   Failure: { read: readFailure, write: writeFailure },
