@@ -15,6 +15,8 @@ import { type Competitor, measureCommands, measureStores, type Settings } from "
 import { type MountSettings, type MountTimes, measureMounts } from "./mounts.ts";
 import { mountBlocks } from "./mounts-page.ts";
 import { formatHeadlines, formatPage, type Run } from "./page.ts";
+import { DUCKDB, measureParquet, type ParquetQuery, type ParquetSettings } from "./parquet.ts";
+import { parquetBlocks } from "./parquet-page.ts";
 import { executableOf, versionOf } from "./programs.ts";
 import type { Setup, Store } from "./store.ts";
 import { etcd } from "./stores/etcd.ts";
@@ -57,6 +59,9 @@ const LARGE_QUICK: LargeSettings = { largeBytes: 24 * MIB, rounds: 1, durationMs
 const MOUNTS_FULL: MountSettings = { files: 2000, largeBytes: 256 * MIB, rounds: 3 };
 const MOUNTS_QUICK: MountSettings = { files: 100, largeBytes: 16 * MIB, rounds: 1 };
 
+const PARQUET_FULL: ParquetSettings = { rowGroups: 160, rounds: 5 };
+const PARQUET_QUICK: ParquetSettings = { rowGroups: 8, rounds: 1 };
+
 const SAVED = "build/bench.json";
 const TAKE_OVERS = 30;
 const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
@@ -65,11 +70,19 @@ Writes docs/reference/performance.md and the figures in README.md. It needs Linu
   --only NAME,…  measure only these of qdfs, minio, seaweedfs, garage and etcd; only prints the page
   --only large   measure only large objects and erasure coding; prints that part, and without --quick keeps it for --again
   --only mounts  measure only mounts, likewise. That needs /dev/fuse, fusermount3, git, rsync and sqlite3
+  --only parquet measure only a DuckDB query over a Parquet file, likewise
   --only take-overs
                  measure only what happens when the leading SuperNode fails; prints that part, and keeps it for --again
   --take-overs K kill the leader K times, and freeze it K times (default: ${TAKE_OVERS}; with --quick, 1; with --only NAME, 0)
   --again        measure nothing, and write the documents from the last whole run (${SAVED})
 `;
+
+/** The parts that `--only` measures alone. */
+const PARTS = new Map([
+  ["large", printLargeObjects],
+  ["mounts", printMounts],
+  ["parquet", printParquet],
+]);
 
 function say(text: string): void {
   process.stderr.write(`${String(Math.round(performance.now() / 1000)).padStart(4)} s  ${text}\n`);
@@ -88,16 +101,18 @@ async function main(): Promise<void> {
   const usual = values.only !== undefined && !isAlone ? 0 : values.quick ? 1 : TAKE_OVERS;
   const count = asked === undefined ? usual : parseCount(asked, "--take-overs", isAlone ? 1 : 0);
   if (isAlone) return await printTakeOvers(count);
-  if (values.only === "large" || values.only === "mounts") {
+  const printPart = PARTS.get(values.only ?? "");
+  if (printPart !== undefined) {
     if (asked !== undefined) throw new Error(`--only ${values.only} measures no take-overs`);
-    return await (values.only === "large" ? printLargeObjects : printMounts)(values.quick);
+    return await printPart(values.quick);
   }
   if (isPartial)
     return void process.stdout.write(formatPage(await measure(choose(values.only), values.quick ? QUICK : FULL, count)));
   if (!values.again) {
     const mounts = await mountsWith(MOUNTS_FULL);
     const largeObjects = await largeObjectsWith(LARGE_FULL);
-    writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts }));
+    const parquet = await parquetWith(PARQUET_FULL);
+    writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts, parquet }));
   }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
   writeFileSync(join(ROOT, "docs/reference/performance.md"), formatPage(run));
@@ -122,6 +137,25 @@ async function printMounts(isQuick: boolean): Promise<void> {
   const mounts = await mountsWith(isQuick ? MOUNTS_QUICK : MOUNTS_FULL);
   process.stdout.write(joinBlocks(mountBlocks(mounts)));
   if (!isQuick) keep({ mounts });
+}
+
+async function printParquet(isQuick: boolean): Promise<void> {
+  const parquet = await parquetWith(isQuick ? PARQUET_QUICK : PARQUET_FULL);
+  process.stdout.write(joinBlocks(parquetBlocks(parquet)));
+  if (!isQuick) keep({ parquet });
+}
+
+function parquetWith(settings: ParquetSettings): Promise<ParquetQuery> {
+  return inScratch(async ({ data, cleanup, setupOf }) => {
+    const executable = await executableOf(DUCKDB, say);
+    const competitors = [];
+    for (const { name, program, start } of [qdfsThroughS3, minio]) {
+      say(`starting ${name}`);
+      const setup = setupOf(name, program ? await executableOf(program, say) : BINARY, cleanup);
+      competitors.push({ name, cluster: await start(setup) });
+    }
+    return await measureParquet(competitors, { executable, dir: data }, settings, say);
+  });
 }
 
 function mountsWith(settings: MountSettings): Promise<MountTimes> {

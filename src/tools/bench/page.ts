@@ -9,6 +9,8 @@ import type { Machine } from "./machine.ts";
 import { type CommandTime, findLoad, type LoadResult, type Settings, type StoreResult, type WorkloadKind } from "./measure.ts";
 import type { MountTimes } from "./mounts.ts";
 import { mountBlocks } from "./mounts-page.ts";
+import type { ParquetQuery } from "./parquet.ts";
+import { parquetBlocks } from "./parquet-page.ts";
 import type { StoreDescription } from "./store.ts";
 import type { TakeOvers } from "./take-overs.ts";
 import { takeOverBlocks } from "./take-overs-page.ts";
@@ -19,6 +21,7 @@ export interface Run {
   readonly stores: readonly StoreResult[];
   readonly commands: readonly CommandTime[];
   readonly largeObjects?: LargeObjects | undefined;
+  readonly parquet?: ParquetQuery | undefined;
   readonly mounts?: MountTimes | undefined;
   readonly takeOvers?: TakeOvers | undefined;
 }
@@ -150,6 +153,7 @@ export function formatPage(run: Run): string {
       linearizable. etcd is not designed for large values, so it is not measured with them.`),
     figuresTable(run, "own"),
     ...(run.largeObjects ? largeObjectBlocks(run.largeObjects) : []),
+    ...(run.parquet ? parquetBlocks(run.parquet) : []),
     ...(run.mounts ? mountBlocks(run.mounts) : []),
     ["## Commands"],
     wrap(`Each time is measured from the start of the process to its exit. The directory has ${formatNumber(settings.treeFiles)} files of

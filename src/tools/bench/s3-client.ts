@@ -3,7 +3,7 @@ import { sign } from "aws4";
 import { freeBytes } from "../../base/free-bytes.ts";
 import { type Client, eventually } from "./store.ts";
 
-const BUCKET = "bench";
+export const BUCKET = "bench";
 /** The credentials used for all stores. Garage accepts only keys of this form. */
 export const ACCESS = { accessKey: `GK${"0".repeat(24)}`, secretKey: "1".repeat(64), region: "us-east-1" } as const;
 const CREDENTIALS = { accessKeyId: ACCESS.accessKey, secretAccessKey: ACCESS.secretKey };
@@ -12,6 +12,8 @@ export const PART_BYTES: number = 16 * 2 ** 20;
 export const PARTS_IN_FLIGHT = 4;
 
 export interface S3Client extends Client {
+  /** The service's `HOST:PORT`, for other S3 clients. */
+  readonly address: string;
   putInParts(key: string, content: Uint8Array): Promise<unknown>;
   /** Reads an object without keeping it. Resolves with its size. */
   stream(key: string): Promise<number>;
@@ -23,6 +25,7 @@ export async function openS3(address: string): Promise<S3Client> {
   await eventually(() => createBucket(address));
   await eventually(() => client.write("first", "x"));
   return {
+    address,
     put: (key, content) => client.write(key, content),
     get: (key) => client.file(key).arrayBuffer(),
     putInParts: async (key, content) => {

@@ -26,6 +26,8 @@ export interface StoreDescription {
 export interface Program {
   readonly name: string;
   readonly condaPackage: string;
+  /** Further packages that are installed with it. */
+  readonly condaExtras?: readonly string[];
   readonly versionArgs: readonly string[];
   /** The first group matches the version in the program's output. */
   readonly versionPattern: RegExp;
