@@ -2,6 +2,7 @@
 
 import { type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import type { Client } from "../../client/client.ts";
+import type { ReadResult } from "../../client/types.ts";
 import type { ListEntry } from "../../wire/messages.ts";
 import { failedChange } from "../check/failure.ts";
 import type { Precondition } from "../check/history.ts";
@@ -11,6 +12,8 @@ import type { Call, Ending, Recorder } from "./recorder.ts";
 import type { Violations } from "./violation.ts";
 
 export const DIRECTORY = "/d";
+/** This share of the reads of chunked versions is followed by ranged reads. */
+const RANGED_SHARE = 0.5;
 
 /** What an operation needs in addition to its plan. */
 export interface OperationContext {
@@ -135,10 +138,11 @@ async function applyChange(
 export async function read(operation: PlannedOperation, call: Call, context: OperationContext): Promise<string> {
   const { recorder, known } = context;
   try {
-    const found = await readFile(operation, call, context);
+    const { whole, ...found } = await readFile(operation, call, context);
     if (context.over()) return "";
     recorder.operation(call, { outcome: "ok", ...found });
     if (found.version !== null && call.of === undefined) known.set(call.path, Math.max(found.version, known.get(call.path) ?? 0));
+    if (whole !== undefined && operation.choice < RANGED_SHARE) await readRanges(operation, whole, context);
     return found.version === null ? "nothing" : `version ${found.version}${found.valueId ? ` ${found.valueId}` : ""}`;
   } catch (error) {
     const code = operatingCode(error, context);
@@ -150,7 +154,7 @@ export async function read(operation: PlannedOperation, call: Call, context: Ope
   }
 }
 
-type Found = { readonly version: number | null; readonly valueId: string | null };
+type Found = { readonly version: number | null; readonly valueId: string | null; readonly whole?: ReadResult };
 const NOTHING: Found = { version: null, valueId: null };
 
 async function readFile({ kind, budgetMs }: PlannedOperation, { path, of = 0 }: Call, context: OperationContext): Promise<Found> {
@@ -167,13 +171,38 @@ async function readFile({ kind, budgetMs }: PlannedOperation, { path, of = 0 }: 
     }
     default: {
       const consistency = kind === "get-eventual" ? "eventual" : "strong";
-      const { version, bytes } = await client.read(path, { timeoutMs, version: of, consistency });
+      const whole = await client.read(path, { timeoutMs, version: of, consistency });
+      const { version, bytes } = whole;
       const valueId = contentRead(path, bytes, context);
-      if (path !== COPY) return { version: version.version, valueId };
+      if (path !== COPY) return { version: version.version, valueId, whole };
       // An eventual read may return a version that was never chosen. Another copy then has its number.
       if (consistency === "strong") checkCopy(version.version, valueId, context);
-      return { version: version.version, valueId: null }; // the checker assumes that no two puts write the same value
+      return { version: version.version, valueId: null, whole }; // the checker assumes that no two puts write the same value
     }
+  }
+}
+
+/** I10: reads a range of each chunk of a version that was just read whole, and compares the bytes. Never rejects. */
+async function readRanges({ choice, budgetMs }: PlannedOperation, whole: ReadResult, context: OperationContext): Promise<void> {
+  const { client, violations } = context;
+  const { path, version, bytes } = whole;
+  const { chunkSizeBytes, inlineLimitBytes } = client.map.policy;
+  if (bytes.length <= inlineLimitBytes) return;
+  // Ranges begin in the first quarter of a chunk, where bits are flipped, or shortly before the chunk.
+  const shift = Math.floor((choice / RANGED_SHARE - 0.25) * (chunkSizeBytes / 4));
+  const sizeBytes = 1 + (Math.floor(choice * 1e6) % (chunkSizeBytes / 2));
+  try {
+    for (let at = shift; at < bytes.length && !context.over(); at += chunkSizeBytes) {
+      const range = { start: Math.max(0, at), end: Math.max(0, at) + sizeBytes - 1 };
+      const found = await client.get(path, { timeoutMs: budgetMs, version: version.version, range });
+      if (found.version.operation.random !== version.operation.random) return; // the number belongs to another version now
+      const pieces: Uint8Array[] = [];
+      for await (const piece of found.body) pieces.push(piece);
+      if (!Buffer.concat(pieces).equals(bytes.subarray(range.start, range.end + 1)))
+        violations.found("I10", `bytes ${range.start}-${range.end} of ${path}@${version.version} differ from the whole version`);
+    }
+  } catch (error) {
+    if (operatingCode(error, context) === "CORRUPT" && !context.over()) bug(error, context);
   }
 }
 

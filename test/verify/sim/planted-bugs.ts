@@ -9,6 +9,7 @@ import { IDENTITY_BUGS } from "./planted-identity-bugs.ts";
 import { LOCK_BUGS } from "./planted-lock-bugs.ts";
 import { MEMBERSHIP_BUGS } from "./planted-membership-bugs.ts";
 import { MOUNT_BUGS } from "./planted-mount-bugs.ts";
+import { RANGE_BUGS } from "./planted-range-bugs.ts";
 import { REGISTER_BUGS } from "./planted-register-bugs.ts";
 import { REPAIR_BUGS } from "./planted-repair-bugs.ts";
 import { REPORT_BUGS } from "./planted-report-bugs.ts";
@@ -48,6 +49,7 @@ const BUGS_BY_PART = [
   VERSION_BUGS,
   VOTING_BUGS,
   STRIPE_BUGS,
+  RANGE_BUGS,
   REPORT_BUGS,
   MOUNT_BUGS,
   LOCK_BUGS,

@@ -3,6 +3,7 @@
 import type { PartBug } from "./planted-bug.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
+import { RANGE_PART_BUGS } from "./planted-range-bugs.ts";
 import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
 import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
 
@@ -533,4 +534,5 @@ export const PART_BUGS: readonly PartBug[] = [
   ...LOCK_PART_BUGS,
   ...VOTING_PART_BUGS,
   ...STRIPE_PART_BUGS,
+  ...RANGE_PART_BUGS,
 ];

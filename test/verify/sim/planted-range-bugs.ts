@@ -1,0 +1,36 @@
+/** Mistakes in ranged reads. */
+import type { PartBug, PlantedBug } from "./planted-bug.ts";
+
+const READER = "src/client/chunks/range-read.ts";
+
+export const RANGE_BUGS: readonly PlantedBug[] = [
+  {
+    name: "list-from-unverified-chunk",
+    wrong: "block checksums are derived from a copy that was not verified (I10)",
+    edits: [
+      {
+        file: "src/datanode/chunks/block-reads.ts",
+        find: "if (checksumOf(bytes) !== checksum)",
+        replace: "if (bytes.length < 0)",
+      },
+    ],
+    recipe: "disks",
+    seed: 57_000_000,
+  },
+  {
+    name: "range-from-the-wrong-shard",
+    wrong: "a range that continues in the next data shard is read from the first one again (I10)",
+    edits: [{ file: READER, find: "Math.floor((start + at) / shardBytes)", replace: "Math.floor(start / shardBytes)" }],
+    recipe: "three-shards",
+    seed: 57_000_000,
+  },
+];
+
+export const RANGE_PART_BUGS: readonly PartBug[] = [
+  {
+    name: "blocks-not-verified",
+    wrong: "a reader does not check blocks against their checksums (I10); the simulated network damages no bytes",
+    edits: [{ file: READER, find: "if (blocks && areIntact(blocks))", replace: "if (blocks)" }],
+    test: "test/datanode/ranges.test.ts",
+  },
+];
