@@ -464,8 +464,8 @@ export const PART_BUGS: readonly PartBug[] = [
     edits: [
       {
         file: "src/client/files/amend.ts",
-        find: "if (isArchived(await settledAnew(ports, path, budgetMs), version)) done",
-        replace: "done",
+        find: "isArchived(await settledAnew(ports, path, budgetMs), version) ? amended : again()",
+        replace: "amended",
       },
     ],
     test: "test/datanode/versions.test.ts",
