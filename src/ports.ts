@@ -356,7 +356,8 @@ export interface ChunkRequest {
  */
 export interface BulkClient {
   /**
-   * Stores one chunk durably on the DataNode with this HTTP address. `trace`: see Span.context.
+   * Stores one chunk durably on the DataNode with this HTTP address. `trace`: see Span.context. A writer stores a shard
+   * in the same way, with its `ticket` (P57).
    * @throws QdfsError NODE_UNREACHABLE, NODE_SILENT, STORAGE_FULL, CORRUPT (damaged in transit), BAD_REQUEST
    */
   putChunk(
@@ -367,6 +368,7 @@ export interface BulkClient {
     checksum: string,
     signal?: AbortSignal,
     trace?: string,
+    ticket?: string,
   ): Promise<Receipt>;
   /**
    * Reads a chunk or a range of it. The caller verifies whole chunks.
@@ -439,7 +441,7 @@ export interface OpenChunkCache extends ChunkCache {
 export interface BulkHandler {
   /**
    * Stores the bytes under the chunk's name; durable when it resolves. `body` throws if the sender aborts. Each of its
-   * pieces is valid only until the next one is requested.
+   * pieces is valid only until the next one is requested. A shard has an `owner` only if it comes from a writer.
    * @throws QdfsError CORRUPT (the bytes do not match `checksum`), STORAGE_FULL, BAD_REQUEST
    */
   putChunk(chunk: ChunkId, owner: Path, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt>;

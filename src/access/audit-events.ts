@@ -32,7 +32,7 @@ export function noteAnswer({ note }: Caller, request: RequestBody, answer: Answe
     const change = changeOf(mutate, answer);
     if (change !== undefined) note(change);
   } else if (outcome === "ACCESS_DENIED") {
-    const about = read ?? fetch ?? request.settle ?? request.confirm ?? request.suspect;
+    const about = read ?? fetch ?? request.settle ?? request.confirm ?? request.suspect ?? request.record;
     note({ what: kindOf(request) ?? "unknown", path: about?.path, outcome });
   } else if (fetch || (read && read.want !== Want.BALLOT))
     note({ what: "read", path: (fetch ?? read)?.path, outcome, isRead: true });

@@ -71,7 +71,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   setStorage: {
     roles: ADMINS,
     forLeader: true,
-    command: (request) => (request.dryRun ? undefined : `storage set ${formatCode(request)}`),
+    command: (request) => (request.dryRun ? undefined : `storage set ${formatCode(request)}${directShardsFlag(request)}`),
   },
   enroll: { roles: ["newcomer"], forLeader: true },
   addAccount: { roles: ADMINS, forLeader: true, command: formatTokenCreate },
@@ -142,4 +142,9 @@ export function audited<Name extends CallName, Answer>(
   if (name === "watch" && caller.grant?.role === "supernode") return work(); // SuperNodes watch each other constantly (P31)
   const what = command?.(request);
   return withAuditEvent(caller, what === undefined ? audit?.(request) : { what }, work);
+}
+
+function directShardsFlag({ directShards }: { readonly directShards?: boolean | undefined }): string {
+  if (directShards === undefined) return "";
+  return directShards ? " --direct-shards" : " --no-direct-shards";
 }

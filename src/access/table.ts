@@ -10,6 +10,7 @@ import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook } from "../base/r
 import { shellCommand } from "../base/shell.ts";
 import type { Caller, Clock, Grant } from "../ports.ts";
 import type { Claim, Mutate, RequestBody } from "../wire/messages.ts";
+import { fitsTicket, isShardName } from "../wire/stripe.ts";
 
 export const READERS = ["reader", "writer", "admin", "gateway", "datanode", "supernode"] as const;
 export const WRITERS = ["writer", "admin"] as const;
@@ -49,6 +50,8 @@ const REQUESTS = {
   vouch: READERS, // of shards whose names they know
   needs: DATANODES,
   recheck: DATANODES,
+  inspect: DATANODES,
+  record: WRITERS, // as for storing a chunk
 } as const satisfies Readonly<Record<RequestField | Special, readonly AccessRole[]>>;
 
 export type RequestField = Exclude<keyof RequestBody, "trace">;
@@ -60,7 +63,10 @@ export const LOGIN_ADVICE = "Log in with a token: qdfs login TOKEN. An administr
 
 /** Requests about a chunk. Its owners are registers of files. */
 const CHUNKS = { store: WRITERS, read: READERS } as const;
-/** Only replicas make shards (P44). A shard has no owners: a replica tells its name to those who may read the chunk. */
+/**
+ * Only replicas store shards without a ticket (P44, P57). A shard has no owners: a replica tells its name to those who may read
+ * the chunk.
+ */
 const SHARDS = { store: DATANODES, read: READERS } as const;
 
 const FIELDS = Object.keys(REQUESTS).filter((kind): kind is RequestField => !kind.includes(" "));
@@ -144,6 +150,18 @@ export function checkShard(what: keyof typeof SHARDS, { grant, note }: Caller): 
   throw new QdfsError("ACCESS_DENIED", why);
 }
 
+/**
+ * Checks a request to store a chunk or a shard. A shard that comes with a ticket is a writer's, and needs the same rights as its
+ * chunk. The ticket keeps the writer from storing anything under the names of other shards (P57).
+ * @throws QdfsError ACCESS_DENIED
+ */
+export function checkStore(name: string, owner: Path, ticket: string | undefined, caller: Caller): void {
+  if (ticket !== undefined && !(isShardName(name) && fitsTicket(name, ticket)))
+    throw new QdfsError("ACCESS_DENIED", "the ticket does not fit the name of the shard");
+  if (isShardName(name) && ticket === undefined) checkShard("store", caller);
+  else checkChunk("store", [owner], caller);
+}
+
 /** Undefined: the token has not expired. */
 export function validateExpiry({ name, untilMs = 0 }: Grant, clock: Clock): string | undefined {
   if (untilMs === 0 || clock.wallMs() <= untilMs) return undefined;
@@ -169,8 +187,8 @@ function validateRole(what: string, allowed: readonly AccessRole[], grant: Grant
 }
 
 /** People and services may be limited to some directories. Undefined: the request stays within them. */
-function outside({ mutate, read, fetch, settle, confirm, suspect }: RequestBody, grant: Grant): string | undefined {
-  const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect;
+function outside({ mutate, read, fetch, settle, confirm, suspect, record }: RequestBody, grant: Grant): string | undefined {
+  const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect ?? record;
   const problem = about ? validatePathAccess(grant, about.path) : undefined;
   if (problem !== undefined || !mutate) return problem;
   // Check the claim's paths too, because other clients may finish the move with their own permissions.

@@ -388,6 +388,11 @@ export interface StorageRequest {
    * current setting, initially one hour.
    */
   readonly dropCopiesAfterMs?: number;
+  /**
+   * Whether clients write shards instead of copies. That is faster, but a disk snapshot can lose the files that are written while
+   * it is taken. Default: the current setting, initially false.
+   */
+  readonly directShards?: boolean;
   /** Only say what would change. */
   readonly dryRun?: boolean;
   /** Set the erasure code even if the result reports a risk. */
@@ -404,6 +409,8 @@ export interface StorageScheme {
   /** `zone`, `host` or `disk`: the largest of these of which the cluster has several. */
   readonly domain: string;
   readonly survivesDomains: number;
+  /** True if clients write shards instead of copies. */
+  readonly directShards?: boolean | undefined;
 }
 
 export interface StorageResult {
@@ -425,6 +432,8 @@ export interface StorageStatus {
   readonly waitingBytes: number;
   /** Bytes of chunks that are waiting to be converted from shards back to full copies. */
   readonly restoringBytes: number;
+  /** Bytes of chunks that clients have written as shards, and whose parity is not checked yet. Absent means 0. */
+  readonly uncheckedBytes?: number | undefined;
   /** How many chunks can lose 0, 1, … more shards. */
   readonly spares: readonly number[];
   /** Chunks with fewer than k shards within reach. */

@@ -388,7 +388,12 @@ export class Client implements FileClient {
     validateStorage(storage);
     await this.#ports.holder.refreshAnew();
     requireMembersKnow(this.map, "erasureCoding", "the storage can be set"); // an older SuperNode does not know the call
-    return await command(this.#ports, (server, ticket) => server.setStorage({ ...storage, ticket }));
+    const set = (request: SetStorageRequest): Promise<SetStorageReply> =>
+      command(this.#ports, (server, ticket) => server.setStorage({ ...request, ticket }));
+    // An older SuperNode would ignore the option, and set the code without it.
+    if (storage.directShards && !(await set({ ...storage, dryRun: true })).after.directShards)
+      throw new QdfsError("WRONG_STATE", "the SuperNode does not support direct shards. Upgrade all servers first");
+    return await set(storage);
   }
 
   /** `partitions`: also count the files of each partition. `peers`: also say how quickly the DataNodes answer each other. */

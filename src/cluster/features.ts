@@ -37,6 +37,8 @@ const FEATURES = {
   leases: { scale: "storeLevel", level: 2 },
   /** A put can replace the current version instead of adding one (P49). */
   replacingVersions: { scale: "storeLevel", level: 2 },
+  /** Writers can send shards instead of copies (`Storage.direct_shards`), and stripes can be unchecked (P57). */
+  directShards: { scale: "storeLevel", level: 2 },
 } as const satisfies Record<string, { readonly scale: Scale; readonly level: number }>;
 
 export type Feature = keyof typeof FEATURES;

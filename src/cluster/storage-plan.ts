@@ -12,16 +12,18 @@ import { withFeature } from "./store-level.ts";
 
 export const DROP_COPIES_AFTER_MS_MAX = 365 * 24 * 3_600_000;
 
-type Wish = Pick<SetStorageRequest, "k" | "m" | "dropCopiesAfterMs">;
+type Wish = Pick<SetStorageRequest, "k" | "m" | "dropCopiesAfterMs" | "directShards">;
 
 /** @throws QdfsError with this code */
-export function validateStorage({ k, m, dropCopiesAfterMs }: Wish, code: "BAD_REQUEST" | "BAD_USAGE" = "BAD_REQUEST"): void {
+export function validateStorage(wish: Wish, code: "BAD_REQUEST" | "BAD_USAGE" = "BAD_REQUEST"): void {
+  const { k, m, dropCopiesAfterMs, directShards } = wish;
   const isCopies = k === 0 && m === 0;
   if (!isCopies && !(Number.isInteger(k) && Number.isInteger(m) && isCode({ k, m })))
     throw new QdfsError(
       code,
       `${k}+${m} is not an erasure code: it needs 2 to ${DATA_SHARDS_MAX} data shards, and 1 to ${PARITY_SHARDS_MAX} parity shards`,
     );
+  if (isCopies && directShards) throw new QdfsError(code, "direct shards need an erasure code, such as 4+2");
   if (dropCopiesAfterMs === undefined) return;
   if (isCopies) throw new QdfsError(code, "without a code, no copies are dropped: leave out the time for that");
   if (!Number.isInteger(dropCopiesAfterMs) || dropCopiesAfterMs < 0 || dropCopiesAfterMs > DROP_COPIES_AFTER_MS_MAX)
@@ -36,11 +38,17 @@ export function withStorage(map: ClusterMap, wish: Wish): ClusterMap {
   validateStorage(wish);
   const { k, m, dropCopiesAfterMs = map.storage?.dropCopiesAfterMs ?? DROP_COPIES_AFTER_MS } = wish;
   if (k === 0) return map.storage ? { ...map, storage: null } : map;
-  if (map.storage && isSameCode(wish, map.storage)) return { ...map, storage: { ...map.storage, dropCopiesAfterMs } };
+  // The field stays absent until the option is first used, because only then can writers' stripes exist (P58).
+  const before = map.storage?.directShards;
+  const isUsed = wish.directShards === true || before !== undefined;
+  const settings = { dropCopiesAfterMs, ...(isUsed && { directShards: wish.directShards ?? before === true }) };
+  const feature = isUsed ? "directShards" : "erasureCoding";
+  if (map.storage && isSameCode(wish, map.storage))
+    return { ...withFeature(map, feature), storage: { ...map.storage, ...settings } };
   const why = map.partitions.length === 0 ? map.waitingFor : whyCodeDoesNotFit(map, wish);
   if (why !== undefined)
     throw new QdfsError("CLUSTER_WAITING", `${why}; nothing was changed`, { need: k + m, got: fillablePlaces(map, wish) });
-  return withHolders({ ...withFeature(map, "erasureCoding"), storage: { k, m, dropCopiesAfterMs, holders: [] } });
+  return withHolders({ ...withFeature(map, feature), storage: { k, m, ...settings, holders: [] } });
 }
 
 /**
@@ -69,12 +77,13 @@ export function requireCodeFits(before: ClusterMap, after: ClusterMap, what: str
  */
 export function schemeOf(map: ClusterMap): StorageScheme {
   const { n } = map.policy;
-  const { k = 0, m = 0, dropCopiesAfterMs = 0 } = map.storage ?? {};
+  const { k = 0, m = 0, dropCopiesAfterMs = 0, directShards = false } = map.storage ?? {};
   const domain = largestDomain(map, 2);
   const survives = (kind: Domain): number =>
     Math.max(0, Math.min(n - 1, countDomains(map, kind) - 1, map.storage ? stripesSurvive(map, kind) : n));
   const space = k === 0 ? n : (k + m) / k;
-  return { k, m, dropCopiesAfterMs, space, survivesDisks: survives("disk"), domain, survivesDomains: survives(domain) };
+  const survival = { survivesDisks: survives("disk"), domain, survivesDomains: survives(domain) };
+  return { k, m, dropCopiesAfterMs, space, ...survival, ...(directShards && { directShards }) };
 }
 
 /** How many domains may be lost, whichever they are, so that all stripes keep k shards at their holders. */

@@ -29,6 +29,15 @@ export function codeFor({ storage, policy }: ClusterMap, sizeBytes: number): Cod
   return sizeBytes >= storage.k * Math.min(SHARD_BYTES_MIN, policy.chunkSizeBytes / SHARDS_PER_CHUNK_MAX) ? storage : undefined;
 }
 
+/** A writer waits for all its shards, so smaller ones than this would make a put slower than one of copies. */
+const DIRECT_SHARD_BYTES_MIN = 512 * KIB;
+
+/** The code with which a writer encodes a chunk of this size itself (P57). Undefined: it sends copies. */
+export function directCodeFor(map: ClusterMap, sizeBytes: number): Code | undefined {
+  const code = map.storage?.directShards ? codeFor(map, sizeBytes) : undefined;
+  return code && sizeBytes >= Math.min(code.k * DIRECT_SHARD_BYTES_MIN, map.policy.chunkSizeBytes) ? code : undefined;
+}
+
 export function isSameCode(a: Code, b: Code | null | undefined): boolean {
   return a.k === b?.k && a.m === b.m;
 }
@@ -81,10 +90,12 @@ export function roomToKeepBytes(usedBytes: number): number {
 }
 
 /** Describes the remaining work of converting between copies and erasure-coded stripes. */
-export function formatStorageWork({ waitingBytes, restoringBytes, moving, current, waitsFor }: StorageStatus): string {
+export function formatStorageWork(status: StorageStatus): string {
+  const { waitingBytes, restoringBytes, uncheckedBytes = 0, moving, current, waitsFor } = status;
   const work = [
     ...(restoringBytes > 0 ? [`${formatSize(restoringBytes)} to become copies again`] : []),
     ...(waitingBytes > 0 ? [`${formatSize(waitingBytes)} to be coded, or to lose their copies`] : []),
+    ...(uncheckedBytes > 0 ? [`${formatSize(uncheckedBytes)} with unchecked parity`] : []),
     ...(moving > 0 ? [`shards of ${formatMany(moving, "chunk")} to be moved or rebuilt`] : []),
   ];
   if (work.length > 0) return work.join("; ");

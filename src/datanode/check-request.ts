@@ -36,6 +36,7 @@ import {
   type Policy,
   type Put,
   type Recheck,
+  type RecordStripe,
   type Release,
   type Request,
   type SetAttributes,
@@ -43,7 +44,7 @@ import {
   type Take,
   type Version,
 } from "../wire/messages.ts";
-import { isShardName } from "../wire/stripe.ts";
+import { digestOfTicket, isShardName, isValidStripe } from "../wire/stripe.ts";
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
 const ID = /^[0-9a-f]{16}$/;
@@ -101,12 +102,17 @@ export function checkConfirm({ path, indexes, from, stripes }: Confirm): void {
   if (indexes.length > CHUNKS_MAX) throw bad(`${indexes.length} chunks to confirm, but a version has at most ${CHUNKS_MAX}`);
 }
 
+/** @throws QdfsError BAD_REQUEST */
+export function checkChunkId(chunk: string): void {
+  if (!CHUNK_ID.test(chunk)) throw bad("a chunk name must consist of its upload and its index");
+}
+
 /** Checks the chunks to fetch. Their names become file names. @throws QdfsError BAD_PATH, BAD_REQUEST */
 export function checkTake({ chunks }: Take): void {
   if (chunks.length > TAKE_CHUNKS_MAX)
     throw bad(`${chunks.length} chunks to fetch, but at most ${TAKE_CHUNKS_MAX} are allowed at a time`);
   for (const { chunk, owner, checksum } of chunks) {
-    if (!CHUNK_ID.test(chunk)) throw bad("a chunk name must consist of its upload and its index");
+    checkChunkId(chunk);
     if (!CHECKSUM.test(checksum)) throw bad("a checksum must be xxh3: and 16 hex digits");
     checkedName(owner);
   }
@@ -118,9 +124,17 @@ export function checkShards(shards: readonly string[], most: number = SHARDS_ASK
   if (!shards.every(isShardName)) throw bad("a shard's name must consist of its chunk, a digest and a checksum");
 }
 
+/** @throws QdfsError BAD_PATH, BAD_REQUEST */
+export function checkRecord({ path, stripe, ticket }: RecordStripe): void {
+  checkedName(path);
+  if (!isValidStripe(stripe)) throw bad("the stripe is malformed");
+  if (digestOfTicket(ticket) !== stripe.digest) throw bad("the ticket does not fit the stripe");
+}
+
 /** @throws QdfsError BAD_REQUEST */
-export function checkRecheck({ chunks, shards }: Recheck): void {
+export function checkRecheck({ chunks: suspects, shards, copies = [] }: Recheck): void {
   checkShards(shards);
+  const chunks = [...suspects, ...copies];
   if (chunks.length > SHARDS_ASKED_MAX || !chunks.every((chunk) => CHUNK_ID.test(chunk)))
     throw bad(`a hint can name at most ${SHARDS_ASKED_MAX} chunks, each by its upload and its index`);
 }

@@ -2,9 +2,10 @@
 
 import { changeIn, fieldOf, kindOf, type RequestField } from "../access/table.ts";
 import { AssertionFailed, assert, messageOf, QdfsError } from "../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../base/ids.ts";
+import { type ChunkId, type NodeNumber, nodeName, type Path } from "../base/ids.ts";
 import { checkedName, isWritableWhenFull } from "../base/register-name.ts";
 import { checkedTraceparent } from "../base/trace-context.ts";
+import { chunkPartitionOf } from "../cluster/map.ts";
 import { isBehind } from "../cluster/stale.ts";
 import { CEILING_STEP, OPERATION_BUDGET_MS } from "../limits.ts";
 import type { Caller, Clock, Runtime, Step, Tracer } from "../ports.ts";
@@ -23,9 +24,11 @@ import {
 import {
   authored,
   checkAccept,
+  checkChunkId,
   checkConfirm,
   checkMutate,
   checkRecheck,
+  checkRecord,
   checkRelease,
   checkShards,
   checkTake,
@@ -181,6 +184,10 @@ export class Dispatcher {
     const checkConfiguration = ({ path }: { readonly path: Path }, body: Body): void => {
       maps.check(path, body.configuration);
     };
+    const checkChunkConfiguration = ({ chunk }: { readonly chunk: ChunkId }, body: Body): void => {
+      checkChunkId(chunk);
+      maps.checkPartition(chunkPartitionOf(maps.map, chunk), body.configuration);
+    };
     // P5: only ballots of the adopted configuration are allowed, also from our own coordinator.
     const checkBallot = ({ path, ballot }: Prepare | Accept): void => {
       maps.check(path, ballot.configuration);
@@ -296,6 +303,17 @@ export class Dispatcher {
           parts.stripes.recheck(recheck);
           reply({ noted: {} });
         },
+      },
+      inspect: {
+        admit: checkChunkConfiguration,
+        run: ({ chunk }, reply) => reply({ inspected: parts.stripes.writers.inspect(chunk) }),
+      },
+      record: {
+        admit: (record, body) => {
+          checkRecord(record);
+          checkChunkConfiguration(record, body);
+        },
+        run: (record, reply) => this.#answerLater(parts.stripes.writers.record(record), () => reply({ noted: {} }), reply),
       },
       release: {
         run: (release, reply) => {

@@ -15,12 +15,15 @@ export interface EncodedStripe {
 export interface EncodeOptions {
   /** Provides the memory for parity and for padded data shards. The default is new memory. */
   readonly allocate?: AllocateBytes;
+  /** The stripe's digest and the chunk's checksum, if they need not be computed. */
+  readonly digest?: string;
+  readonly checksum?: string;
 }
 
 export function encodeStripe(
   bytes: Uint8Array,
   { k, m }: Pick<Stripe, "k" | "m">,
-  { allocate = newBytes }: EncodeOptions = {},
+  { allocate = newBytes, digest = sha256(bytes), checksum = checksumOf(bytes) }: EncodeOptions = {},
 ): EncodedStripe {
   const sizeBytes = bytes.length;
   const shardBytes = shardBytesOf({ k, sizeBytes });
@@ -35,5 +38,5 @@ export function encodeStripe(
   encodeParity(data, parity);
   const shards = [...data, ...parity];
   const [checksums, holders] = [shards.map(checksumOf), shards.map(() => NO_HOLDER)];
-  return { stripe: { k, m, sizeBytes, checksum: checksumOf(bytes), digest: sha256(bytes), checksums, holders }, shards };
+  return { stripe: { k, m, sizeBytes, checksum, digest, checksums, holders }, shards };
 }

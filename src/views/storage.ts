@@ -5,8 +5,11 @@ import { formatCopies, formatCount, formatDuration, formatMany, formatSize } fro
 import { DOWN_NODE_LIMIT, DROP_COPIES_AFTER_MS, formatCode, formatStorageWork, thinStripes } from "../cluster/storage.ts";
 import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/messages.ts";
 
+export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity afterwards";
+
 export function schemeRow(scheme: StorageScheme): object {
-  return { code: formatCode(scheme), ...scheme, dropCopiesAfterMs: scheme.k === 0 ? null : scheme.dropCopiesAfterMs };
+  const { k, dropCopiesAfterMs, directShards = false } = scheme;
+  return { code: formatCode(scheme), ...scheme, dropCopiesAfterMs: k === 0 ? null : dropCopiesAfterMs, directShards };
 }
 
 /** As in `4+2: large files take 1.5 times their size, and survive the loss of 2 disks or 1 host`. */
@@ -55,6 +58,10 @@ export function formatStoragePlan(
     `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
     formatDropTime(after),
     ...(dropCopiesAfterMs < DROP_COPIES_AFTER_MS ? [`less than an hour weakens snapshots: ${weaker}`] : []),
+    ...(after.directShards
+      ? [DIRECT_SHARDS, "direct shards weaken snapshots: a snapshot can lose the files that are written while it is taken"]
+      : []),
+    ...(before.directShards && !after.directShards ? ["clients write copies again"] : []),
     DOWN_NODE_LIMIT,
   ];
 }

@@ -258,6 +258,8 @@ export interface RequestBody {
   readonly needs?: Needs | null;
   readonly recheck?: Recheck | null;
   readonly blocks?: ReadBlocks | null;
+  readonly record?: RecordStripe | null;
+  readonly inspect?: Inspect | null;
   /**
    * Where the request belongs in a trace: a `traceparent` (W3C Trace Context). Only sent with traced operations. Callers may send
    * anything.
@@ -623,12 +625,38 @@ export interface Stripe {
   readonly sizeBytes: number;
   /** of the chunk */
   readonly checksum: string;
-  /** the SHA-256 of the chunk, in hex */
+  /** the SHA-256 of the chunk, in hex. If a writer has made the shards: that of its ticket (P57) */
   readonly digest: string;
   /** of the shards, by place */
   readonly checksums: readonly string[];
   /** the node that has vouched for each shard; 0: the place is empty */
   readonly holders: readonly NodeNumber[];
+  /** a writer has made the shards, and this replica has not finished its check (P58) */
+  readonly unchecked?: boolean;
+  /** a writer has made the shards, and a replica has found them right: the chunk's SHA-256 */
+  readonly chunkDigest?: string;
+}
+
+/** Asks another replica how it stores a chunk, for whichever file (P58). */
+export interface Inspect {
+  readonly chunk: string;
+}
+
+export interface Inspected {
+  /** it has a copy or a stripe that is not known to be damaged */
+  readonly held: boolean;
+  /** absent if it has only a copy */
+  readonly stripe: Stripe | null;
+}
+
+/** A writer has stored all shards of a new chunk, and sends their stripe instead of the bytes (P57). The answer is Noted. */
+export interface RecordStripe {
+  readonly chunk: string;
+  /** the register that owns the chunk */
+  readonly path: Path;
+  readonly stripe: Stripe;
+  /** 64 hex digits; the stripe's digest is the SHA-256 of these 32 bytes */
+  readonly ticket: string;
 }
 
 export interface RecordedStripe {
@@ -675,6 +703,8 @@ export interface Recheck {
   readonly chunks: readonly string[];
   /** to a holder: these may not be needed any more */
   readonly shards: readonly string[];
+  /** to a replica with a writer's stripe of these chunks: the sender has a copy (P58) */
+  readonly copies?: readonly string[];
 }
 
 /**
@@ -742,6 +772,7 @@ export interface AnswerBody {
   readonly vouched?: Vouched | null;
   readonly needed?: Needed | null;
   readonly blocks?: Blocks | null;
+  readonly inspected?: Inspected | null;
 }
 
 export interface Answer extends AnswerBody {
@@ -1115,6 +1146,8 @@ export interface Storage {
   readonly dropCopiesAfterMs: number;
   /** who should hold the shards: k+m for each partition, in order; 0: the place waits */
   readonly holders: readonly NodeNumber[];
+  /** writers send shards instead of copies (P57). False: they did earlier; absent: they never did */
+  readonly directShards?: boolean;
 }
 
 export interface SetStorageRequest {
@@ -1129,6 +1162,8 @@ export interface SetStorageRequest {
   readonly acceptRisk?: boolean;
   /** as in LeaveRequest */
   readonly ticket?: string;
+  /** whether writers send shards instead of copies; if absent, the current value stays */
+  readonly directShards?: boolean;
 }
 
 export interface SetStorageReply {
@@ -1161,6 +1196,8 @@ export interface StorageScheme {
   /** zone | host | disk: the largest of these of which the cluster has several */
   readonly domain: string;
   readonly survivesDomains: number;
+  /** writers send shards instead of copies */
+  readonly directShards?: boolean;
 }
 
 /**
@@ -1199,6 +1236,8 @@ export interface StorageReport {
   readonly stale?: boolean;
   /** it is looking for shards that nobody needs, or is about to */
   readonly collecting?: boolean;
+  /** of coded_bytes, chunks whose shards a writer has made, and that wait for the check (P58) */
+  readonly uncheckedBytes?: number;
 }
 
 /**
@@ -1231,6 +1270,8 @@ export interface StorageStatus {
   readonly settled: boolean;
   /** of the oldest report */
   readonly ageMs: number;
+  /** as in StorageReport */
+  readonly uncheckedBytes?: number;
 }
 
 /** A SuperNode of the cluster. Like a DataNode, it is identified by its disk. */
@@ -2497,6 +2538,9 @@ export interface Messages {
   readonly Moving: Moving;
   readonly ChunkAt: ChunkAt;
   readonly Stripe: Stripe;
+  readonly Inspect: Inspect;
+  readonly Inspected: Inspected;
+  readonly RecordStripe: RecordStripe;
   readonly RecordedStripe: RecordedStripe;
   readonly Vouch: Vouch;
   readonly Vouched: Vouched;

@@ -138,6 +138,11 @@ export class MemoryCluster {
     );
   }
 
+  /** The ports of a client that sends its own requests. It may write only the file /liar. */
+  rawClient(name: string) {
+    return this.#cluster.startRawClient(name);
+  }
+
   /** Advances time until the promise has settled. */
   async until<T>(promise: Promise<T>): Promise<T> {
     return await this.runtime.until(promise, 120_000);

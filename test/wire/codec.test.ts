@@ -23,6 +23,7 @@ const MAY_BE_ABSENT = new Set([
   "ClusterMap.storage",
   "HeartbeatRequest.health",
   "HeartbeatRequest.storage",
+  "Inspected.stripe",
   "ConfirmReply.map",
   "Copy.facts",
   "Copy.move",

@@ -6,7 +6,14 @@ import { isSettled, stored } from "../../client/admin/goals.ts";
 import type { Client } from "../../client/connect.ts";
 import { formatCode } from "../../cluster/storage.ts";
 import { fittingCode, schemeOf } from "../../cluster/storage-plan.ts";
-import { formatDropTime, formatScheme, formatStoragePlan, formatStorageStatus, schemeRow } from "../../views/storage.ts";
+import {
+  DIRECT_SHARDS,
+  formatDropTime,
+  formatScheme,
+  formatStoragePlan,
+  formatStorageStatus,
+  schemeRow,
+} from "../../views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { CommandGroup } from "../entry/verb.ts";
@@ -51,12 +58,17 @@ class StorageShowCommand extends ClientCommand {
     const words = [
       formatScheme(scheme),
       ...(scheme.k === 0 ? [] : [formatDropTime(scheme)]),
+      ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status.storage),
       ...(fitting
         ? [`${formatCode(fitting)} would fit this cluster: ${shellCommand`qdfs storage set ${formatCode(fitting)} --dry-run`}`]
         : []),
     ];
-    const fields = { settled: isSettled(status), status: status.storage ?? null, fits: fitting ? formatCode(fitting) : null };
+    const fields = {
+      settled: isSettled(status),
+      status: status.storage ? { uncheckedBytes: 0, ...status.storage } : null,
+      fits: fitting ? formatCode(fitting) : null,
+    };
     output.row({ ...schemeRow(scheme), ...fields }, words.join("\n"));
   }
 }
@@ -75,6 +87,9 @@ class StorageSetCommand extends ClientCommand {
       would share a host or a zone. One that survives fewer disk failures than copies do, or fewer than M, needs --accept-risk.
       Copies are refused if there is not enough space for them.
 
+      With --direct-shards, clients encode large files themselves and write no copies, so a put with 4+2 writes a third as much.
+      The DataNodes check the parity afterwards. A disk snapshot can lose the files that are written while it is taken.
+
       The DataNodes convert the files in the background, and the files stay readable and writable. --until-done (or --wait without
       a value) returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
       --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
@@ -82,6 +97,7 @@ class StorageSetCommand extends ClientCommand {
     examples: [
       ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
       ["Use half the space, with six DataNodes or more", "$0 storage set 4+2"],
+      ["Write large files as shards from the start", "$0 storage set 4+2 --direct-shards"],
       ["Return to copies, and wait for the conversion", "$0 storage set copies --until-done"],
     ],
   });
@@ -91,6 +107,7 @@ class StorageSetCommand extends ClientCommand {
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show what would change, and change nothing" });
   readonly acceptRisk = storageOptions.acceptRisk();
   readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
+  readonly directShards = storageOptions.directShards();
   readonly untilDone = untilDoneFlag();
 
   protected override readonly mutates = true;

@@ -99,6 +99,7 @@ export class UpCommand extends GatewayCommand {
     description: "CODE copies, or an erasure code as in 4+2 (default: unchanged, initially copies; see `qdfs help storage`)",
   });
   readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
+  readonly directShards = storageOptions.directShards();
   readonly acceptRisk = storageOptions.acceptRisk();
   readonly scrubPeriod = scrubPeriodOption();
   readonly adaptiveCalm = Option.String("--adaptive-calm", { description: "DURATION see `qdfs help supernode`" });

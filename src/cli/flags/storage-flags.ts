@@ -12,6 +12,11 @@ export const storageOptions = {
       description:
         "AGE keep copies this long after erasure coding; a shorter time makes disk snapshots less safe (default: unchanged, initially 1h)",
     }),
+  directShards: () =>
+    Option.Boolean("--direct-shards", {
+      description:
+        "clients write shards instead of copies, which is faster but weakens disk snapshots; --no-direct-shards ends that (default: unchanged, initially off)",
+    }),
   acceptRisk: () =>
     Option.Boolean("--accept-risk", false, {
       description: "accept an erasure code that tolerates fewer disk failures than copies do, or fewer than its parity shards",
@@ -20,6 +25,7 @@ export const storageOptions = {
 
 export interface StorageFlags {
   readonly dropCopiesAfter: string | undefined;
+  readonly directShards?: boolean | undefined;
   readonly acceptRisk: boolean;
 }
 
@@ -48,9 +54,14 @@ export function parseCode(text: string): Code {
 }
 
 /** @throws QdfsError BAD_USAGE */
-export function storageOf(code: string, { dropCopiesAfter, acceptRisk }: StorageFlags): SetStorageRequest {
+export function storageOf(code: string, { dropCopiesAfter, directShards, acceptRisk }: StorageFlags): SetStorageRequest {
   const dropCopiesAfterMs = dropCopiesAfter === undefined ? undefined : parseDuration(dropCopiesAfter);
-  const request = { ...parseCode(code), acceptRisk, ...(dropCopiesAfterMs !== undefined && { dropCopiesAfterMs }) };
+  const request = {
+    ...parseCode(code),
+    acceptRisk,
+    ...(dropCopiesAfterMs !== undefined && { dropCopiesAfterMs }),
+    ...(directShards !== undefined && { directShards }),
+  };
   validateStorage(request, "BAD_USAGE");
   return request;
 }
@@ -61,6 +72,8 @@ export function storageFor(
   nodes: number,
 ): SetStorageRequest | undefined {
   if (flags.storage === undefined) {
+    if (flags.directShards !== undefined)
+      throw new QdfsError("BAD_USAGE", "--direct-shards and --no-direct-shards need --storage, as in --storage 4+2");
     if (flags.dropCopiesAfter === undefined && !flags.acceptRisk) return undefined;
     throw new QdfsError("BAD_USAGE", "--drop-copies-after and --accept-risk need --storage, as in --storage 4+2");
   }

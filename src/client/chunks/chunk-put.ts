@@ -25,8 +25,11 @@ export interface ChunkToPut {
   readonly retryTimeoutMs: number;
 }
 
+/** A chunk that is being stored, as copies or as shards (direct-put.ts). `ChunkPut` documents the members. */
+export type StoringChunk = Pick<ChunkPut, "durable" | "ended" | "isDurable" | "ageMs" | "abandon">;
+
 /** Aborts late copies of chunks that are already durable. Repair brings these copies to the slow replicas later. */
-export function abandonStragglers(puts: Iterable<ChunkPut>): void {
+export function abandonStragglers(puts: Iterable<StoringChunk>): void {
   for (const put of puts) if (put.isDurable && put.ageMs >= CHUNK_STRAGGLE_MS) put.abandon();
 }
 

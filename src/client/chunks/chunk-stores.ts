@@ -5,9 +5,10 @@ import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/i
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import { readStripe } from "../../erasure/read-stripe.ts";
+import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
-import { NodeState, type Stripe } from "../../wire/messages.ts";
+import { type Configuration, NodeState, type RecordStripe, type Stripe } from "../../wire/messages.ts";
 import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
@@ -60,7 +61,7 @@ export class ChunkStores {
     return stores;
   }
 
-  /** Stores one chunk durably on one node; rejects as BulkClient.putChunk does. */
+  /** Stores one chunk, or with a `ticket` one shard, durably on one node; rejects as BulkClient.putChunk does. */
   async put(
     node: NodeNumber,
     chunk: ChunkId,
@@ -68,10 +69,11 @@ export class ChunkStores {
     bytes: Uint8Array,
     checksum: string,
     signal: AbortSignal,
+    ticket?: string,
   ): Promise<Receipt> {
     const copying = this.#counted(node, signal, () =>
-      this.#traced("send chunk", node, chunk, (trace) =>
-        this.#bulk.putChunk(this.#peers.http(node), chunk, owner, bytes, checksum, signal, trace),
+      this.#traced(ticket === undefined ? "send chunk" : "send shard", node, chunk, (trace) =>
+        this.#bulk.putChunk(this.#peers.http(node), chunk, owner, bytes, checksum, signal, trace, ticket),
       ),
     );
     this.#copies.add(copying);
@@ -79,10 +81,26 @@ export class ChunkStores {
       return await copying;
     } catch (error) {
       // The node may have restarted at another address. The next try then uses it.
-      if (codeOf(error) === "NODE_UNREACHABLE") void this.#holder.refresh();
+      if (codeOf(error) === "NODE_UNREACHABLE" || codeOf(error) === "CONFIGURATION_STALE") void this.#holder.refresh();
       throw error;
     } finally {
       this.#copies.delete(copying);
+    }
+  }
+
+  /** Gives a replica the stripe of a chunk instead of its bytes (P57). Resolves with whether the replica has it on disk. */
+  async record(node: NodeNumber, configuration: Configuration, record: RecordStripe): Promise<boolean> {
+    const recording = this.#peers.call(node, configuration, { record }, CONTROL_CALL_MS);
+    this.#copies.add(recording);
+    try {
+      return Boolean((await recording).noted);
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      if (codeOf(error) === "CONFIGURATION_STALE") void this.#holder.refresh();
+      this.#runtime.log.debug("a stripe was not recorded", { node, chunk: record.chunk, why: messageOf(error) });
+      return false;
+    } finally {
+      this.#copies.delete(recording);
     }
   }
 
@@ -138,7 +156,7 @@ export class ChunkStores {
       signal,
       fetch: (place, allocate, signal) =>
         this.#getShard(holderOf(place), shardName(chunk, stripe, place), hedgeMs, signal, allocate),
-      isDoubtful: (place) => this.lags(holderOf(place)) || this.#hasFailed(holderOf(place)),
+      isDoubtful: (place) => this.isDoubtful(holderOf(place)),
       onBad: (place) => {
         this.report(holderOf(place), shardName(chunk, stripe, place));
         this.report(replica, chunk); // a holder that has never heard of the shard tells nobody
@@ -216,6 +234,11 @@ export class ChunkStores {
   lags(node: NodeNumber): boolean {
     if (nodeOf(this.#holder.map, node).state === NodeState.DOWN) return true;
     return this.#runtime.clock.monotonicMs() < this.#of(node).lagsUntilMs;
+  }
+
+  /** Whether the node is down, or has recently been slow or failed a transfer. */
+  isDoubtful(node: NodeNumber): boolean {
+    return this.lags(node) || this.#hasFailed(node);
   }
 
   #hasFailed(node: NodeNumber): boolean {

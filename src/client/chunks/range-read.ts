@@ -98,6 +98,8 @@ async function readPiece(
   if (answer instanceof Uint8Array) return target.set(answer);
   if (!isValidStripe(answer) || answer.sizeBytes !== wanted.sizeBytes || answer.checksum !== wanted.checksum)
     throw new QdfsError("CORRUPT", "the stripe does not match the file's head");
+  // Only the whole chunk shows whether a writer's shards match the file's head (P58).
+  if (answer.unchecked) throw new QdfsError("WRONG_STATE", "the shards of the chunk are not checked yet");
   await new StripeRanges(ports, wanted.chunk, answer, node).fill(start, target);
 }
 

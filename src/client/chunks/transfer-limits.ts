@@ -12,6 +12,7 @@ export const SLOTS_PER_CHUNK = 4;
 const CHUNKS_AHEAD_MAX = 16;
 /** How much memory of finished downloads is pooled for reuse. */
 const DOWNLOAD_KEPT_BYTES_MAX = 32 * MIB;
+const PARITY_KEPT_BYTES_MAX = 16 * MIB;
 
 /** The concurrency and memory limits that all transfers of a client share, including a gateway's transfers for its S3 users. */
 export class TransferLimits {
@@ -19,6 +20,8 @@ export class TransferLimits {
   readonly sending = new Semaphore(CHUNKS_SENT_MAX * SLOTS_PER_CHUNK);
   readonly readAhead = new Semaphore(CHUNKS_AHEAD_MAX);
   readonly downloadBuffers = new BufferPool(DOWNLOAD_KEPT_BYTES_MAX);
+  /** Memory for the parity of chunks that are written as shards. `sending` limits how much of it is in use. */
+  readonly parityBuffers = new BufferPool(PARITY_KEPT_BYTES_MAX);
   readonly memory: UploadMemory;
 
   constructor(timers: Timers) {

@@ -9,7 +9,7 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import { CHUNK_STRAGGLE_MS, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../limits.ts";
 import type { Timers } from "../../ports.ts";
-import { abandonStragglers, type ChunkPut } from "./chunk-put.ts";
+import { abandonStragglers, type StoringChunk } from "./chunk-put.ts";
 
 export class UploadMemory {
   readonly #buffers = new BufferPool(UPLOAD_BYTES_MAX);
@@ -18,7 +18,7 @@ export class UploadMemory {
   readonly #reserved = new WeakSet<Uint8Array>();
   readonly #timers: Timers;
   /** Chunks that are still being copied. */
-  readonly #puts = new Set<ChunkPut>();
+  readonly #puts = new Set<StoringChunk>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -66,7 +66,7 @@ export class UploadMemory {
   }
 
   /** Tracks a chunk whose transfers are still reading its buffer, so that `wait` can abort them to free memory. */
-  lend(put: ChunkPut): void {
+  lend(put: StoringChunk): void {
     this.#puts.add(put);
     void put.ended.then(() => this.#puts.delete(put));
   }

@@ -18,9 +18,10 @@ import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
 import { ChunkChooser } from "./chunk-chooser.ts";
 import { ChunkFiller } from "./chunk-filler.ts";
-import { abandonStragglers, ChunkPut, type ChunkToPut } from "./chunk-put.ts";
+import { abandonStragglers, ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
 import type { ChunkStores, Comparison } from "./chunk-stores.ts";
 import { ContentReader } from "./content-reader.ts";
+import { DirectPut, shardTargetOf } from "./direct-put.ts";
 import { SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
 
 export interface UploadPorts {
@@ -103,15 +104,15 @@ export function chunkSizeFor(sizeBytes: number, policyBytes: number): number {
 }
 
 /**
- * Starts sending a chunk to its replicas as soon as the client's limits allow. The bytes must not change until the put has
- * `ended`. `check` is called after the wait, and throws if the upload has been cancelled.
+ * Starts sending a chunk, as copies or as shards, as soon as the client's limits allow. The bytes must not change until
+ * the put has `ended`. `check` is called after the wait, and throws if the upload has been cancelled.
  */
 export async function sendChunk(
   { stores, limits, holder, runtime }: UploadPorts,
   chunk: Omit<ChunkToPut, "configuration" | "retryTimeoutMs">,
   chunkSizeBytes: number,
   check: () => void,
-): Promise<ChunkPut> {
+): Promise<StoringChunk> {
   const configuration = await holder.configurationOfChunk(chunk.chunk);
   const slots = Math.ceil((SLOTS_PER_CHUNK * chunk.bytes.length) / chunkSizeBytes);
   const sent = () => limits.sending.give(slots);
@@ -122,7 +123,12 @@ export async function sendChunk(
     sent();
     throw error;
   }
-  const put = new ChunkPut(stores, runtime, { ...chunk, configuration, retryTimeoutMs: holder.retryTimeoutMs });
+  const toPut = { ...chunk, configuration, retryTimeoutMs: holder.retryTimeoutMs };
+  const target = shardTargetOf(holder.map, stores, toPut);
+  const put =
+    target === undefined
+      ? new ChunkPut(stores, runtime, toPut)
+      : new DirectPut({ stores, runtime, buffers: limits.parityBuffers }, toPut, target);
   put.durable.then(sent, sent);
   limits.memory.lend(put);
   return put;
@@ -139,7 +145,7 @@ class Uploading {
   readonly #owner: Path;
   readonly #events: EventQueue<Event>;
   /** Chunks that are still being copied, oldest first. */
-  readonly #puts = new Set<ChunkPut>();
+  readonly #puts = new Set<StoringChunk>();
   /** Buffers that this upload has to give back. */
   readonly #taken = new Set<Uint8Array>();
   readonly #durable: Promise<void>[] = [];

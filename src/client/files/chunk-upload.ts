@@ -14,7 +14,7 @@ import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, UPLOAD_KEPT
 import { chunkId, extentsOf, type NamedChunk, ZEROS_INDEX } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
 import { checkedOptions } from "../check-options.ts";
-import type { ChunkPut } from "../chunks/chunk-put.ts";
+import type { StoringChunk } from "../chunks/chunk-put.ts";
 import type { DownloadPorts } from "../chunks/download.ts";
 import { sendChunk } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
@@ -41,7 +41,7 @@ export class ChunkUpload {
   readonly #filling = new Semaphore(1);
   readonly #whole = new WholeChecksum();
   /** Chunks that are not durable yet. */
-  readonly #sending = new Set<ChunkPut>();
+  readonly #sending = new Set<StoringChunk>();
   /** The register (an internal file) that owns the chunks stored long before the commit. Undefined until it is created. */
   #register: Path | undefined;
   #begun: { readonly register: Promise<Path>; readonly atMs: number } | undefined;
@@ -181,7 +181,7 @@ export class ChunkUpload {
   /** Resolves when the chunk is durable. Gives the buffer back when the last copy has ended. */
   async #send(index: number, chunk: NamedChunk, bytes: Uint8Array, isEarly: boolean): Promise<void> {
     const { limits, holder } = this.#ports;
-    let put: ChunkPut;
+    let put: StoringChunk;
     try {
       const owner = isEarly ? await this.#earlyOwner() : this.#path;
       const what = `chunk ${index} of ${this.#path}`;

@@ -90,15 +90,20 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return this.#arriving.has(chunk);
   }
 
+  /** Call this before a chunk is stored, as a copy or as a writer's stripe. */
+  expect(wanted: OwnedChunk): Promise<void> {
+    this.transfers += 1;
+    this.#onArrival(wanted);
+    return this.stays(wanted);
+  }
+
   /**
    * Stores a chunk; it is on disk when this resolves. Chunks never change, so one that is held already is confirmed without
    * writing it again.
    */
   async putChunk(chunk: ChunkId, owner: Path, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt> {
     const wanted = { chunk, owner };
-    this.transfers += 1;
-    this.#onArrival(wanted);
-    await this.stays(wanted);
+    await this.expect(wanted);
     const held = this.held(chunk);
     if (held.length > 0) {
       for await (const _ of body); // let the sender finish
@@ -415,6 +420,6 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   }
 }
 
-function otherBytes(chunk: ChunkId): QdfsError {
+export function otherBytes(chunk: ChunkId): QdfsError {
   return new QdfsError("BAD_REQUEST", `chunk ${chunk} exists with other bytes or for another file: chunks never change`);
 }

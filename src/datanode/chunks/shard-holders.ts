@@ -12,7 +12,7 @@ import { readStripe } from "../../erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { BulkClient, ChunkRequest, Runtime } from "../../ports.ts";
 import { NodeState, type Recheck, Standing, type Stripe } from "../../wire/messages.ts";
-import { checksumOfShard, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
+import { checksumOfShard, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 
@@ -92,10 +92,10 @@ export class Holders {
   }
 
   /** Fetches and verifies one shard. Undefined if the node cannot provide it now. */
-  async fetch(node: NodeNumber, shard: ShardName): Promise<Uint8Array | undefined> {
+  async fetch(node: NodeNumber, shard: ShardName, request: ChunkRequest = {}): Promise<Uint8Array | undefined> {
     if (!this.isUp(node)) return undefined;
     try {
-      const bytes = await this.#get(node, shard, {});
+      const bytes = await this.#get(node, shard, request);
       if (checksumOf(bytes) === checksumOfShard(shard)) return bytes;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
@@ -125,10 +125,14 @@ export class Holders {
     });
   }
 
-  /** Reassembles a chunk that will be stored again, and so also verifies it against the stripe's digest (P44). */
+  /**
+   * Reassembles a chunk that will be stored again, and so also verifies it against its SHA-256 (P44). That is not known before
+   * a writer's shards are checked (P58).
+   */
   async readToStore(chunk: ChunkId, stripe: Stripe): Promise<Uint8Array> {
     const bytes = await this.read(chunk, stripe);
-    if (sha256(bytes) === stripe.digest) return bytes;
+    const digest = isWritersStripe(stripe) ? stripe.chunkDigest : stripe.digest;
+    if (!digest || sha256(bytes) === digest) return bytes;
     throw new QdfsError("CORRUPT", `the shards of chunk ${chunk} do not give its digest`, { chunk });
   }
 

@@ -1,7 +1,7 @@
 /** Decides the next step that brings a chunk to the storage form (copies or shards) that the cluster map asks for. Pure. */
 
 import type { ChunkId, NodeNumber } from "../../base/ids.ts";
-import { chunkPartitionOf } from "../../cluster/map.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
 import { codeFor, isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
 import type { StripeRow } from "../../datanode-ports.ts";
 import { roleForChunk } from "../../register/holdings.ts";
@@ -9,7 +9,7 @@ import type { ClusterMap } from "../../wire/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 
 /** The kinds of step, ordered from the most to the least urgent. */
-export const STEPS = ["rebuild", "drop-copy", "move", "code", "restore-copy"] as const;
+export const STEPS = ["rebuild", "drop-copy", "move", "check", "code", "restore-copy"] as const;
 export type Step = (typeof STEPS)[number];
 
 export interface ChunkState {
@@ -63,6 +63,10 @@ export function nextStep(
     return places.length > 0
       ? { step: "rebuild", places, waitsFor: [], waitMs: 0 }
       : { step: "move", places, waitsFor, waitMs: 0 };
+  }
+  if (row.stripe.unchecked) {
+    const asked = new Set([...holders, ...replicasOf(configurationOf(map, chunkPartitionOf(map, chunk)))]);
+    return { step: "check", places: [], waitsFor: [...asked].filter((node) => !isUp(node)), waitMs: 0 };
   }
   if (!row.hasCopy) return undefined;
   // If the wall clock was set back, the size of that jump counts as elapsed time.

@@ -7,7 +7,7 @@
 import type { AllocateBytes } from "../../base/buffer-pool.ts";
 import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, messageOf } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import { staleError } from "../../cluster/stale.ts";
@@ -76,7 +76,7 @@ export class ShardStore {
    * @throws QdfsError CONFIGURATION_STALE: the map does not make this node a holder, so a drained node stays empty (P43);
    * otherwise as ChunkFiles.write
    */
-  async put(shard: ShardName, body: AsyncIterable<Uint8Array>): Promise<Receipt> {
+  async put(shard: ShardName, body: AsyncIterable<Uint8Array>, isWriters = false): Promise<Receipt> {
     const { alarms, diskId, maps, store } = this.#parts;
     // `#held` may find the shard damaged and start to quarantine it, so the condition is checked again after each wait.
     while (this.#held(shard) === undefined && this.#changing.has(shard)) await this.#changing.get(shard);
@@ -86,6 +86,10 @@ export class ShardStore {
       for await (const _ of body); // let the sender finish
       return { ...receipt, sizeBytes };
     }
+    if (isWriters && !maps.map.storage?.directShards) throw staleError("direct shards are off", maps.map, false);
+    // A replica may have checked the shard that was here, and would take the new bytes for it (P58).
+    if (isWriters && store.shardBytes(shard) !== undefined)
+      throw new QdfsError("BAD_REQUEST", `shard ${shard} is damaged, and only a replica may replace it`);
     if (!shardHoldersOf(maps.map, chunkPartitionOf(maps.map, chunkOfShard(shard))).includes(maps.self))
       throw staleError(`${nodeName(maps.self)} is not a holder of the shards of ${chunkOfShard(shard)}`, maps.map, false);
     alarms.requireRoom();

@@ -36,6 +36,9 @@ const SURVEY_RATIO = 10;
 /** While clients are active, steps that only save space take this share of the time. */
 const BUSY_SHARE = 0.1;
 
+/** A replica that waits for the check of another one asks again after this fraction of the time that it has waited. */
+const CHECK_PATIENCE_RATIO = 4;
+
 export interface StripeKeeperParts {
   readonly runtime: Runtime;
   readonly store: NodeStore;
@@ -69,13 +72,14 @@ export type Survey = Omit<
   StorageReport,
   "shards" | "shardBytes" | "rebuiltBytes" | "collectedBytes" | "collectingWaitsFor" | "stale" | "collecting"
 >;
-type Counts = { -readonly [Field in Exclude<keyof Survey, "spares" | "waitsFor">]: number };
+type Counts = { -readonly [Field in Exclude<keyof Survey, "spares" | "waitsFor">]-?: number };
 
 const NOTHING_COUNTED: Counts = {
   copyBytes: 0,
   waitingBytes: 0,
   codedBytes: 0,
   restoringBytes: 0,
+  uncheckedBytes: 0,
   moving: 0,
   unreadable: 0,
   mapVersion: 0,
@@ -165,6 +169,7 @@ export class StripeKeeper {
         const next = nextStep(situation, chunk, sizeBytes, recorded);
         const spare = recorded === undefined || recorded.hasCopy ? undefined : spareOf(recorded, situation);
         count(counts, spares, sizeBytes, spare, next);
+        if (recorded?.stripe.unchecked) counts.uncheckedBytes += sizeBytes;
         if (next === undefined || chunks.bad.has(chunk)) continue;
         for (const node of next.waitsFor) waitsFor.add(node === NO_HOLDER ? "a DataNode for an empty place" : nodeName(node));
         const isWhole = spare !== undefined && spare === recorded?.stripe.m;
@@ -228,7 +233,7 @@ export class StripeKeeper {
 
   #isDue({ step, isFirst, sinceMs, retryAtMs }: Task, isYielding: boolean): boolean {
     const { busyEncodeDelayMs, encodeDelayMs, headStartMs } = this.#parts.stripeTiming;
-    const delayMs = step !== "code" ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
+    const delayMs = step !== "code" && step !== "check" ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
     const lagMs = isFirst || step === "drop-copy" || step === "restore-copy" ? 0 : headStartMs;
     return this.#parts.runtime.clock.monotonicMs() >= Math.max(retryAtMs, sinceMs + delayMs + lagMs);
   }
@@ -244,6 +249,8 @@ export class StripeKeeper {
       this.worker.advance();
       // The step may have done nothing. If the next survey still finds it, it is tried again.
       task.retryAtMs = runtime.clock.monotonicMs() + stripeTiming.retryMsMin;
+      // A check waits for the first replica, which may have a long backlog. So the pauses grow with the time that has passed.
+      if (step === "check") task.retryAtMs += Math.min(stripeTiming.retryMsMax, (beganMs - task.sinceMs) / CHECK_PATIENCE_RATIO);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#failure = messageOf(error);

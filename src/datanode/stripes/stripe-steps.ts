@@ -3,8 +3,10 @@
  * and may fail at any point: what it leaves behind are shards that nobody needs, and their holders collect these.
  *
  *     copy  --code-->  copy and stripe  --drop-copy-->  stripe  --rebuild, move-->  stripe  --restore-copy-->  copy
+ *                            a writer's stripe  --check-->  stripe or copy
  */
 import type { AllocateBytes } from "../../base/buffer-pool.ts";
+import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
@@ -15,7 +17,7 @@ import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { partsOfId } from "../../wire/extents.ts";
 import type { ChunkAt, Stripe } from "../../wire/messages.ts";
-import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
+import { checksumOfShard, isValidStripe, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders, Vouched } from "../chunks/shard-holders.ts";
@@ -23,6 +25,7 @@ import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
+import type { WriterStripes } from "./writer-stripes.ts";
 
 export interface StripeStepsParts {
   readonly runtime: Runtime;
@@ -33,6 +36,7 @@ export interface StripeStepsParts {
   readonly buffers: ChunkBuffers;
   readonly holders: Holders;
   readonly stripeRecords: StripeRecords;
+  readonly writerStripes: WriterStripes;
 }
 
 export class StripeSteps {
@@ -61,6 +65,7 @@ export class StripeSteps {
       if (recorded === undefined) await buffers.lend((allocate) => this.#code(attempt, row, allocate));
       else if (next.step === "drop-copy") await this.#dropCopy(attempt, recorded);
       else if (next.step === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
+      else if (next.step === "check") await this.#checkWriters(attempt, row, recorded);
       else await buffers.lend((allocate) => this.#move(attempt, row, recorded, next, allocate));
     });
   }
@@ -72,6 +77,7 @@ export class StripeSteps {
   async #code(attempt: Attempt, row: ChunkRow, allocate: AllocateBytes): Promise<void> {
     const { chunks, holders, maps } = this.#parts;
     const code = maps.map.storage;
+    if (code?.directShards !== undefined) await this.#parts.writerStripes.requireNoneElsewhere(row.chunk);
     const bytes = await chunks.readCopy(row, allocate);
     if (bytes === undefined || !code) return;
     const { stripe, shards } = encodeStripe(bytes, code, { allocate });
@@ -102,6 +108,20 @@ export class StripeSteps {
       throw noAnswerError(stripe.holders[answers.indexOf("silent")]);
   }
 
+  /** Checks a stripe that a writer has made, and turns it into a copy unless it is right and the only one (P58). */
+  async #checkWriters(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<void> {
+    const { holders, writerStripes } = this.#parts;
+    const { chunk, stripe } = recorded;
+    const verdict = await writerStripes.check(chunk, stripe).catch(async (error: unknown) => {
+      // Shards that are missing or damaged are rebuilt before the next try.
+      if (codeOf(error) === "CHUNKS_MISSING")
+        await this.#unassignMissing(attempt, recorded, await holders.vouchAll(chunk, stripe, stripe.holders, true));
+      throw error;
+    });
+    if (verdict === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
+    else if (verdict !== "wait") await this.#record(attempt, { ...stripe, ...verdict, unchecked: false }, false);
+  }
+
   /** Turns a stripe back into a whole copy. The stripe's record is deleted only when a verified copy is on disk (P41). */
   async #restoreCopy(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<void> {
     const { chunks, stripeRecords } = this.#parts;
@@ -125,14 +145,19 @@ export class StripeSteps {
     const { chunk, stripe } = recorded;
     const wanted = holders.wantedFor(chunk, stripe);
     let encoding: Promise<EncodedStripe> | undefined;
-    const { vouching, failure } = await this.#ensureShardsStored(chunk, stripe, wanted, places, async (place) => {
+    const shardOf = async (place: number): Promise<Uint8Array | undefined> => {
       const moved = await holders.fetch(stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place));
       if (moved !== undefined) return moved;
       encoding ??= this.#read(row, recorded, allocate).then((bytes) => encodeStripe(bytes, stripe, { allocate }));
       const rebuilt = (await encoding).shards[place];
       this.rebuiltBytes += rebuilt?.length ?? 0;
       return rebuilt;
-    });
+    };
+    const { vouching, failure, hasWrongShard } = await this.#ensureShardsStored(chunk, stripe, wanted, places, shardOf);
+    if (hasWrongShard) {
+      await this.#restoreCopy(attempt, row, recorded);
+      throw failure;
+    }
     const isComplete = vouching.size === places.length;
     const moves = (node: NodeNumber, place: number): boolean => vouching.has(place) && (isComplete || !holders.isUp(node));
     const next = stripe.holders.map((node, place) => (moves(node, place) ? (wanted[place] ?? node) : node));
@@ -144,6 +169,8 @@ export class StripeSteps {
    * Asks the nodes whether they have the shards at these positions of the stripe, and sends the missing ones. Returns the
    * positions whose shards are confirmed, and the last error. The caller must throw that error in the end, so that the buffer
    * of a failed send is not reused.
+   *
+   * A writer can store other bytes under the names of its own shards, so these are read back and compared (P58).
    */
   async #ensureShardsStored(
     chunk: ChunkId,
@@ -151,17 +178,31 @@ export class StripeSteps {
     nodes: readonly NodeNumber[],
     places: readonly number[],
     shardOf: (place: number) => Promise<Uint8Array | undefined>,
-  ): Promise<{ readonly vouching: ReadonlySet<number>; readonly failure: unknown }> {
+  ): Promise<{ readonly vouching: ReadonlySet<number>; readonly failure: unknown; readonly hasWrongShard: boolean }> {
     const { holders } = this.#parts;
     const vouching = new Set<number>();
     let failure: unknown;
+    let hasWrongShard = false;
+    const wrongShard = (shard: ShardName): QdfsError => {
+      hasWrongShard = true;
+      return new QdfsError("CORRUPT", `a client has written a wrong shard ${shard}`);
+    };
+    const supplyWriters = async (node: NodeNumber, shard: ShardName, bytes: Uint8Array, isHeld: boolean): Promise<void> => {
+      if (checksumOf(bytes) !== checksumOfShard(shard)) throw wrongShard(shard);
+      if (!isHeld) await holders.send(node, shard, bytes);
+      const stored = await holders.fetch(node, shard);
+      if (stored === undefined) throw noAnswerError(node);
+      if (Buffer.compare(stored, bytes) !== 0) throw wrongShard(shard);
+    };
     const supply = async (place: number): Promise<void> => {
       const [node, shard] = [nodes[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
       try {
         const [answer] = await holders.vouch(node, [shard]);
-        const bytes = answer === "missing" && holders.exists(node) ? await shardOf(place) : undefined;
+        const needsBytes = answer === "missing" || (answer === "held" && isWritersStripe(stripe));
+        const bytes = needsBytes && holders.exists(node) ? await shardOf(place) : undefined;
+        if (bytes !== undefined && isWritersStripe(stripe)) await supplyWriters(node, shard, bytes, answer === "held");
         // The holder refuses bytes that do not match the name (P44).
-        if (bytes !== undefined) await holders.send(node, shard, bytes);
+        else if (bytes !== undefined) await holders.send(node, shard, bytes);
         else if (answer !== "held") throw noAnswerError(node);
         vouching.add(place);
       } catch (error) {
@@ -170,7 +211,7 @@ export class StripeSteps {
       }
     };
     await Promise.all(places.map(supply));
-    return { vouching, failure };
+    return { vouching, failure, hasWrongShard };
   }
 
   /** The chunk's verified bytes. If they are lost here, the chunk is repaired from other replicas. @throws as readStripe */
@@ -237,7 +278,9 @@ export class StripeSteps {
       const known = holders.wantedFor(chunk, stripe);
       const forgets = stripe.holders.some((node, place) => answers[place] === "silent" && known[place] !== node);
       if (forgets || held.filter((node) => node !== NO_HOLDER).length < stripe.k) return false;
-      const row = { chunk, stripe: { ...stripe, holders: held }, hasCopy: false, recordedAtMs: runtime.clock.wallMs() };
+      // The other replicas may have given up a writer's stripe meanwhile, so this one compares again (P58).
+      const taken = { ...stripe, holders: held, ...(isWritersStripe(stripe) && { unchecked: true }) };
+      const row = { chunk, stripe: taken, hasCopy: false, recordedAtMs: runtime.clock.wallMs() };
       return await stripeRecords.write(attempt, {
         chunks: [{ chunk, owner, checksum, sizeBytes: stripe.sizeBytes }],
         stripes: [row],

@@ -16,14 +16,18 @@ import { ShardStore, type ShardStoreParts } from "./shard-store.ts";
 import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
 import { StripeKeeper, type StripeKeeperParts } from "./stripe-keeper.ts";
 import { StripeSteps, type StripeStepsParts } from "./stripe-steps.ts";
+import { WriterStripes } from "./writer-stripes.ts";
 
 type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
-export type StripesParts = Omit<AllParts, "shards" | "stripeSteps" | "hasTransfers"> & { readonly copyFaults: CopyFaults };
+export type StripesParts = Omit<AllParts, "shards" | "writerStripes" | "stripeSteps" | "hasTransfers"> & {
+  readonly copyFaults: CopyFaults;
+};
 
 export class Stripes {
   readonly #parts: StripesParts;
   readonly shards: ShardStore;
   readonly steps: StripeSteps;
+  readonly writers: WriterStripes;
   readonly audit: StripeAudit;
   readonly #collector: ShardCollector;
   readonly #keeper: StripeKeeper;
@@ -37,7 +41,8 @@ export class Stripes {
   constructor(parts: StripesParts) {
     const { chunks, holders, maps, runtime } = parts;
     const shards = new ShardStore(parts);
-    const stripeSteps = new StripeSteps(parts);
+    this.writers = new WriterStripes(parts);
+    const stripeSteps = new StripeSteps({ ...parts, writerStripes: this.writers });
     const hasTransfers = (): boolean => runtime.clock.monotonicMs() < this.#busyUntilMs;
     this.#parts = parts;
     this.shards = shards;
@@ -47,7 +52,7 @@ export class Stripes {
     this.#keeper = new StripeKeeper({ ...parts, stripeSteps, hasTransfers });
     this.bulk = {
       putChunk: (name, owner, body, checksum) =>
-        isShardName(name) ? shards.put(name, body) : chunks.putChunk(name, owner, body, checksum),
+        isShardName(name) ? shards.put(name, body, owner !== "") : chunks.putChunk(name, owner, body, checksum),
       openChunk: async (name) => (isShardName(name) ? shards.open(name) : await chunks.openChunk(name)),
       reportChunk: async (name) => {
         if (isShardName(name)) return await shards.report(name);
@@ -91,7 +96,8 @@ export class Stripes {
     this.#keeper.retryNow();
   }
 
-  recheck({ chunks, shards }: Recheck): void {
+  recheck({ chunks, shards, copies = [] }: Recheck): void {
+    for (const chunk of copies) this.#keeper.worker.track(this.writers.checkAgain(chunk));
     this.audit.hint(chunks);
     this.#collector.hint(shards);
   }
@@ -135,6 +141,7 @@ export class Stripes {
       waitingBytes: survey?.waitingBytes ?? 0,
       codedBytes: survey?.codedBytes ?? 0,
       restoringBytes: survey?.restoringBytes ?? 0,
+      uncheckedBytes: survey?.uncheckedBytes ?? 0,
       moving: survey?.moving ?? 0,
       unreadable: survey?.unreadable ?? 0,
       spares: survey?.spares ?? [],

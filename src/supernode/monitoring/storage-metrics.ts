@@ -34,6 +34,9 @@ export function storageGauges({ storage, nodes }: StatusReply): string {
         [`{state="unreadable"}`, unreadable],
       ],
     ),
+    metric("qdfs_unchecked_bytes", "Bytes of chunks that were written as shards, and whose parity is not checked yet.", [
+      ["", storage?.uncheckedBytes ?? 0],
+    ]),
     metric("qdfs_stripes_moving", "Coded chunks whose shards wait to be moved or rebuilt.", [["", moving]]),
     metric("qdfs_shard_places_waiting", "Places for shards, in all partitions, that no DataNode may take.", [
       ["", waitingPlaces],

@@ -40,6 +40,7 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
     codedBytes: once(({ codedBytes }) => codedBytes),
     waitingBytes: once(({ waitingBytes }) => waitingBytes),
     restoringBytes: once(({ restoringBytes }) => restoringBytes),
+    uncheckedBytes: once(({ uncheckedBytes = 0 }) => uncheckedBytes),
     spares: Array.from({ length: levels }, (_, level) => once(({ spares }) => spares[level] ?? 0)),
     unreadable: once(({ unreadable }) => unreadable),
     moving: once(({ moving }) => moving),
@@ -60,7 +61,8 @@ export function storageStatus(map: ClusterMap, heard: Heard, nowMs: number): Sto
     ...reports.flatMap(({ waitsFor }) => (waitsFor === "" ? [] : [waitsFor])),
   ];
   const isAsWished =
-    !reports.some(({ stale }) => stale) && counts.waitingBytes + counts.restoringBytes + counts.unreadable + counts.moving === 0;
+    !reports.some(({ stale }) => stale) &&
+    counts.waitingBytes + counts.restoringBytes + counts.uncheckedBytes + counts.unreadable + counts.moving === 0;
   const stripes = counts.spares.reduce((sum, count) => sum + count, 0);
   // Counts may differ for long, for example while a broken upload is at some replicas only.
   const isCollected =

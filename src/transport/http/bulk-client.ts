@@ -15,6 +15,7 @@ import {
   parseReceipt,
   STRIPE_STATUS,
   stripeCodec,
+  TICKET_HEADER,
 } from "./bulk-wire.ts";
 import { HttpConnections } from "./connections.ts";
 import { errorIn } from "./errors.ts";
@@ -69,8 +70,10 @@ export class HttpBulkClient implements BulkClient {
     checksum: string,
     signal?: AbortSignal,
     trace?: string,
+    ticket?: string,
   ): Promise<Receipt> {
-    const headers = `${OWNER_HEADER}: ${encodeURIComponent(owner)}\r\n${CHECKSUM_HEADER}: ${checksum}\r\n${traceHeader(trace)}`;
+    let headers = `${OWNER_HEADER}: ${encodeURIComponent(owner)}\r\n${CHECKSUM_HEADER}: ${checksum}\r\n${traceHeader(trace)}`;
+    if (ticket !== undefined) headers += `${TICKET_HEADER}: ${ticket}\r\n`;
     const { status, body } = await this.#within(http, { sentBytes: bytes.length, signal }, (link, signal) => {
       const request = { target: chunkTarget(chunk), headers, body: bytes };
       const bufferFor = (_: number, sizeBytes: number) => fresh(checkSize(sizeBytes, HTTP_FAILURE_BYTES_MAX, http, chunk));

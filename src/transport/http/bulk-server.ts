@@ -2,7 +2,7 @@
  * Chunks over HTTP: PUT, GET with Range and HEAD of /chunks/<id>, the digest of a chunk, and reports of bad copies.
  */
 
-import { checkChunk, checkShard } from "../../access/table.ts";
+import { checkChunk, checkShard, checkStore } from "../../access/table.ts";
 import { sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
@@ -20,6 +20,7 @@ import {
   parseRange,
   STRIPE_STATUS,
   stripeCodec,
+  TICKET_HEADER,
 } from "./bulk-wire.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 
@@ -73,9 +74,9 @@ async function report(chunk: ChunkId, handler: BulkHandler, caller: Caller): Pro
 async function put(chunk: ChunkId, request: Request, handler: BulkHandler, caller: Caller): Promise<Response> {
   const checksum = request.headers.get(CHECKSUM_HEADER) ?? "";
   if (!CHECKSUM.test(checksum)) throw new QdfsError("BAD_REQUEST", `the header ${CHECKSUM_HEADER} is missing or malformed`);
-  const owner = isShardName(chunk) ? "" : ownerIn(request.headers.get(OWNER_HEADER) ?? "");
-  if (isShardName(chunk)) checkShard("store", caller);
-  else checkChunk("store", [owner], caller);
+  const ticket = request.headers.get(TICKET_HEADER) ?? undefined;
+  const owner = isShardName(chunk) && ticket === undefined ? "" : ownerIn(request.headers.get(OWNER_HEADER) ?? "");
+  checkStore(chunk, owner, ticket, caller);
   const receipt = await handler.putChunk(chunk, owner, receivedPieces(request, caller), checksum);
   traffic.receivedBytes += receipt.sizeBytes;
   return Response.json(receipt);

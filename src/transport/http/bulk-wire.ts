@@ -8,6 +8,8 @@ import type { Stripe } from "../../wire/messages.ts";
 export const OWNER_HEADER = "x-qdfs-owner";
 /** `xxh3:` and 16 hex digits, for the whole chunk. */
 export const CHECKSUM_HEADER = "x-qdfs-checksum";
+/** The ticket with which a writer stores a shard (P57). */
+export const TICKET_HEADER = "x-qdfs-ticket";
 /** Present if the client reads shards itself. A replica without a copy then answers with STRIPE_STATUS and the stripe. */
 export const ACCEPT_STRIPE_HEADER = "x-qdfs-accept-stripe";
 /** The HTTP status (Multiple Choices) of a reply that carries a chunk's shard locations instead of its bytes. */

@@ -1,10 +1,10 @@
 /** The bulk plane over a MemoryNetwork. Bytes are copied, as a socket would do. */
 
-import { checkChunk, checkShard } from "../../access/table.ts";
+import { checkChunk, checkShard, checkStore } from "../../access/table.ts";
 import { once } from "../../base/bytes.ts";
 import { sha256 } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
-import type { ChunkId, Path } from "../../base/ids.ts";
+import type { ChunkId } from "../../base/ids.ts";
 import { CHUNK_STALL_MS } from "../../limits.ts";
 import type { BulkClient, BulkHandler, ChunkRequest, Receipt, Runtime } from "../../ports.ts";
 import { isShardName } from "../../wire/stripe.ts";
@@ -23,12 +23,14 @@ export class MemoryBulkClient implements BulkClient {
     this.#runtime = runtime;
   }
 
-  putChunk(http: string, chunk: ChunkId, owner: Path, bytes: Uint8Array, checksum: string): Promise<Receipt> {
+  putChunk(...[http, chunk, owner, bytes, checksum, , , ticket]: Parameters<BulkClient["putChunk"]>): Promise<Receipt> {
     const copy = new Uint8Array(bytes);
     return this.#ask(http, (handler) => {
-      const caller = this.#network.callerAt(this.#from);
-      if (isShardName(chunk)) checkShard("store", caller);
-      else checkChunk("store", [owner], caller);
+      try {
+        checkStore(chunk, owner, ticket, this.#network.callerAt(this.#from));
+      } catch (error) {
+        return Promise.reject(error);
+      }
       return handler.putChunk(chunk, owner, once(copy), checksum);
     });
   }

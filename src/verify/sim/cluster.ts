@@ -27,6 +27,7 @@ import { Cuts } from "./cuts.ts";
 import { dataNodeOn } from "./data-host.ts";
 import { Disk } from "./disk.ts";
 import { type ClusterShape, firstDiskId, firstMap } from "./first-map.ts";
+import { LIARS_FILE, type LyingWriterPorts } from "./lying-writer.ts";
 import { SimProcess, type WallClock } from "./process.ts";
 import { checkMap } from "./signed-maps.ts";
 import { emptySuperDisk, recoveredSuperNode, type SuperDisk, type SuperNodeBoot, superNodeOn } from "./super-host.ts";
@@ -115,6 +116,7 @@ export class SimCluster {
   #hosts: number;
   readonly clientHosts: ClientHost[] = [];
   readonly #trace: Trace;
+  readonly #rawClients = new Set<string>();
   readonly #observer: ClusterObserver;
   readonly #seed: number;
   /** Every configuration that any map had, by partition and number. */
@@ -469,6 +471,16 @@ export class SimCluster {
     return host;
   }
 
+  /** Starts a client process without the library, for a caller that sends its own requests. */
+  startRawClient(name: string): LyingWriterPorts {
+    const { network } = this;
+    this.#rawClients.add(name);
+    const proc = this.#begin(this.#host(name));
+    const hello = () => ({ clusterId: this.map.clusterId, node: 0, version: VERSION });
+    const sessions = new MemorySessionDialer(network, proc.endpoint, proc, { current: () => 0, observe: () => {} }, hello);
+    return { random: proc.random, sessions, bulk: new MemoryBulkClient(network, proc.endpoint, proc) };
+  }
+
   /** Ends a host's process. Data that was already durable stays. */
   kill(host: Host, death: Death): void {
     const { proc, listeners } = host;
@@ -548,6 +560,7 @@ export class SimCluster {
   /** Servers check that each host sends only what its role allows (access/table.ts). */
   #grantOf(host: string): Grant {
     const isHost = ({ name }: Host): boolean => name === host;
+    if (this.#rawClients.has(host)) return { name: host, role: "writer", prefixes: [LIARS_FILE] };
     const role = this.clientHosts.some(isHost) ? "admin" : this.superHosts.some(isHost) ? "supernode" : "datanode";
     return { name: host, role, prefixes: ["/"] };
   }

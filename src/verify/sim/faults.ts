@@ -66,7 +66,7 @@ export class Faults {
     const recoversMaps = plan.faults.some(({ kind }) => MAP_LOSSES.includes(kind));
     const { network, copied } = this;
     const carryOut = (fault: PlannedFault): void => this.#carryOut(fault);
-    this.stripes = new StripeFaults({ cluster, trace, processes, lostDisks: () => this.#disks.lost, carryOut });
+    this.stripes = new StripeFaults({ cluster, plan, trace, processes, lostDisks: () => this.#disks.lost, carryOut });
     const stripesSurvive = (): number => this.stripes.disksMayBeLost;
     this.#disks = new DiskFaults({
       cluster,

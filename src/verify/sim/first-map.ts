@@ -70,6 +70,8 @@ export interface Coding {
   /** True if the first code is set before the operations begin. */
   readonly isSetFirst: boolean;
   readonly dropCopiesAfterMs: number;
+  /** The codes are set with direct shards (P57). */
+  readonly directShards?: boolean | undefined;
   /** Speed-up factor for erasure-coding work, so that faults hit steps in progress. */
   readonly speed: number;
   /** The run ends without the minutes in which left partitions are dropped, and flapping DataNodes are held back. */

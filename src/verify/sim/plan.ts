@@ -225,6 +225,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
   const nodes = wanted ?? Math.max(n, ...(coding?.codes ?? []).map(({ k, m }) => k + m)) + spare;
   if (nodes < n) throw new QdfsError("BAD_USAGE", `seed ${seed} has n=${n} replicas: --nodes must be at least ${n}`);
   const keepVersions = between(random, 1, 6);
+  const collectsGarbage = recipe.garbage && (!recipe.directShards || stream(seed, "collects").unit() < 0.3);
   return {
     n,
     w,
@@ -236,11 +237,11 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     keepVersions: recipe.name === "calm" ? 3 : keepVersions,
     changingMax: between(stream(seed, "changing"), 1, PARTITIONS),
     repairedBy: recipe.repairedBy,
-    ...(recipe.garbage && { garbage: garbageOf(stream(seed, "garbage")) }),
+    ...(collectsGarbage && { garbage: garbageOf(stream(seed, "garbage")) }),
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
     purges: recipe.purges,
-    coding,
+    coding: coding && { ...coding, directShards: recipe.directShards },
     ...(recipe.superNodes && { superNodes: pick([1, 3, 3, 3, 3, 3, 5, 5], random.unit()), isOpen: random.unit() < 0.4 }),
     ...(recipe.reports && { reports: true, superNodes: pick([1, 3, 3, 3], random.unit()) }),
     replaceAfterMs: recipe.weights.away === undefined ? null : between(stream(seed, "replace"), 100, 3_000),
@@ -304,6 +305,12 @@ function weightsOf({ garbage, readsLast, versioned, superNodes }: Recipe, index:
   return garbage ? GARBAGE_WEIGHTS : OPERATION_WEIGHTS;
 }
 
+/** Only full chunks are written as shards, so most contents of a recipe with direct shards have no short last chunk. */
+function chunkedBytesOf(random: Random, { directShards }: Recipe): number {
+  if (directShards && random.unit() < 0.8) return between(random, 1, 3) * CHUNK_SIZE_BYTES;
+  return between(random, INLINE_LIMIT_BYTES + 1, 3 * CHUNK_SIZE_BYTES);
+}
+
 function operationOf(
   seed: number,
   recipe: Recipe,
@@ -324,7 +331,7 @@ function operationOf(
     kind,
     path,
     from,
-    sizeBytes: chunked ? between(random, INLINE_LIMIT_BYTES + 1, 3 * CHUNK_SIZE_BYTES) : between(random, 16, 100),
+    sizeBytes: chunked ? chunkedBytesOf(random, recipe) : between(random, 16, 100),
     pauseMs,
     budgetMs: pick(recipe.readsLast ? [ONE_TRY_MS] : [400, 1_500, 4_000], random.unit()),
     choice: random.unit(),

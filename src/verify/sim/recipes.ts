@@ -45,6 +45,7 @@ const FAULT_KINDS = [
   "storage",
   "shard-loss",
   "ambush",
+  "lying-writer",
   "voter-crash",
   "voter-freeze",
   "voter-cut",
@@ -113,6 +114,8 @@ export interface Recipe {
   readonly readsLast?: boolean;
   /** Erasure codes, of which each seed uses one or two. `spare` then counts from k+m. */
   readonly codes?: readonly Code[];
+  /** Clients write shards directly. Garbage is then collected in only some runs, so that faulty chunks last in the others. */
+  readonly directShards?: boolean;
   /** Number of operations, if it is not the usual one. */
   readonly operations?: number;
   /** Several SuperNodes, with an operator and a watcher. The faults are spread over the time of several take-overs. */
@@ -517,6 +520,27 @@ export const RECIPES: readonly Recipe[] = [
     weights: { ...STRIPES, join: 4, drain: 6, dead: 2, away: 1, quorum: 2, storage: 2, "supernode-cut": 2, "supernode-loss": 1 },
     codes: [TWO_ONE, TWO_TWO],
     spare: [1, 1],
+  },
+  {
+    ...CODED,
+    name: "direct-shards",
+    summary: "clients write shards directly and one of them lies, with crashes, cuts, lost shards and changes of the members",
+    weights: {
+      ...STRIPES,
+      "lying-writer": 9,
+      "client-death": 2,
+      "shard-loss": 1.5,
+      storage: 2,
+      join: 1,
+      drain: 1,
+      dead: 0.5,
+      "full-disk": 0.5,
+    },
+    codes: [TWO_ONE, TWO_ONE, TWO_TWO, FOUR_TWO],
+    spare: [0, 1],
+    operations: 16,
+    garbage: true,
+    directShards: true,
   },
   {
     ...BASE,

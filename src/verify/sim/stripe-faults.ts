@@ -5,8 +5,9 @@ import type { Code } from "../../cluster/storage.ts";
 import { chunkOfShard } from "../../wire/stripe.ts";
 import type { SimCluster } from "./cluster.ts";
 import type { Disk } from "./disk.ts";
+import { LIES, LyingWriter, SPOILING_LIES } from "./lying-writer.ts";
 import type { Heal, Inject } from "./network-faults.ts";
-import { type PlannedFault, pick } from "./plan.ts";
+import { type Plan, type PlannedFault, pick } from "./plan.ts";
 import type { ProcessFaults } from "./process-faults.ts";
 import type { Trace } from "./trace.ts";
 
@@ -20,6 +21,7 @@ const HARMED_MAX = 6;
 
 interface StripeFaultsParts {
   readonly cluster: SimCluster;
+  readonly plan: Plan;
   readonly trace: Trace;
   readonly processes: ProcessFaults;
   /** Number of disks that are permanently lost. */
@@ -64,28 +66,45 @@ export class StripeFaults {
         this.#set(code);
         return undefined;
       }
+      if (shape.coding?.directShards && how > 0.5) {
+        this.#set(code, !map.storage.directShards);
+        return how < 0.8 ? () => this.#set(code) : undefined;
+      }
       this.#set(COPIES);
       // If the same code is set again, replicas need exactly the shards that their holders are about to delete.
       return how < 0.7 ? () => this.#set(code) : undefined;
     },
     "shard-loss": (fault) => this.#harm(fault),
+    "lying-writer": (fault) => this.#lie(fault),
     ambush: (fault) => {
       this.#ambushes.push({ stepsLeft: 1 + Math.floor(fault.choices[0] * STEPS_AWAITED_MAX), fault });
       return undefined;
     },
   } satisfies Readonly<Record<string, Inject>>;
 
-  #set({ k, m }: Code): void {
+  #set({ k, m }: Code, directShards: boolean | undefined = this.#parts.cluster.shape.coding?.directShards): void {
     const { cluster, trace } = this.#parts;
     const time = k === 0 ? {} : { dropCopiesAfterMs: cluster.shape.coding?.dropCopiesAfterMs ?? 0 };
-    const name = k === 0 ? "copies" : `${k}+${m}`;
-    cluster.superHost.superNode?.setStorage({ k, m, ...time, acceptRisk: true }).then(
+    const direct = k === 0 || directShards === undefined ? {} : { directShards };
+    const name = k === 0 ? "copies" : `${k}+${m}${directShards ? " with direct shards" : ""}`;
+    cluster.superHost.superNode?.setStorage({ k, m, ...time, ...direct, acceptRisk: true }).then(
       () => trace.event(`chunks are to be stored as ${name}`),
       (error) => {
         if (codeOf(error) === undefined) throw error;
         trace.event(`${name} is refused: ${codeOf(error)}`);
       },
     );
+  }
+
+  /** A faulty client writes one chunk. In a run that may lose shards, it tells no lie that would then lose the chunk. */
+  #lie({ index, choices: [which] }: PlannedFault): undefined {
+    const { cluster, plan, trace } = this.#parts;
+    if (!cluster.map.storage) return;
+    const losesShards = plan.faults.some(({ kind }) => kind === "shard-loss" || kind === "dead");
+    const lie = pick(losesShards ? LIES.filter((one) => !SPOILING_LIES.includes(one)) : LIES, which);
+    const writer = new LyingWriter(cluster.startRawClient(`liar-${index}`), cluster.map);
+    trace.event(`a client writes chunk ${writer.chunk} with the lie ${lie}`);
+    void writer.tell(lie);
   }
 
   /** Some shards of a disk are damaged, or lose their files, or lose their rows, too, while the process is dead. */

@@ -401,6 +401,8 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 338: if (m.needs === undefined) body += 1; m.needs = m.needs == null && !r.merges ? readNeeds(r, r.enter()) : r.merged(tag, m.needs, readNeeds); break;
       case 346: if (m.recheck === undefined) body += 1; m.recheck = m.recheck == null && !r.merges ? readRecheck(r, r.enter()) : r.merged(tag, m.recheck, readRecheck); break;
       case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readReadBlocks(r, r.enter()) : r.merged(tag, m.blocks, readReadBlocks); break;
+      case 354: if (m.record === undefined) body += 1; m.record = m.record == null && !r.merges ? readRecordStripe(r, r.enter()) : r.merged(tag, m.record, readRecordStripe); break;
+      case 362: if (m.inspect === undefined) body += 1; m.inspect = m.inspect == null && !r.merges ? readInspect(r, r.enter()) : r.merged(tag, m.inspect, readInspect); break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -435,6 +437,8 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.vouch != null) { w.uint32(330).fork(); writeVouch(w, m.vouch); w.ldelim(); }
   if (m.needs != null) { w.uint32(338).fork(); writeNeeds(w, m.needs); w.ldelim(); }
   if (m.recheck != null) { w.uint32(346).fork(); writeRecheck(w, m.recheck); w.ldelim(); }
+  if (m.record != null) { w.uint32(354).fork(); writeRecordStripe(w, m.record); w.ldelim(); }
+  if (m.inspect != null) { w.uint32(362).fork(); writeInspect(w, m.inspect); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeReadBlocks(w, m.blocks); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
@@ -1182,7 +1186,7 @@ function writeChunkAt(w: DirectWriter, m: Message): void {
   if (m.checksum != null) w.uint32(26).string(m.checksum);
 }
 function readStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [] };
+  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [], unchecked: false, chunkDigest: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1193,6 +1197,8 @@ function readStripe(r: StrictReader, outer: number): Message {
       case 42: m.digest = r.string(); break;
       case 50: m.checksums.push(r.string()); break;
       case 58: case 56: r.uint32s(tag, m.holders); break;
+      case 64: m.unchecked = r.bool(); break;
+      case 74: m.chunkDigest = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1207,6 +1213,62 @@ function writeStripe(w: DirectWriter, m: Message): void {
   if (m.digest != null) w.uint32(42).string(m.digest);
   if (m.checksums != null) for (const value of m.checksums) w.uint32(50).string(value);
   if (m.holders?.length > 0) { w.uint32(58).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
+  if (m.unchecked != null) w.uint32(64).bool(m.unchecked);
+  if (m.chunkDigest != null) w.uint32(74).string(m.chunkDigest);
+}
+function readInspect(r: StrictReader, outer: number): Message {
+  const m: Message = { chunk: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.chunk = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeInspect(w: DirectWriter, m: Message): void {
+  if (m.chunk != null) w.uint32(10).string(m.chunk);
+}
+function readInspected(r: StrictReader, outer: number): Message {
+  const m: Message = { held: false, stripe: null };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.held = r.bool(); break;
+      case 18: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeInspected(w: DirectWriter, m: Message): void {
+  if (m.held != null) w.uint32(8).bool(m.held);
+  if (m.stripe != null) { w.uint32(18).fork(); writeStripe(w, m.stripe); w.ldelim(); }
+}
+function readRecordStripe(r: StrictReader, outer: number): Message {
+  const m: Message = { chunk: "", path: "", stripe: null, ticket: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.chunk = r.string(); break;
+      case 18: m.path = r.string(); break;
+      case 26: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
+      case 34: m.ticket = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.stripe === null) throw new MayBeInPieces("missing required 'stripe'");
+  return m;
+}
+function writeRecordStripe(w: DirectWriter, m: Message): void {
+  if (m.chunk != null) w.uint32(10).string(m.chunk);
+  if (m.path != null) w.uint32(18).string(m.path);
+  { w.uint32(26).fork(); writeStripe(w, m.stripe); w.ldelim(); }
+  if (m.ticket != null) w.uint32(34).string(m.ticket);
 }
 function readRecordedStripe(r: StrictReader, outer: number): Message {
   const m: Message = { index: 0, stripe: null, hasCopy: false };
@@ -1297,12 +1359,13 @@ function writeNeeded(w: DirectWriter, m: Message): void {
   if (m.unsure != null) w.uint32(16).bool(m.unsure);
 }
 function readRecheck(r: StrictReader, outer: number): Message {
-  const m: Message = { chunks: [], shards: [] };
+  const m: Message = { chunks: [], shards: [], copies: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.chunks.push(r.string()); break;
       case 18: m.shards.push(r.string()); break;
+      case 26: m.copies.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -1312,6 +1375,7 @@ function readRecheck(r: StrictReader, outer: number): Message {
 function writeRecheck(w: DirectWriter, m: Message): void {
   if (m.chunks != null) for (const value of m.chunks) w.uint32(10).string(value);
   if (m.shards != null) for (const value of m.shards) w.uint32(18).string(value);
+  if (m.copies != null) for (const value of m.copies) w.uint32(26).string(value);
 }
 function readReadBlocks(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", checksum: "", start: 0, sizeBytes: 0 };
@@ -1412,6 +1476,7 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 330: if (m.vouched === undefined) body += 1; m.vouched = m.vouched == null && !r.merges ? readVouched(r, r.enter()) : r.merged(tag, m.vouched, readVouched); break;
       case 338: if (m.needed === undefined) body += 1; m.needed = m.needed == null && !r.merges ? readNeeded(r, r.enter()) : r.merged(tag, m.needed, readNeeded); break;
       case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readBlocks(r, r.enter()) : r.merged(tag, m.blocks, readBlocks); break;
+      case 362: if (m.inspected === undefined) body += 1; m.inspected = m.inspected == null && !r.merges ? readInspected(r, r.enter()) : r.merged(tag, m.inspected, readInspected); break;
       default: r.skip(tag);
     }
   }
@@ -1443,6 +1508,7 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.remembered != null) { w.uint32(258).fork(); writeRemembered(w, m.remembered); w.ldelim(); }
   if (m.vouched != null) { w.uint32(330).fork(); writeVouched(w, m.vouched); w.ldelim(); }
   if (m.needed != null) { w.uint32(338).fork(); writeNeeded(w, m.needed); w.ldelim(); }
+  if (m.inspected != null) { w.uint32(362).fork(); writeInspected(w, m.inspected); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeBlocks(w, m.blocks); w.ldelim(); }
 }
 function readFailure(r: StrictReader, outer: number): Message {
@@ -2164,6 +2230,7 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
 }
 function readStorage(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [] };
+  let direct = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2171,10 +2238,12 @@ function readStorage(r: StrictReader, outer: number): Message {
       case 16: m.m = r.uint32(); break;
       case 24: m.dropCopiesAfterMs = r.uint64(); break;
       case 34: case 32: r.uint32s(tag, m.holders); break;
+      case 40: if (m.directShards === undefined) direct += 1; m.directShards = r.bool(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
+  if (direct > 1) throw new RangeError("more than one 'direct'");
   return m;
 }
 function writeStorage(w: DirectWriter, m: Message): void {
@@ -2182,10 +2251,12 @@ function writeStorage(w: DirectWriter, m: Message): void {
   if (m.m != null) w.uint32(16).uint32(m.m);
   if (m.dropCopiesAfterMs != null) w.uint32(24).uint64(m.dropCopiesAfterMs);
   if (m.holders?.length > 0) { w.uint32(34).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
+  if (m.directShards != null) w.uint32(40).bool(m.directShards);
 }
 function readSetStorageRequest(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dryRun: false, acceptRisk: false, ticket: "" };
   let time = 0;
+  let direct = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2195,11 +2266,13 @@ function readSetStorageRequest(r: StrictReader, outer: number): Message {
       case 32: m.dryRun = r.bool(); break;
       case 40: m.acceptRisk = r.bool(); break;
       case 50: m.ticket = r.string(); break;
+      case 56: if (m.directShards === undefined) direct += 1; m.directShards = r.bool(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
   if (time > 1) throw new RangeError("more than one 'time'");
+  if (direct > 1) throw new RangeError("more than one 'direct'");
   return m;
 }
 function writeSetStorageRequest(w: DirectWriter, m: Message): void {
@@ -2209,6 +2282,7 @@ function writeSetStorageRequest(w: DirectWriter, m: Message): void {
   if (m.dryRun != null) w.uint32(32).bool(m.dryRun);
   if (m.acceptRisk != null) w.uint32(40).bool(m.acceptRisk);
   if (m.ticket != null) w.uint32(50).string(m.ticket);
+  if (m.directShards != null) w.uint32(56).bool(m.directShards);
 }
 function readSetStorageReply(r: StrictReader, outer: number): Message {
   const m: Message = { before: null, after: null, risk: "", sizeBytes: 0, chunkBytes: 0, diskBytes: 0 };
@@ -2238,7 +2312,7 @@ function writeSetStorageReply(w: DirectWriter, m: Message): void {
   if (m.diskBytes != null) w.uint32(48).uint64(m.diskBytes);
 }
 function readStorageScheme(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, space: 0, survivesDisks: 0, domain: "", survivesDomains: 0 };
+  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, space: 0, survivesDisks: 0, domain: "", survivesDomains: 0, directShards: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2249,6 +2323,7 @@ function readStorageScheme(r: StrictReader, outer: number): Message {
       case 40: m.survivesDisks = r.uint32(); break;
       case 50: m.domain = r.string(); break;
       case 56: m.survivesDomains = r.uint32(); break;
+      case 64: m.directShards = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2263,9 +2338,10 @@ function writeStorageScheme(w: DirectWriter, m: Message): void {
   if (m.survivesDisks != null) w.uint32(40).uint32(m.survivesDisks);
   if (m.domain != null) w.uint32(50).string(m.domain);
   if (m.survivesDomains != null) w.uint32(56).uint32(m.survivesDomains);
+  if (m.directShards != null) w.uint32(64).bool(m.directShards);
 }
 function readStorageReport(r: StrictReader, outer: number): Message {
-  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false };
+  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2285,6 +2361,7 @@ function readStorageReport(r: StrictReader, outer: number): Message {
       case 114: case 112: r.uint32s(tag, m.collectingWaitsFor); break;
       case 120: m.stale = r.bool(); break;
       case 128: m.collecting = r.bool(); break;
+      case 136: m.uncheckedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2308,9 +2385,10 @@ function writeStorageReport(w: DirectWriter, m: Message): void {
   if (m.collectingWaitsFor?.length > 0) { w.uint32(114).fork(); for (const value of m.collectingWaitsFor) w.uint32(value); w.ldelim(); }
   if (m.stale != null) w.uint32(120).bool(m.stale);
   if (m.collecting != null) w.uint32(128).bool(m.collecting);
+  if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
 }
 function readStorageStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0 };
+  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0, uncheckedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2330,6 +2408,7 @@ function readStorageStatus(r: StrictReader, outer: number): Message {
       case 112: m.current = r.bool(); break;
       case 120: m.settled = r.bool(); break;
       case 128: m.ageMs = r.uint64(); break;
+      case 136: m.uncheckedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2353,6 +2432,7 @@ function writeStorageStatus(w: DirectWriter, m: Message): void {
   if (m.current != null) w.uint32(112).bool(m.current);
   if (m.settled != null) w.uint32(120).bool(m.settled);
   if (m.ageMs != null) w.uint32(128).uint64(m.ageMs);
+  if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
 }
 function readSuperNodeMember(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", diskId: "", format: 0, storeLevel: 0, encrypted: false, leaving: false };
@@ -4715,6 +4795,9 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Moving: { read: readMoving, write: writeMoving },
   ChunkAt: { read: readChunkAt, write: writeChunkAt },
   Stripe: { read: readStripe, write: writeStripe },
+  Inspect: { read: readInspect, write: writeInspect },
+  Inspected: { read: readInspected, write: writeInspected },
+  RecordStripe: { read: readRecordStripe, write: writeRecordStripe },
   RecordedStripe: { read: readRecordedStripe, write: writeRecordedStripe },
   Vouch: { read: readVouch, write: writeVouch },
   Vouched: { read: readVouched, write: writeVouched },

@@ -4,6 +4,7 @@
  */
 
 import { FEW_PROMISES, NO_NEXT_PROMISES, type PlantedBug, SHORT_WINDOW } from "./planted-bug.ts";
+import { DIRECT_BUGS } from "./planted-direct-bugs.ts";
 import { GARBAGE_BUGS } from "./planted-garbage-bugs.ts";
 import { IDENTITY_BUGS } from "./planted-identity-bugs.ts";
 import { LOCK_BUGS } from "./planted-lock-bugs.ts";
@@ -50,6 +51,7 @@ const BUGS_BY_PART = [
   VOTING_BUGS,
   STRIPE_BUGS,
   RANGE_BUGS,
+  DIRECT_BUGS,
   REPORT_BUGS,
   MOUNT_BUGS,
   LOCK_BUGS,

@@ -1,6 +1,7 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 
 import type { PartBug } from "./planted-bug.ts";
+import { DIRECT_PART_BUGS } from "./planted-direct-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
 import { RANGE_PART_BUGS } from "./planted-range-bugs.ts";
@@ -535,4 +536,5 @@ export const PART_BUGS: readonly PartBug[] = [
   ...VOTING_PART_BUGS,
   ...STRIPE_PART_BUGS,
   ...RANGE_PART_BUGS,
+  ...DIRECT_PART_BUGS,
 ];

@@ -240,14 +240,14 @@ export const STRIPE_PART_BUGS: readonly PartBug[] = [
     name: "rebuilt-unverified",
     wrong: "a chunk from shards is stored again without checking its digest (P44)",
     edits: [
-      editIn("datanode/chunks/shard-holders")("if (sha256(bytes) === stripe.digest) return", "if (bytes.length > 0) return"),
+      editIn("datanode/chunks/shard-holders")("if (!digest || sha256(bytes) === digest) return", "if (bytes.length > 0) return"),
     ],
     test,
   },
   {
     name: "two-stripes-mixed",
     wrong: "the name of a shard does not depend on the whole chunk (P44)",
-    edits: [editIn("erasure/encode-stripe")("digest: sha256(bytes)", 'digest: "0".repeat(64)')],
+    edits: [editIn("erasure/encode-stripe")("digest = sha256(bytes)", 'digest = "0".repeat(64)')],
     test,
   },
   {

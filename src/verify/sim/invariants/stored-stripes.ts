@@ -5,7 +5,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../../cluster/
 import { codeFor, isSameCode, shardHoldersOf } from "../../../cluster/storage.ts";
 import { roleForChunk } from "../../../register/holdings.ts";
 import type { Stripe } from "../../../wire/messages.ts";
-import { checksumOfShard, chunkOfShard, NO_HOLDER, shardName } from "../../../wire/stripe.ts";
+import { checksumOfShard, chunkOfShard, hasSameShards, NO_HOLDER, shardName } from "../../../wire/stripe.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
 import { holdersOfShard } from "./stripes.ts";
@@ -52,6 +52,12 @@ function validateWish(view: DiskView, { files, store }: Disk, chunk: ChunkId, si
   if (recorded === undefined) return undefined; // a damaged copy; convergence.ts knows whether anybody needs it
   const { stripe } = recorded;
   if (!Bun.deepEquals(stripe.holders, wanted)) return `shards at ${stripe.holders} instead of ${wanted}`;
+  const replicas = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).map((node) => view.diskOfNode(node));
+  if (replicas.every((disk) => disk !== undefined)) {
+    if (stripe.unchecked) return "an unchecked stripe";
+    const isOnly = replicas.every((disk) => hasSameShards(disk.store.stripeOf(chunk)?.stripe ?? stripe, stripe));
+    if (!isOnly) return "one of two different stripes";
+  }
   return validateStripe(view, chunk, stripe, stripe.checksum);
 }
 

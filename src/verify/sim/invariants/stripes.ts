@@ -6,21 +6,44 @@
  *   while an empty place needs it. A copy goes only after a stripe without one is on disk, and that only after a copy is back.
  * - P40, P41: A copy is coded with all holders, and dropped only with all of them, after the time in the map.
  * - P43: A stripe that is taken over has k holders. A node that is removed holds no shard that a stripe names.
+ * - P57, P58: A writer's stripe replaces neither a copy nor another stripe, and has a different holder for each shard. It counts
+ *   as checked only if its parity is right.
  *
  * Shards that a fault has harmed are exempt. So are disks of which a copy has served, because each knows only its own past.
  */
+import { checksumOf } from "../../../base/checksum.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, isReplica, joinedWith, replicasOf } from "../../../cluster/map.ts";
 import type { NodeWrites, StripeRow } from "../../../datanode-ports.ts";
+import { encodeStripe } from "../../../erasure/encode-stripe.ts";
 import type { Clock } from "../../../ports.ts";
 import type { Stripe } from "../../../wire/messages.ts";
-import { chunkOfShard, isShardName, NO_HOLDER, type ShardName, shardName } from "../../../wire/stripe.ts";
+import {
+  chunkOfShard,
+  hasSameShards,
+  isShardName,
+  isWritersStripe,
+  NO_HOLDER,
+  type ShardName,
+  shardName,
+} from "../../../wire/stripe.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
 import type { DiskView } from "./disk-view.ts";
 
 /** What replicas and holders do. A recipe that never reaches one of these proves nothing about it. */
-export const STRIPE_STEPS = ["code", "drop-copy", "move", "rebuild", "strike", "take-over", "restore-copy", "collect"] as const;
+export const STRIPE_STEPS = [
+  "code",
+  "drop-copy",
+  "move",
+  "rebuild",
+  "strike",
+  "take-over",
+  "restore-copy",
+  "collect",
+  "direct",
+  "check",
+] as const;
 export type StripeStep = (typeof STRIPE_STEPS)[number];
 
 export class StripeInvariants {
@@ -32,6 +55,8 @@ export class StripeInvariants {
   readonly #stripes = new Map<Disk, Map<ChunkId, StripeRow>>();
   /** Ids of disks of which a copy has served. */
   readonly #forked = new Set<string>();
+  /** The digests of the writers' stripes that a replica has recorded. */
+  readonly #written = new Set<string>();
   readonly steps = new Map<StripeStep, number>();
 
   constructor(violations: Violations, view: DiskView, clock: Clock, dropCopiesAfterMs: number) {
@@ -68,9 +93,14 @@ export class StripeInvariants {
       this.#count(step);
       this.#violations.check(held >= least, rule, () => `${disk.key} took the step ${step} with ${held} shards of ${chunk}`);
     };
+    if (before !== undefined && !hasSameShards(before.stripe, stripe))
+      this.#violations.found("P57", `${disk.key} replaced its stripe of ${chunk} with another one`);
+    if (!hasCopy && !stripe.unchecked && (before === undefined || before.stripe.unchecked)) this.#checkParity(disk, now);
+    if (before?.stripe.unchecked && !stripe.unchecked) this.#count("check");
     if (before === undefined) {
+      if (isWritersStripe(stripe)) this.#recordedWriters(disk, now);
       if (hasCopy) needs(stripe.k + stripe.m, "P40", "code");
-      else needs(stripe.k, "P43", "take-over");
+      else needs(stripe.k, "P43", isWritersStripe(stripe) ? "direct" : "take-over");
     } else if (before.hasCopy && !hasCopy) {
       needs(stripe.k + stripe.m, "P41", "drop-copy");
       const keptMs = this.#clock.wallMs() - before.recordedAtMs;
@@ -84,6 +114,26 @@ export class StripeInvariants {
       }
     }
     this.#checkHolders(disk, now);
+  }
+
+  /** The first replica that records a writer's stripe has it from the writer. Later ones may have taken it over. */
+  #recordedWriters(disk: Disk, { chunk, stripe }: StripeRow): void {
+    if (this.#written.has(stripe.digest)) return;
+    this.#written.add(stripe.digest);
+    const isSpread = new Set(stripe.holders).size === stripe.k + stripe.m && !stripe.holders.includes(NO_HOLDER);
+    this.#violations.check(isSpread, "P57", () => `${disk.key} recorded a writer's stripe of ${chunk} at ${stripe.holders}`);
+  }
+
+  /** Encodes the data shards again, if they are intact, and compares the result with the stripe. */
+  #checkParity(disk: Disk, { chunk, stripe }: StripeRow): void {
+    const data = stripe.holders.slice(0, stripe.k).flatMap((node, place) => {
+      const bytes = this.#view.diskOfNode(node)?.files.peek(shardName(chunk, stripe, place));
+      return bytes !== undefined && checksumOf(bytes) === stripe.checksums[place] ? [bytes] : [];
+    });
+    if (data.length < stripe.k) return;
+    const made = encodeStripe(Buffer.concat(data).subarray(0, stripe.sizeBytes), stripe, { digest: stripe.digest });
+    const isRight = hasSameShards(made.stripe, stripe);
+    this.#violations.check(isRight, "P58", () => `${disk.key} relies on a stripe of ${chunk} whose parity is wrong`);
   }
 
   #dropped(disk: Disk, { chunk, hasCopy }: StripeRow): void {

@@ -1,0 +1,168 @@
+/**
+ * Stores one chunk as shards, without copies (P57). The writer encodes the chunk and sends each shard to its holder. When all
+ * holders have confirmed, it sends the stripe to the chunk's replicas. The chunk is durable when W of them have recorded it.
+ *
+ * Nothing is retried. After any failure or delay the chunk is sent as copies, and the DataNodes collect the shards that are left.
+ */
+import type { BufferPool } from "../../base/buffer-pool.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import type { NodeNumber } from "../../base/ids.ts";
+import { chunkPartitionOf, nodeOf, replicasOf } from "../../cluster/map.ts";
+import { type Code, directCodeFor, shardHoldersOf } from "../../cluster/storage.ts";
+import { type EncodedStripe, encodeStripe } from "../../erasure/encode-stripe.ts";
+import { CHUNK_STRAGGLE_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { reaches, writeNeed } from "../../register/quorum.ts";
+import { EventQueue } from "../../routing/event-queue.ts";
+import type { ClusterMap, Stripe } from "../../wire/messages.ts";
+import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../wire/stripe.ts";
+import { ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
+import type { ChunkStores } from "./chunk-stores.ts";
+
+export interface ShardTarget {
+  readonly code: Code;
+  /** The holder of each shard, in order. */
+  readonly holders: readonly NodeNumber[];
+}
+
+/** How a chunk is written as shards. Undefined if it has to be written as copies. */
+export function shardTargetOf(map: ClusterMap, stores: ChunkStores, put: ChunkToPut): ShardTarget | undefined {
+  const code = directCodeFor(map, put.bytes.length);
+  if (code === undefined || put.configuration.sets.length > 1) return undefined;
+  const holders = shardHoldersOf(map, chunkPartitionOf(map, put.chunk));
+  const isReady = (node: NodeNumber): boolean => node !== NO_HOLDER && !nodeOf(map, node).full && !stores.isDoubtful(node);
+  return holders.length > 0 && holders.every(isReady) ? { code, holders } : undefined;
+}
+
+export interface DirectPutPorts {
+  readonly stores: ChunkStores;
+  readonly runtime: Runtime;
+  /** Memory for parity shards. */
+  readonly buffers: BufferPool;
+}
+
+/** The outcome of a request to one node. `error` is set only for a bug. */
+interface Outcome {
+  readonly node: NodeNumber;
+  readonly isDone: boolean;
+  readonly error?: unknown;
+}
+
+export class DirectPut implements StoringChunk {
+  readonly durable: Promise<void>;
+  readonly ended: Promise<boolean>;
+  readonly #ports: DirectPutPorts;
+  readonly #put: ChunkToPut;
+  readonly #startedMs: number;
+  /** Aborts the transfers of shards. An aborted transfer may still read its buffer. */
+  readonly #abort = new AbortController();
+  #copies: ChunkPut | undefined;
+  #isDurable = false;
+  #isAbandoned = false;
+
+  constructor(ports: DirectPutPorts, put: ChunkToPut, target: ShardTarget) {
+    this.#ports = ports;
+    this.#put = put;
+    this.#startedMs = ports.runtime.clock.monotonicMs();
+    this.durable = this.#store(target);
+    const ended = async (): Promise<boolean> => ((await this.#copies?.ended) ?? true) && !this.#abort.signal.aborted;
+    this.ended = this.durable.then(ended, ended);
+  }
+
+  get isDurable(): boolean {
+    return this.#isDurable;
+  }
+
+  get ageMs(): number {
+    return this.#copies?.ageMs ?? this.#ports.runtime.clock.monotonicMs() - this.#startedMs;
+  }
+
+  abandon(): void {
+    this.#isAbandoned = true;
+    this.#abort.abort();
+    this.#copies?.abandon();
+  }
+
+  async #store({ code, holders }: ShardTarget): Promise<void> {
+    const { buffers, runtime, stores } = this.#ports;
+    const { bytes, checksum, what } = this.#put;
+    const ticket = runtime.random.hex(TICKET_DIGITS);
+    const taken: Uint8Array[] = [];
+    const allocate = (sizeBytes: number): Uint8Array<ArrayBuffer> => {
+      const buffer = buffers.take(sizeBytes);
+      taken.push(buffer);
+      return buffer;
+    };
+    const encoded = encodeStripe(bytes, code, { allocate, checksum, digest: digestOfTicket(ticket) });
+    const stripe = { ...encoded.stripe, holders };
+    const isSent = await this.#sendShards({ ...encoded, stripe }, ticket);
+    if (isSent) for (const buffer of taken) buffers.give(buffer);
+    else this.#abort.abort();
+    if (!(isSent && (await this.#record(stripe, ticket)))) {
+      if (this.#isAbandoned) throw new QdfsError("INTERRUPTED", `${what} was not stored, because its upload has ended`);
+      // A replica that has recorded the stripe confirms the chunk without storing the copy.
+      this.#copies = new ChunkPut(stores, runtime, this.#put);
+      await this.#copies.durable;
+    }
+    this.#isDurable = true;
+  }
+
+  /** Resolves with true if all holders have their shards on disk, and with false as soon as one fails or is late. */
+  async #sendShards({ stripe, shards }: EncodedStripe, ticket: string): Promise<boolean> {
+    const { runtime, stores } = this.#ports;
+    const { chunk, owner } = this.#put;
+    const outcomes = new EventQueue<Outcome>(runtime.timers);
+    for (const [place, bytes] of shards.entries()) {
+      const [node, shard] = [stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
+      stores.put(node, shard, owner, bytes, checksumOfShard(shard), this.#abort.signal, ticket).then(
+        () => outcomes.push({ node, isDone: true }),
+        (error: unknown) => {
+          runtime.log.debug("a shard was not stored", { node, shard, why: messageOf(error) });
+          outcomes.push({ node, isDone: false, ...(codeOf(error) === undefined && { error }) });
+        },
+      );
+    }
+    const pending = new Set(stripe.holders);
+    let deadlineMs = Number.POSITIVE_INFINITY;
+    while (pending.size > 0) {
+      const outcome = await this.#next(outcomes, deadlineMs);
+      if (outcome === undefined) for (const node of pending) stores.markLaggard(node);
+      if (!outcome?.isDone) return false;
+      pending.delete(outcome.node);
+      if (pending.size === stripe.m) deadlineMs = runtime.clock.monotonicMs() + CHUNK_STRAGGLE_MS;
+    }
+    return true;
+  }
+
+  /** Resolves with true if W replicas have the stripe on disk. The requests to the others continue. */
+  async #record(stripe: Stripe, ticket: string): Promise<boolean> {
+    const { runtime, stores } = this.#ports;
+    const { chunk, owner, configuration } = this.#put;
+    const outcomes = new EventQueue<Outcome>(runtime.timers);
+    const replicas = replicasOf(configuration);
+    for (const node of replicas) {
+      stores.record(node, configuration, { chunk, path: owner, stripe, ticket }).then(
+        (isDone) => outcomes.push({ node, isDone }),
+        (error: unknown) => outcomes.push({ node, isDone: false, error }),
+      );
+    }
+    const recorded = new Set<NodeNumber>();
+    let deadlineMs = Number.POSITIVE_INFINITY;
+    for (const _ of replicas) {
+      const outcome = await this.#next(outcomes, deadlineMs);
+      if (outcome === undefined) return false;
+      if (outcome.isDone) recorded.add(outcome.node);
+      if (reaches(configuration, writeNeed, recorded)) return true;
+      deadlineMs = Math.min(deadlineMs, runtime.clock.monotonicMs() + CHUNK_STRAGGLE_MS);
+    }
+    return false;
+  }
+
+  /** The next outcome, or undefined if none comes before the deadline (monotonic). */
+  async #next(outcomes: EventQueue<Outcome>, deadlineMs: number): Promise<Outcome | undefined> {
+    const outcome = await outcomes.next(Math.max(0, deadlineMs - this.#ports.runtime.clock.monotonicMs()));
+    if (outcome?.error === undefined) return outcome;
+    this.#abort.abort();
+    throw outcome.error;
+  }
+}

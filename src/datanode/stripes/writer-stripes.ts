@@ -1,0 +1,179 @@
+/**
+ * A replica's side of direct shards: it records the stripes that writers have made (P57), and checks them later (P58). A writer
+ * may be faulty, so nothing that it says is believed. The stripe keeper schedules the checks (next-step.ts).
+ */
+import type { AllocateBytes } from "../../base/buffer-pool.ts";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
+import { staleError } from "../../cluster/stale.ts";
+import { codeFor, isSameCode } from "../../cluster/storage.ts";
+import type { NodeStore } from "../../datanode-ports.ts";
+import { encodeStripe } from "../../erasure/encode-stripe.ts";
+import { CONTROL_CALL_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { roleForChunk } from "../../register/holdings.ts";
+import type { Inspected, RecordStripe, Stripe } from "../../wire/messages.ts";
+import { hasSameShards, isWritersStripe, shardBytesOf, shardName } from "../../wire/stripe.ts";
+import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
+import { type ChunkStore, otherBytes } from "../chunks/chunk-store.ts";
+import type { Holders } from "../chunks/shard-holders.ts";
+import type { StripeRecords } from "../chunks/stripe-records.ts";
+import type { Alarms } from "../health/alarms.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Peers } from "../membership/peers.ts";
+
+export interface WriterStripesParts {
+  readonly runtime: Runtime;
+  readonly store: NodeStore;
+  readonly maps: AdoptedMap;
+  readonly peers: Peers;
+  readonly alarms: Alarms;
+  readonly chunks: ChunkStore;
+  readonly buffers: ChunkBuffers;
+  readonly holders: Holders;
+  readonly stripeRecords: StripeRecords;
+}
+
+/**
+ * The result of a check. `chunkDigest`: the stripe is right. `wait`: another replica reads the shards. `restore-copy`: the
+ * stripe is wrong, or the replicas store the chunk in different ways.
+ */
+export type Verdict = { readonly chunkDigest: string } | "wait" | "restore-copy";
+
+/** How another replica stores a chunk. Without a stripe, it has a copy. */
+interface Stored {
+  readonly node: NodeNumber;
+  readonly stripe: Stripe | undefined;
+}
+
+export class WriterStripes {
+  readonly #parts: WriterStripesParts;
+
+  constructor(parts: WriterStripesParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Stores a new chunk as a writer's stripe; it is on disk when this resolves. A chunk that is held already stays as it is.
+   * @throws QdfsError CONFIGURATION_STALE, CHUNKS_MISSING, STORAGE_FULL, BAD_REQUEST; the writer then sends a copy
+   */
+  async record({ chunk, path: owner, stripe: given }: RecordStripe): Promise<void> {
+    const { alarms, chunks, holders, runtime, store, stripeRecords } = this.#parts;
+    const row = { chunk, owner, checksum: given.checksum, sizeBytes: given.sizeBytes };
+    const stripe = { ...given, unchecked: true, chunkDigest: "" };
+    await chunks.expect(row);
+    await stripeRecords.attempt(chunk, async (attempt) => {
+      if (chunks.bad.has(chunk)) throw notRecorded(chunk, "it is being repaired");
+      if (store.rowsOfChunk(chunk).length > 0) {
+        if (chunks.rowOf(row)?.checksum !== row.checksum) throw otherBytes(chunk);
+        if (attempt.isVoid) throw notRecorded(chunk, "it is being changed");
+        return;
+      }
+      this.#requireFitsMap(chunk, stripe);
+      alarms.requireRoom();
+      const answers = await holders.vouchAll(chunk, stripe, stripe.holders);
+      if (!answers.every((answer) => answer === "held")) throw notRecorded(chunk, "not all holders confirm their shards");
+      const stripes = [{ chunk, stripe, hasCopy: false, recordedAtMs: runtime.clock.wallMs() }];
+      if (!(await stripeRecords.write(attempt, { chunks: [row], stripes }))) throw notRecorded(chunk, "it was changed meanwhile");
+    });
+  }
+
+  /** @throws QdfsError CONFIGURATION_STALE unless this replica would have made a stripe with the same code and holders now */
+  #requireFitsMap(chunk: ChunkId, stripe: Stripe): void {
+    const { holders, maps } = this.#parts;
+    const { map, self } = maps;
+    const refuse = (why: string): QdfsError => staleError(`${nodeName(self)} takes no stripe of ${chunk}: ${why}`, map, false);
+    if (!map.storage?.directShards) throw refuse("direct shards are off");
+    if (!isSameCode(stripe, codeFor(map, stripe.sizeBytes))) throw refuse("such a chunk is stored in another way");
+    if (!Bun.deepEquals(stripe.holders, holders.wantedFor(chunk, stripe))) throw refuse("its shards belong on other DataNodes");
+    // Holders with an older map do not ask a joining replica before they delete a shard (P42).
+    if (roleForChunk(map, self, chunk) !== "serving") throw refuse("it is still joining the partition");
+  }
+
+  /**
+   * Checks an unchecked stripe. Of the replicas that have it, only the first reads the shards, and the others take its result.
+   * @throws QdfsError CHUNKS_MISSING: a holder did not deliver its shard; as Peers.call if a replica does not answer
+   */
+  async check(chunk: ChunkId, stripe: Stripe): Promise<Verdict> {
+    const { maps } = this.#parts;
+    const others = await this.#storedElsewhere(chunk);
+    if (others.some((other) => other.stripe === undefined || !hasSameShards(other.stripe, stripe))) return "restore-copy";
+    // A result applies only to the holders whose shards were read.
+    const known = [stripe, ...others.map((other) => other.stripe)].filter((one) => Bun.deepEquals(one?.holders, stripe.holders));
+    const chunkDigest = known.find((one) => one?.chunkDigest)?.chunkDigest;
+    if (chunkDigest) return { chunkDigest };
+    const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
+    if (others.some(({ node }) => replicas.indexOf(node) < replicas.indexOf(maps.self))) return "wait";
+    return await this.#parts.buffers.lend((allocate) => this.#verifyShards(chunk, stripe, allocate));
+  }
+
+  /** Reads all shards, encodes the chunk again, and compares the bytes. Checksums would not do, because they can be forged. */
+  async #verifyShards(chunk: ChunkId, stripe: Stripe, allocate: AllocateBytes): Promise<Verdict> {
+    const { holders, runtime } = this.#parts;
+    const shardBytes = shardBytesOf(stripe);
+    const memory = allocate(stripe.holders.length * shardBytes);
+    const fetch = (node: NodeNumber, place: number): Promise<Uint8Array | undefined> => {
+      const part = memory.subarray(place * shardBytes, (place + 1) * shardBytes);
+      const request = { allocate: (sizeBytes: number) => (sizeBytes === shardBytes ? part : new Uint8Array(sizeBytes)) };
+      return holders.fetch(node, shardName(chunk, stripe, place), request);
+    };
+    const stored = await Promise.all(stripe.holders.map(fetch));
+    if (stored.includes(undefined)) throw new QdfsError("CHUNKS_MISSING", `not all shards of chunk ${chunk} could be read`);
+    const made = encodeStripe(memory.subarray(0, stripe.sizeBytes), stripe, { allocate });
+    const isSame = (bytes: Uint8Array | undefined, place: number): boolean =>
+      bytes !== undefined && Buffer.compare(bytes, made.shards[place] ?? memory) === 0;
+    const isRight = made.stripe.checksum === stripe.checksum && stored.every(isSame);
+    if (isRight) return { chunkDigest: made.stripe.digest };
+    runtime.log.warn("a client has written wrong shards; the chunk is stored again from its data shards", { chunk });
+    return "restore-copy";
+  }
+
+  /**
+   * Call this before a copy is encoded. A replica with a writer's stripe has to return to a copy first, or else the chunk would
+   * keep two sets of shards. Such replicas are told so.
+   * @throws QdfsError if there is one, or if a replica does not answer
+   */
+  async requireNoneElsewhere(chunk: ChunkId): Promise<void> {
+    const others = (await this.#storedElsewhere(chunk)).filter(({ stripe }) => stripe !== undefined && isWritersStripe(stripe));
+    for (const { node } of others) this.#parts.holders.hint(node, { chunks: [], shards: [], copies: [chunk] });
+    if (others.length > 0) throw new QdfsError("WRONG_STATE", "other replicas, which turn direct shards into copies first");
+  }
+
+  /** Marks a writer's stripe as unchecked again, because another replica says that it has a copy. */
+  async checkAgain(chunk: ChunkId): Promise<void> {
+    const { stripeRecords } = this.#parts;
+    try {
+      await stripeRecords.attempt(chunk, async (attempt) => {
+        const recorded = stripeRecords.of(chunk);
+        if (recorded?.stripe.chunkDigest && !recorded.stripe.unchecked)
+          await stripeRecords.write(attempt, { stripes: [{ ...recorded, stripe: { ...recorded.stripe, unchecked: true } }] });
+      });
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error; // the other replica repeats its hint
+    }
+  }
+
+  /** Tells another replica how this one stores the chunk. */
+  inspect(chunk: ChunkId): Inspected {
+    const { chunks, stripeRecords } = this.#parts;
+    return { held: chunks.held(chunk).length > 0, stripe: stripeRecords.of(chunk)?.stripe ?? null };
+  }
+
+  /** How the other replicas store the chunk. Those that lack it are left out. @throws QdfsError unless all of them answer */
+  async #storedElsewhere(chunk: ChunkId): Promise<readonly Stored[]> {
+    const { maps, peers } = this.#parts;
+    const configuration = configurationOf(maps.map, chunkPartitionOf(maps.map, chunk));
+    const ask = async (node: NodeNumber): Promise<Stored[]> => {
+      const { inspected } = await peers.call(node, configuration.number, { inspect: { chunk } }, CONTROL_CALL_MS);
+      if (!inspected) throw new QdfsError("NODE_SILENT", `${nodeName(node)} does not say how it stores a chunk`);
+      return inspected.held ? [{ node, stripe: inspected.stripe ?? undefined }] : [];
+    };
+    const others = replicasOf(configuration).filter((node) => node !== maps.self);
+    return (await Promise.all(others.map(ask))).flat();
+  }
+}
+
+function notRecorded(chunk: ChunkId, why: string): QdfsError {
+  return new QdfsError("CHUNKS_MISSING", `the stripe of chunk ${chunk} was not recorded: ${why}`);
+}

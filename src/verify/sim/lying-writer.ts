@@ -1,0 +1,142 @@
+/**
+ * A faulty client that writes shards directly (P57, P58). It sends the requests itself, and breaks one rule for each chunk. Its
+ * chunks belong to a file that no other client uses. The invariants (invariants/stripes.ts) show whether it is believed.
+ */
+
+import { checksumOf } from "../../base/checksum.ts";
+import { codeOf } from "../../base/errors.ts";
+import type { ChunkId, NodeNumber } from "../../base/ids.ts";
+import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
+import { shardHoldersOf } from "../../cluster/storage.ts";
+import { encodeStripe } from "../../erasure/encode-stripe.ts";
+import { CONTROL_CALL_MS } from "../../limits.ts";
+import type { BulkClient, Random, SessionDialer } from "../../ports.ts";
+import type { ClusterMap, Stripe } from "../../wire/messages.ts";
+import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../wire/stripe.ts";
+
+export const LIES = [
+  "wrong-parity",
+  "withheld-shard",
+  "other-holders",
+  "two-stripes",
+  "stripe-over-copies",
+  "copy-beside-stripes",
+  "claims-checked",
+] as const;
+export type Lie = (typeof LIES)[number];
+
+/** With these lies, the chunk is lost if a data shard is lost before the check. */
+export const SPOILING_LIES: readonly Lie[] = ["wrong-parity", "claims-checked"];
+
+export const LIARS_FILE = "/liar";
+
+export interface LyingWriterPorts {
+  readonly random: Random;
+  readonly bulk: BulkClient;
+  readonly sessions: SessionDialer;
+}
+
+export interface WrittenStripe {
+  readonly ticket: string;
+  readonly stripe: Stripe;
+  readonly shards: readonly Uint8Array[];
+}
+
+/** Writes one chunk. Its requests resolve with "done" or with the code of their error. */
+export class LyingWriter {
+  readonly chunk: ChunkId;
+  readonly bytes: Uint8Array;
+  readonly replicas: readonly NodeNumber[];
+  readonly #ports: LyingWriterPorts;
+  readonly #map: ClusterMap;
+  readonly #partition: number;
+
+  constructor(ports: LyingWriterPorts, map: ClusterMap, chunk: ChunkId = `${ports.random.hex(16)}-0`) {
+    this.#ports = ports;
+    this.#map = map;
+    this.chunk = chunk;
+    this.bytes = Uint8Array.from({ length: map.policy.chunkSizeBytes }, () => 256 * ports.random.unit());
+    this.#partition = chunkPartitionOf(map, chunk);
+    this.replicas = replicasOf(configurationOf(map, this.#partition));
+  }
+
+  async tell(lie: Lie): Promise<void> {
+    const honest = this.encode();
+    if (honest.stripe.holders.includes(NO_HOLDER)) return;
+    const [one, others] = [this.replicas.slice(-1), this.replicas.slice(0, -1)];
+    switch (lie) {
+      case "wrong-parity":
+        return await this.write(withWrongParity(honest));
+      case "claims-checked": {
+        const wrong = withWrongParity(honest);
+        return await this.write({ ...wrong, stripe: { ...wrong.stripe, unchecked: false, chunkDigest: wrong.stripe.digest } });
+      }
+      case "withheld-shard":
+        return await this.write({ ...honest, shards: honest.shards.slice(0, -1) });
+      case "other-holders": {
+        const holders = honest.stripe.holders.map(() => honest.stripe.holders[0] ?? NO_HOLDER);
+        return await this.write({ ...honest, stripe: { ...honest.stripe, holders } });
+      }
+      case "two-stripes":
+        await this.write(honest, one);
+        return await this.write(this.encode());
+      case "stripe-over-copies":
+        await Promise.all(others.map((node) => this.sendCopy(node)));
+        return await this.write(honest);
+      case "copy-beside-stripes":
+        await this.write(honest, others);
+        await Promise.all(one.map((node) => this.sendCopy(node)));
+    }
+  }
+
+  /** A correct stripe of the chunk with a new ticket. The map must have an erasure code. */
+  encode(): WrittenStripe {
+    const ticket = this.#ports.random.hex(TICKET_DIGITS);
+    const { stripe, shards } = encodeStripe(this.bytes, this.#map.storage ?? { k: 2, m: 1 }, { digest: digestOfTicket(ticket) });
+    return { ticket, shards, stripe: { ...stripe, holders: shardHoldersOf(this.#map, this.#partition) } };
+  }
+
+  /** Sends the shards, and then the stripe to these replicas, whatever the holders have answered. */
+  async write(written: WrittenStripe, replicas: readonly NodeNumber[] = this.replicas): Promise<void> {
+    await this.sendShards(written);
+    await Promise.all(replicas.map((node) => this.record(node, written)));
+  }
+
+  sendShards({ ticket, stripe, shards }: Omit<WrittenStripe, "ticket"> & { readonly ticket?: string }): Promise<string[]> {
+    const send = (bytes: Uint8Array, place: number): Promise<string> => {
+      const [{ http }, shard] = [nodeOf(this.#map, stripe.holders[place] ?? NO_HOLDER), shardName(this.chunk, stripe, place)];
+      return outcomeOf(
+        this.#ports.bulk.putChunk(http, shard, LIARS_FILE, bytes, checksumOfShard(shard), undefined, undefined, ticket),
+      );
+    };
+    return Promise.all(shards.map(send));
+  }
+
+  record(node: NodeNumber, { ticket, stripe }: WrittenStripe): Promise<string> {
+    const session = this.#ports.sessions.session(nodeOf(this.#map, node).grpc, node);
+    const record = { chunk: this.chunk, path: LIARS_FILE, stripe, ticket };
+    return outcomeOf(session.call(configurationOf(this.#map, this.#partition).number, { record }, CONTROL_CALL_MS));
+  }
+
+  sendCopy(node: NodeNumber): Promise<string> {
+    const { bytes, chunk } = this;
+    return outcomeOf(this.#ports.bulk.putChunk(nodeOf(this.#map, node).http, chunk, LIARS_FILE, bytes, checksumOf(bytes)));
+  }
+}
+
+/** The stripe with other bytes in its last parity shard, under a name that fits them. */
+export function withWrongParity({ ticket, stripe, shards }: WrittenStripe): WrittenStripe {
+  const wrong = shards.map((bytes, place) => (place === shards.length - 1 ? bytes.map((byte) => byte ^ 1) : bytes));
+  return { ticket, shards: wrong, stripe: { ...stripe, checksums: wrong.map(checksumOf) } };
+}
+
+async function outcomeOf(request: Promise<unknown>): Promise<string> {
+  try {
+    await request;
+    return "done";
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === undefined) throw error;
+    return code;
+  }
+}
