@@ -74,6 +74,8 @@ const GARBAGE_WEIGHTS: Readonly<Record<OperationKind, number>> = {
 /** The weights for the first and the second half of the operations, if a recipe has its reads last. */
 const WRITES_FIRST: Partial<typeof OPERATION_WEIGHTS> = { put: 3, get: 1 };
 const READS_LAST: Partial<typeof OPERATION_WEIGHTS> = { get: 1 };
+/** A recipe with mostly reads begins with this many puts. */
+const FIRST_PUTS = 2;
 /** Shorter than a client waits before it asks a second coordinator. */
 const ONE_TRY_MS = 250;
 /** If the reads come last, all faults begin within this first share of the run. */
@@ -298,7 +300,9 @@ function linksOf(random: Random, { links }: Recipe): LinkQuality {
   };
 }
 
-function weightsOf({ garbage, readsLast, versioned, superNodes }: Recipe, index: number): Partial<typeof OPERATION_WEIGHTS> {
+function weightsOf(recipe: Recipe, index: number): Partial<typeof OPERATION_WEIGHTS> {
+  const { garbage, mostlyReads, readsLast, versioned, superNodes } = recipe;
+  if (mostlyReads) return index < FIRST_PUTS ? { put: 1 } : { put: 1, get: 20 };
   if (readsLast) return index < OPERATIONS_DEFAULT / 2 ? WRITES_FIRST : READS_LAST;
   if (superNodes) return { ...OPERATION_WEIGHTS, get: 10, ls: 25 };
   if (versioned) return VERSIONS_WEIGHTS;

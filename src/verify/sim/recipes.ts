@@ -112,6 +112,8 @@ export interface Recipe {
   readonly quorum?: Pick<ClusterShape, "n" | "w" | "r">;
   /** The first half of the operations are mostly puts, the second half are gets. Clients try only once, and faults come early. */
   readonly readsLast?: boolean;
+  /** Few versions are written and each is read often, so that reads meet the damaged copies. */
+  readonly mostlyReads?: boolean;
   /** Erasure codes, of which each seed uses one or two. `spare` then counts from k+m. */
   readonly codes?: readonly Code[];
   /** Clients write shards directly. Garbage is then collected in only some runs, so that faulty chunks last in the others. */
@@ -608,6 +610,31 @@ export const RECIPES: readonly Recipe[] = [
     spare: [1, 1],
     quorum: { n: 3, w: 2, r: 2 },
     reports: true,
+  },
+  {
+    ...BASE,
+    name: "ranges",
+    summary: "files are read whole and in ranges, with many flipped bits",
+    weights: { "bit-flip": 10, crash: 1, freeze: 1 },
+    faults: [10, 20],
+    filesMax: 2,
+    chunkedShare: 1,
+    pacesMs: [40, 100],
+    spare: [0, 0],
+    quorum: { n: 3, w: 2, r: 2 },
+    mostlyReads: true,
+  },
+  {
+    ...CODED,
+    name: "shard-ranges",
+    summary: "erasure-coded files are read whole and in ranges, while shards are damaged and their holders are away",
+    weights: { "shard-loss": 10, crash: 2, freeze: 1, isolate: 1 },
+    operations: 50,
+    filesMax: 1,
+    chunkedShare: 1,
+    codes: [TWO_ONE, TWO_TWO, FOUR_TWO],
+    quorum: { n: 3, w: 2, r: 2 },
+    mostlyReads: true,
   },
 ];
 

@@ -14,14 +14,14 @@ export const RANGE_BUGS: readonly PlantedBug[] = [
         replace: "if (bytes.length < 0)",
       },
     ],
-    recipe: "disks",
-    seed: 57_000_000,
+    recipe: "ranges",
+    seed: 57_000_002,
   },
   {
     name: "range-from-the-wrong-shard",
     wrong: "a range that continues in the next data shard is read from the first one again (I10)",
     edits: [{ file: READER, find: "Math.floor((start + at) / shardBytes)", replace: "Math.floor(start / shardBytes)" }],
-    recipe: "three-shards",
+    recipe: "shard-ranges",
     seed: 57_000_000,
   },
 ];
