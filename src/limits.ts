@@ -78,6 +78,14 @@ export const BATCH_BYTES_MAX = 1 * MIB;
 export const MESSAGE_BYTES_MAX = 4 * MIB;
 /** Accounts and revoked keys of a secure cluster. They are in the map, which every server gets whenever it changes. */
 export const ACCOUNTS_MAX = 1_000;
+/** The S3 users of a cluster. The same limit applies to groups, to named policies and to service accounts. */
+export const USERS_MAX = 10_000;
+/** The size of all users, groups, named policies and service accounts together, after compression. */
+export const USERS_BYTES_MAX = 4 * MIB;
+/** The named policies that are attached to one user or one group. */
+export const ATTACHED_POLICIES_MAX = 100;
+/** A gateway may use the users that it has read for this long after the read began. A change waits as long before it returns. */
+export const USERS_KNOWN_MS = 1_000;
 /** Size of one answer to a control call: the longest page of a listing with the longest paths. */
 export const CONTROL_REPLY_BYTES_MAX = 16 * MIB;
 /** Requests in one batch of a replica: one SQLite transaction and one fsync. Neither fewer nor waiting for more is faster. */

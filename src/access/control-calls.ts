@@ -76,7 +76,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   enroll: { roles: ["newcomer"], forLeader: true },
   addAccount: { roles: ADMINS, forLeader: true, command: formatTokenCreate },
   removeAccount: { roles: ADMINS, forLeader: true, command: ({ name }) => `token revoke ${name}` },
-  signingKeys: { roles: ["gateway"], paging: taggedPages() },
+  signingKeys: { roles: ["gateway", "admin"], paging: taggedPages() }, // admins get only the key that seals the users
   setSecurity: {
     roles: ADMINS,
     forLeader: true,

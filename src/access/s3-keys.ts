@@ -22,7 +22,15 @@ const SECRET = /^(?!\s)\P{C}{8,128}(?<!\s)$/u;
 
 /** Why the access key or its secret is invalid. Undefined if both are valid. */
 export function validateS3Key(accessKey: string, secretKey: string): string | undefined {
-  if (!ACCESS_KEY.test(accessKey)) return "an access key has 3 to 128 ASCII characters, without spaces, slashes, commas and =";
+  return validateAccessKey(accessKey) ?? validateSecretKey(secretKey);
+}
+
+export function validateAccessKey(accessKey: string): string | undefined {
+  if (ACCESS_KEY.test(accessKey)) return undefined;
+  return "an access key has 3 to 128 ASCII characters, without spaces, slashes, commas and =";
+}
+
+export function validateSecretKey(secretKey: string): string | undefined {
   return SECRET.test(secretKey) ? undefined : "a secret key has 8 to 128 characters, and no space at either end";
 }
 

@@ -6,8 +6,9 @@
 
 import { QdfsError } from "../base/errors.ts";
 import type { AccessRole, Path } from "../base/ids.ts";
-import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook } from "../base/register-name.ts";
+import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook, USERS } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
+import { USERS_ACCOUNT } from "../cluster/accounts.ts";
 import type { Caller, Clock, Grant } from "../ports.ts";
 import type { Claim, Mutate, RequestBody } from "../wire/messages.ts";
 import { fitsTicket, isShardName } from "../wire/stripe.ts";
@@ -117,7 +118,8 @@ export function refusalOf(kind: RequestKind, request: RequestBody, { grant }: Ca
     validateExpiry(grant, clock) ??
     validateRole(kind, REQUESTS[kind], grant) ??
     outside(request, grant) ??
-    policyRefusal(request, grant);
+    policyRefusal(request, grant) ??
+    usersRefusal(request);
   if (why === undefined) return undefined;
   // An earlier attempt may have been carried out while the caller still had the right (P13).
   if (request.mutate && request.mutate.attempt > 1)
@@ -209,6 +211,11 @@ function policyRefusal({ mutate }: RequestBody, grant: Grant): string | undefine
   return isPermitted ? undefined : `${grant.name} may only remove a policy, or put one under that name`;
 }
 
+/** Any other change than a put could bring back an earlier version of the users, and with it a removed user. */
+function usersRefusal({ mutate }: RequestBody): string | undefined {
+  return mutate?.path === USERS && changeIn(mutate) !== "put" ? "only a put may change the stored users" : undefined;
+}
+
 /** Why the grant does not apply to this register; undefined: it does. */
 export function validatePathAccess(grant: Grant, name: Path): string | undefined {
   return covers(grant, name) ? undefined : `${grant.name} has no access to ${JSON.stringify(guardedPath(name))}`;
@@ -222,9 +229,11 @@ export function guardedPath(name: Path): Path {
 /**
  * Whether a grant applies to a register. The registers of webhooks belong to the gateways, not to a directory. The register of
  * the access keys dates from when the cluster was open. If somebody still uses one of those keys, others must not read its
- * secret.
+ * secret. The register of the users is for admins, servers, and the account with which gateways act for users.
  */
-export function covers({ role, prefixes }: Grant, name: Path): boolean {
+export function covers({ name: caller, role, prefixes, policies }: Grant, name: Path): boolean {
+  // Only S3 keys have the right `policies`, so a token that happens to have the account's name is not let in.
+  if (name === USERS) return ["admin", ...SERVERS].includes(role) || (caller === USERS_ACCOUNT && policies === true);
   if (role === "gateway" && isWebhook(name)) return true;
   if (name === ACCESS_KEYS) return role === "datanode" || role === "supernode";
   const file = guardedPath(name);

@@ -14,6 +14,7 @@
  *     bucket /name             the settings of an S3 bucket
  *     policy /name             its policy (store level 1)
  *     access keys              the access keys of the S3 gateways
+ *     users                    the S3 users, with their groups and policies (store level 2)
  *     webhook name             how far the S3 gateways have got in notifying a webhook
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
@@ -25,6 +26,7 @@ const ARCHIVED = /^version (\/.+) \d{10}$/s;
 const BUCKET = /^(?:bucket|policy) \/[^/]+$/s;
 const WEBHOOK = /^webhook \w{1,32}$/;
 export const ACCESS_KEYS: Path = "access keys";
+export const USERS: Path = "users";
 
 /** The register of an unfinished upload to `path`. `key`: 16 hex digits. */
 export function uploadName(path: Path, key: string): Path {
@@ -74,7 +76,7 @@ export function isBucket(name: Path): boolean {
 
 /** Whether this register accepts writes on a full disk, so that users can still reduce a bucket's retention or revoke a key. */
 export function isWritableWhenFull(name: Path): boolean {
-  return isBucket(name) || name === ACCESS_KEYS;
+  return isBucket(name) || name === ACCESS_KEYS || name === USERS;
 }
 
 /** The register of a bucket's policy. `directory`: the bucket's directory. */
@@ -150,7 +152,7 @@ export function directoriesAbove(name: Path): readonly Path[] {
 /** The name itself, if there can be such a register. @throws QdfsError BAD_PATH */
 export function checkedName(name: string): Path {
   const file = fileOf(name);
-  const isKnown = file.startsWith("/") || file === ACCESS_KEYS || BUCKET.test(file) || WEBHOOK.test(file);
+  const isKnown = file.startsWith("/") || file === ACCESS_KEYS || file === USERS || BUCKET.test(file) || WEBHOOK.test(file);
   if (!isKnown) throw bad(name, 'it does not begin with "/"');
   if (file === "/") throw bad(name, "it does not name a file");
   if (file.includes("\0")) throw bad(name, "it contains a NUL character");

@@ -425,7 +425,7 @@ export class Client implements FileClient {
     return (await command(this.#ports, (server, ticket) => server.addAccount({ account, secretKey, ticket }))).account;
   }
 
-  /** The secrets for verifying S3 signatures. Only gateways get them. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
+  /** The secrets for verifying S3 signatures. Admins get only one. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
   async signingKeys(timeoutMs?: number, ports: readonly GatewayPort[] = []): Promise<readonly SigningKey[]> {
     return (await this.#ports.superNodes.call((server) => server.signingKeys({ ports }), { reachMs: timeoutMs })).entries;
   }

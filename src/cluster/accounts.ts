@@ -28,6 +28,15 @@ export function openCluster(): QdfsError {
   );
 }
 
+/** The S3 account with which gateways act for all users (buckets/users/account.ts). */
+export const USERS_ACCOUNT = "s3-users";
+export const USERS_ACCESS_KEY_PREFIX = "qdfs-users-";
+
+/** The access key is checked too, because a cluster from an earlier release may have an ordinary key with that name. */
+export function isUsersAccount(name: string | undefined, accessKey: string | undefined): boolean {
+  return name === USERS_ACCOUNT && accessKey?.startsWith(USERS_ACCESS_KEY_PREFIX) === true;
+}
+
 /** A valid account name: one word of at most 64 characters that does not look like the name of a server. */
 const NAME = /^(?!(?:dn-|sn-)?\d+$)[\w.@-]{1,64}$/;
 

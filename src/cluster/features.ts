@@ -39,6 +39,8 @@ const FEATURES = {
   replacingVersions: { scale: "storeLevel", level: 2 },
   /** Writers can send shards instead of copies (`Storage.direct_shards`), and stripes can be unchecked (P57). */
   directShards: { scale: "storeLevel", level: 2 },
+  /** A cluster can have S3 users, in the register `users`. */
+  users: { scale: "storeLevel", level: 2 },
 } as const satisfies Record<string, { readonly scale: Scale; readonly level: number }>;
 
 export type Feature = keyof typeof FEATURES;

@@ -161,9 +161,9 @@ export class SuperNodeFront {
       if (grant?.role !== "admin") return reply;
       return { ...reply, lastSeen: this.#lastSeen?.list() ?? null, gatewayPorts: this.#gatewayPorts?.list() ?? [] };
     },
-    signingKeys: async ({ ports = [] }, { address }, pass) => {
+    signingKeys: async ({ ports = [] }, { address, grant }, pass) => {
       const reply = await pass();
-      this.#gatewayPorts?.note(ports, address);
+      if (grant?.role !== "admin") this.#gatewayPorts?.note(ports, address);
       return reply;
     },
     join: (request, _, pass) => {

@@ -138,8 +138,8 @@ test("people are told which token they need", () => {
   expect(refused("follow", "admin")).toBe("alice is an admin, and may not do this (Member/Follow)");
 });
 
-test("only gateways get the signing keys of S3 clients", () => {
-  expect(ROLES.filter((role) => callRefusalOf("signingKeys", caller(role)) === undefined)).toEqual(["gateway"]);
+test("only gateways and admins may ask for signing keys", () => {
+  expect(ROLES.filter((role) => callRefusalOf("signingKeys", caller(role)) === undefined)).toEqual(["admin", "gateway"]);
 });
 
 test("a chunk is stored by writers of its file, and read by readers of any file that owns it", () => {

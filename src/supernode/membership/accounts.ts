@@ -19,6 +19,7 @@ import {
   accountsIn,
   formerNodes,
   isOpen,
+  isUsersAccount,
   openCluster,
   validateAccountName,
   withAccount,
@@ -215,7 +216,10 @@ export class Accounts {
   }
 }
 
-/** The secrets that a gateway needs to verify S3 signatures. @throws QdfsError WRONG_STATE: the cluster is open */
+/**
+ * The secrets that a gateway needs to verify S3 signatures. An admin gets only the one that seals the users.
+ * @throws QdfsError WRONG_STATE: the cluster is open
+ */
 export function signingKeysIn(
   map: ClusterMap,
   holder: ClusterKeyHolder | undefined,
@@ -223,7 +227,8 @@ export function signingKeysIn(
   caller?: Caller,
 ): readonly SigningKey[] {
   if (holder === undefined) throw openCluster();
-  return holder.s3.signingKeys(accountsIn(secure(map, caller)), wallMs);
+  const keys = holder.s3.signingKeys(accountsIn(secure(map, caller)), wallMs);
+  return caller?.grant?.role === "admin" ? keys.filter(({ owner, accessKey }) => isUsersAccount(owner, accessKey)) : keys;
 }
 
 /**
@@ -309,6 +314,9 @@ function requireOthers(map: ClusterMap, name: string): void {
 /** An access key belongs to one account, and a new S3 key must not replace somebody's token. @throws QdfsError ALREADY_EXISTS */
 function requireFree(map: ClusterMap, { name, s3 }: Account): void {
   for (const other of accountsIn(map)) {
+    // Its secret seals the users, so replacing it would lock all of them out.
+    if (other.name === name && isUsersAccount(name, other.s3?.accessKey))
+      throw new QdfsError("ALREADY_EXISTS", `${name} is the account with which gateways act for users. Choose another --name`);
     if (other.name === name && !other.s3 !== !s3)
       throw new QdfsError("ALREADY_EXISTS", `${name} already has ${s3 ? "a token" : "an S3 key"}. Choose another --name`);
     if (s3 && other.name !== name && other.s3?.accessKey === s3.accessKey)

@@ -1,0 +1,47 @@
+/**
+ * The account `s3-users` of a secure cluster. Gateways act as this account for all users, and its secret seals the register of
+ * the users. Only gateways and admins can fetch the secret, and no command shows it.
+ */
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import type { Client } from "../../client/client.ts";
+import { isUsersAccount, USERS_ACCESS_KEY_PREFIX, USERS_ACCOUNT } from "../../cluster/accounts.ts";
+import type { AccessKey } from "../open-keys.ts";
+import { S3Keys } from "../s3-keys.ts";
+import { drawSecret } from "./changes.ts";
+import type { UsersRuntime } from "./register.ts";
+
+/**
+ * Creates the account unless it exists. Returns false if a token or an ordinary S3 key has its name. Each new account has another
+ * access key, so the Allow statements of bucket policies that an earlier one has stored stay ended.
+ * @throws QdfsError ACCESS_DENIED: the client is not an admin
+ */
+export async function ensureUsersAccount(client: Client, runtime: UsersRuntime): Promise<boolean> {
+  const found = (await client.accounts()).find(({ name }) => name === USERS_ACCOUNT);
+  if (found !== undefined) return isUsersAccount(found.name, found.s3?.accessKey);
+  const { random } = runtime;
+  const rights = { role: "writer", prefixes: ["/"], untilMs: 0, policies: true, signatureV2: true } as const;
+  const key = { accessKey: USERS_ACCESS_KEY_PREFIX + random.hex(16), secretKey: drawSecret(random) };
+  try {
+    await new S3Keys(client, runtime).put({ name: USERS_ACCOUNT, ...rights }, key);
+  } catch (error) {
+    if (codeOf(error) !== "ALREADY_EXISTS") throw error; // another admin has just created it
+  }
+  return true;
+}
+
+/** The key of the account, or undefined if it does not exist. @throws QdfsError ACCESS_DENIED: the client is not an admin */
+export async function usersAccountKey(client: Client): Promise<AccessKey | undefined> {
+  // Look at the accounts first, because an older SuperNode gives admins no signing keys.
+  if (!(await client.accounts()).some(({ name, s3 }) => isUsersAccount(name, s3?.accessKey))) return undefined;
+  const found = (await client.signingKeys()).find(({ owner, accessKey }) => isUsersAccount(owner, accessKey));
+  return found?.secretKey ? { accessKey: found.accessKey, secretKey: found.secretKey } : undefined;
+}
+
+/** Creates the account if necessary, and returns its key. @throws QdfsError ACCESS_DENIED, WRONG_STATE */
+export async function requireUsersAccount(client: Client, runtime: UsersRuntime): Promise<AccessKey> {
+  const key = (await ensureUsersAccount(client, runtime)) ? await usersAccountKey(client) : undefined;
+  if (key !== undefined) return key;
+  throw new QdfsError("WRONG_STATE", `users need an account called ${USERS_ACCOUNT}, but a token or an S3 key has that name`, {
+    hint: `Create a replacement under another name, and then run \`qdfs token revoke ${USERS_ACCOUNT}\``,
+  });
+}

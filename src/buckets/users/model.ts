@@ -1,0 +1,97 @@
+/** The S3 users of a cluster, with their groups, named policies and service accounts. Times are Unix times. Pure. */
+
+export interface User {
+  /** The name is also the user's access key. */
+  readonly name: string;
+  /** A random ID. Service accounts and sessions refer to it, so that a later user with the same name inherits nothing. */
+  readonly id: string;
+  readonly secretKey: string;
+  /** The secret is a random one that nobody has been shown, so the user cannot sign in until it gets a new one. */
+  readonly needsSecret?: boolean | undefined;
+  readonly isEnabled: boolean;
+  /** Rises when the user is disabled or gets another secret. Sessions from before that must stay ended. */
+  readonly sessionEpoch: number;
+  /** The names of the attached policies, sorted. */
+  readonly policies: readonly string[];
+  readonly createdAtMs: number;
+  readonly updatedAtMs: number;
+}
+
+export interface Group {
+  readonly name: string;
+  readonly isEnabled: boolean;
+  /** The names of users, sorted. */
+  readonly members: readonly string[];
+  /** The names of the attached policies, sorted. */
+  readonly policies: readonly string[];
+  readonly updatedAtMs: number;
+}
+
+export interface NamedPolicy {
+  readonly name: string;
+  /** The policy document, as JSON. */
+  readonly text: string;
+  /** Both times are 0 for a built-in policy. */
+  readonly createdAtMs: number;
+  readonly updatedAtMs: number;
+}
+
+/** An additional access key of a user. It has at most the permissions of that user. */
+export interface ServiceAccount {
+  readonly accessKey: string;
+  readonly secretKey: string;
+  /** See User. */
+  readonly needsSecret?: boolean | undefined;
+  /** The name and the ID of the user that it belongs to. */
+  readonly user: string;
+  readonly userId: string;
+  readonly isEnabled: boolean;
+  /** A label and a description for people. Both may be empty. */
+  readonly name: string;
+  readonly description: string;
+  /** 0 if the service account does not expire. */
+  readonly expiresAtMs: number;
+  /** A policy document that limits the service account. If it is undefined, the account has all permissions of its user. */
+  readonly policy?: string | undefined;
+  readonly createdAtMs: number;
+  readonly updatedAtMs: number;
+}
+
+export interface Users {
+  /** Rises by one with each stored change, so that a gateway notices an outdated copy. It is 0 if nothing is stored. */
+  readonly serial: number;
+  readonly users: ReadonlyMap<string, User>;
+  readonly groups: ReadonlyMap<string, Group>;
+  /** Only the stored policies. `policyNamed` also finds the built-in ones. */
+  readonly policies: ReadonlyMap<string, NamedPolicy>;
+  /** By access key. */
+  readonly serviceAccounts: ReadonlyMap<string, ServiceAccount>;
+}
+
+export const NO_USERS: Users = {
+  serial: 0,
+  users: new Map(),
+  groups: new Map(),
+  policies: new Map(),
+  serviceAccounts: new Map(),
+};
+
+export function isEmpty({ users, groups, policies }: Users): boolean {
+  return users.size + groups.size + policies.size === 0;
+}
+
+/** The groups of which the user is a member, including disabled ones. This searches all groups. */
+export function groupsOf({ groups }: Users, user: string): readonly Group[] {
+  return [...groups.values()].filter(({ members }) => members.includes(user));
+}
+
+export function serviceAccountsOf({ serviceAccounts }: Users, user: string): readonly ServiceAccount[] {
+  return [...serviceAccounts.values()].filter((account) => account.user === user);
+}
+
+/** The names of the users and groups to which the policy is attached. */
+export function holdersOf(all: Users, policy: string): { readonly users: string[]; readonly groups: string[] } {
+  const names = (holders: Iterable<User | Group>): string[] =>
+    [...holders].flatMap(({ name, policies }) => (policies.includes(policy) ? name : [])).sort();
+  return { users: names(all.users.values()), groups: names(all.groups.values()) };
+}

@@ -1,0 +1,41 @@
+/** The policies that can be attached to users and groups: the built-in ones, and which documents are accepted. Pure. */
+import { BucketError } from "../bucket-error.ts";
+import { parsePolicy } from "../policy/parse.ts";
+import type { NamedPolicy, Users } from "./model.ts";
+import { UsersError } from "./users-error.ts";
+
+function builtIn(name: string, ...statements: readonly object[]): [string, NamedPolicy] {
+  const text = JSON.stringify({ Version: "2012-10-17", Statement: statements });
+  return [name, { name, text, createdAtMs: 0, updatedAtMs: 0 }];
+}
+
+function allowEverywhere(...actions: readonly string[]): object {
+  return { Effect: "Allow", Action: actions, Resource: ["arn:aws:s3:::*"] };
+}
+
+/** These have the names and the meaning that they have in MinIO. */
+export const BUILT_IN_POLICIES: ReadonlyMap<string, NamedPolicy> = new Map([
+  builtIn("consoleAdmin", { Effect: "Allow", Action: ["admin:*"] }, allowEverywhere("s3:*")),
+  builtIn("readonly", allowEverywhere("s3:GetBucketLocation", "s3:GetObject")),
+  builtIn("readwrite", allowEverywhere("s3:*")),
+  builtIn("writeonly", allowEverywhere("s3:PutObject")),
+]);
+
+/** A stored policy takes precedence over a built-in one with the same name. */
+export function policyNamed({ policies }: Users, name: string): NamedPolicy | undefined {
+  return policies.get(name) ?? BUILT_IN_POLICIES.get(name);
+}
+
+/** The built-in and the stored policies, sorted by name. */
+export function allPolicies({ policies }: Users): readonly NamedPolicy[] {
+  return [...new Map([...BUILT_IN_POLICIES, ...policies]).values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Checks that gateways can enforce this document as the policy of a user. @throws UsersError MalformedPolicy */
+export function checkPolicy(text: string): void {
+  try {
+    parsePolicy(text, undefined);
+  } catch (error) {
+    throw error instanceof BucketError ? new UsersError("MalformedPolicy", error.message) : error;
+  }
+}
