@@ -3,7 +3,7 @@
 import type { AllocateBytes } from "./base/buffer-pool.ts";
 import type { Histogram } from "./base/histogram.ts";
 import type { ChunkId, Path } from "./base/ids.ts";
-import type { SealedBlob } from "./ports.ts";
+import type { ChunkBody, SealedBlob } from "./ports.ts";
 import type { Ballot, ClusterMap, HeardDisk, Run, Stripe } from "./wire/messages.ts";
 import type { OwnedChunk } from "./wire/owned-chunk.ts";
 import type { ShardName } from "./wire/stripe.ts";
@@ -273,9 +273,9 @@ export interface ChunkFiles {
    * Stores the stream under the chunk's name, and resolves with its size when it is durable (file and directory). If it rejects,
    * an earlier file of this name is unchanged. Only one write per chunk at a time. `indexed`: the chunk is in the index.
    * @throws QdfsError CORRUPT (the checksum differs), STORAGE_FULL, BAD_REQUEST (more than
-   * `bytesMax`), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
+   * `bytesMax`), NOT_FOUND (the staged file is gone), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
    */
-  write(chunk: ChunkId, body: AsyncIterable<Uint8Array>, checksum: string, bytesMax: number, indexed: boolean): Promise<number>;
+  write(chunk: ChunkId, body: ChunkBody, checksum: string, bytesMax: number, indexed: boolean): Promise<number>;
   /**
    * Reads the whole file, or returns undefined if there is none. Background work passes `allocate`: the bytes are then read into
    * its memory, and bypass the page cache if possible.

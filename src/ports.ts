@@ -339,7 +339,10 @@ export interface ChunkRequest {
   /** Bytes `start … end` (inclusive) of the chunk; undefined: all of it. */
   readonly range?: { readonly start: number; readonly end: number };
   readonly signal?: AbortSignal;
-  /** Returns a buffer of exactly this size, which may be written to until the call has ended. Default: a new one. */
+  /**
+   * Returns a buffer of exactly this size, which may be written to until the call has ended. If the call for a whole chunk fails,
+   * the buffer must not be reused, because a read of a local file cannot be cancelled. Default: a new one.
+   */
   readonly allocate?: (sizeBytes: number) => Uint8Array;
   /**
    * If given without a range, a replica that has no copy sends the chunk's stripe instead of gathering the shards. The call then
@@ -437,6 +440,32 @@ export interface OpenChunkCache extends ChunkCache {
   close(): Promise<void>;
 }
 
+/** The chunk files of a DataNode, for a client on the same machine. A failure of the disk is not an error here. */
+export interface LocalChunkFiles {
+  /** Writes the bytes to a new file in the DataNode's staging directory, without flushing it. Undefined: that failed. */
+  stage(bytes: Uint8Array): Promise<StagedFile | undefined>;
+  /** Fills `target` from the chunk's file. The caller verifies the bytes. False: the file is missing, short or unreadable. */
+  read(chunk: ChunkId, target: Uint8Array): Promise<boolean>;
+}
+
+export interface StagedFile {
+  readonly name: string;
+  /** Closes the file, and removes it unless the DataNode has taken it. */
+  release(): void;
+}
+
+/** A file that a client has written to the DataNode's staging directory, as the client describes it. */
+export interface StagedChunk {
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly checksum: string;
+}
+
+/** The bytes of a chunk that is being stored. If they are in a `staged` file, the stream is empty. */
+export interface ChunkBody extends AsyncIterable<Uint8Array> {
+  readonly staged?: StagedChunk;
+}
+
 /** The receiving side of the bulk plane. The client's call fails with the same QdfsError as the handler. */
 export interface BulkHandler {
   /**
@@ -444,7 +473,7 @@ export interface BulkHandler {
    * pieces is valid only until the next one is requested. A shard has an `owner` only if it comes from a writer.
    * @throws QdfsError CORRUPT (the bytes do not match `checksum`), STORAGE_FULL, BAD_REQUEST
    */
-  putChunk(chunk: ChunkId, owner: Path, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt>;
+  putChunk(chunk: ChunkId, owner: Path, body: ChunkBody, checksum: string): Promise<Receipt>;
   /** Undefined: this node does not have the chunk. @throws QdfsError CORRUPT if the copy is known to be damaged. */
   openChunk(chunk: ChunkId): Promise<OpenedChunk | undefined>;
   /** A reader found the copy damaged. */

@@ -5,11 +5,12 @@ import { keyFromSeed } from "../access/keys.ts";
 import { tokenIn } from "../access/token.ts";
 import { parseAddresses } from "../base/units.ts";
 import { VERSION } from "../base/version.ts";
-import type { Credentials, Runtime } from "../ports.ts";
+import type { Credentials, LocalChunkFiles, Runtime } from "../ports.ts";
 import { realRuntime } from "../runtime/runtime.ts";
 import { HttpBulkClient } from "../transport/http/bulk-client.ts";
 import { HttpControlDialer } from "../transport/http/control.ts";
 import { askCertificate } from "../transport/http/introduction.ts";
+import { type FindLocalFiles, LocalChunkConnections } from "../transport/http/local-chunks.ts";
 import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
 import { SecurityMode } from "../wire/messages.ts";
 import { type Assembly, assemble, type Connections } from "./assemble.ts";
@@ -27,7 +28,10 @@ export { Client } from "./client.ts";
 export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
-type InternalOptions = Partial<Pick<Assembly, "runtime" | "retryTimeoutMs" | "chunkCache">>;
+type InternalOptions = Partial<Pick<Assembly, "runtime" | "retryTimeoutMs" | "chunkCache">> & {
+  /** Finds the files of the DataNode with this disk ID, if they are on this machine. */
+  readonly localFiles?: ((diskId: string) => LocalChunkFiles | undefined) | undefined;
+};
 
 /**
  * Finds the cluster and fetches its map. The caller closes the client.
@@ -48,6 +52,14 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
       { allowsOpen: () => (client?.map.security?.mode ?? SecurityMode.SECURE) !== SecurityMode.SECURE },
     );
   const clusterId = () => client?.map.clusterId ?? "";
+  const { localFiles } = options;
+  // With several DataNodes, all bytes go through sockets, so that one disk that hangs cannot block the client.
+  const findFiles: FindLocalFiles | undefined =
+    localFiles &&
+    ((http) => {
+      const [node, other] = client?.map.nodes ?? [];
+      return node?.http === http && other === undefined ? localFiles(node.diskId) : undefined;
+    });
   client = await assemble({
     addresses: token?.addresses ?? given,
     cache: cacheDir === null ? noMapCache : new FileMapCache(cacheDir, runtime.random),
@@ -57,14 +69,20 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     retryTimeoutMs: options.retryTimeoutMs,
     chunkCache: options.chunkCache,
     traceparent: options.traceparent,
-    ...connectionsWith(runtime, credentials, clusterId),
-    onBehalfOf: credentials && ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId)),
+    ...connectionsWith(runtime, credentials, clusterId, findFiles),
+    onBehalfOf: credentials && ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, findFiles)),
   });
   return client;
 }
 
 /** `meant` returns the id of the expected cluster, or "" while that is unknown. */
-function connectionsWith(runtime: Runtime, credentials: Credentials | undefined, meant: () => string): Connections {
+function connectionsWith(
+  runtime: Runtime,
+  credentials: Credentials | undefined,
+  meant: () => string,
+  findFiles: FindLocalFiles | undefined,
+): Connections {
+  const bulk = new HttpBulkClient(runtime, credentials, findFiles && new LocalChunkConnections(findFiles));
   return {
     control: new HttpControlDialer(runtime, credentials, meant),
     sessions: (counter, clusterId) =>
@@ -75,7 +93,7 @@ function connectionsWith(runtime: Runtime, credentials: Credentials | undefined,
         undefined,
         credentials,
       ),
-    bulk: new HeapFriendlyBulkClient(new HttpBulkClient(runtime, credentials), runtime.clock, collectGarbage),
+    bulk: new HeapFriendlyBulkClient(bulk, runtime.clock, collectGarbage),
   };
 }
 

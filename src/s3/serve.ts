@@ -13,6 +13,7 @@ import type { AccessKey } from "../buckets/open-keys.ts";
 import { connect } from "../client/connect.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
+import { localChunkFiles } from "../storage/datanode/local-chunk-files.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
@@ -68,6 +69,8 @@ export interface S3Options {
   readonly metricsAccess?: MetricsAccess;
   /** The on-disk cache for chunks that were read. */
   readonly cache?: CacheOptions | undefined;
+  /** The data directory of a DataNode on this machine. If the cluster has no other, the gateway uses its chunk files directly. */
+  readonly nodeDirectory?: string | undefined;
   readonly runtime: Runtime;
 }
 
@@ -93,7 +96,10 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
   const { host, port, addresses, region, requiredRegion, domain, key, tls, webhooks = [], runtime } = options;
   const certificate = tls && readCertificate(tls);
   const cache = options.cache && (await openCache(options.cache, runtime));
-  const connecting = connect({ addresses, runtime, chunkCache: cache, traceparent: currentTraceparent });
+  const { nodeDirectory } = options;
+  const localFiles =
+    nodeDirectory === undefined ? undefined : (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log);
+  const connecting = connect({ addresses, runtime, localFiles, chunkCache: cache, traceparent: currentTraceparent });
   const client = await connecting.catch(async (error: unknown) => {
     await cache?.close();
     throw error;

@@ -191,7 +191,9 @@ export class UpCommand extends GatewayCommand {
     try {
       const started = await Promise.race([cluster.start(), stopped]);
       if (started !== undefined) {
-        front = wanted && (await serveFront(wanted, await serverRuntime(this, "s3"), cluster.address, output));
+        const nodeDirectory = started.find(({ role }) => role === "datanode")?.dataDir;
+        const local = wanted && { ...wanted, s3: { ...wanted.s3, nodeDirectory } };
+        front = local && (await serveFront(local, await serverRuntime(this, "s3"), cluster.address, output));
         if (!this.temp) noteNodeCount(output, dataDir, nodes);
         if (front === undefined) this.noteHealth(output, started[0]?.http ?? "", READY_ROUTE);
         else this.noteHealth(output, front.s3.endpoint, CLUSTER_HEALTH_ROUTE);

@@ -15,7 +15,7 @@ import type { ChunkId, Path } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import type { ChunkFiles, ChunkRow, NodeStore } from "../../datanode-ports.ts";
 import { CHUNK_BYTES_MAX } from "../../limits.ts";
-import type { BulkHandler, OpenedChunk, Receipt, Runtime } from "../../ports.ts";
+import type { BulkHandler, ChunkBody, OpenedChunk, Receipt, Runtime } from "../../ports.ts";
 import { chunkId } from "../../wire/extents.ts";
 import type { ChunkAt, Confirm, RecordedStripe } from "../../wire/messages.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
@@ -101,7 +101,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    * Stores a chunk; it is on disk when this resolves. Chunks never change, so one that is held already is confirmed without
    * writing it again.
    */
-  async putChunk(chunk: ChunkId, owner: Path, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt> {
+  async putChunk(chunk: ChunkId, owner: Path, body: ChunkBody, checksum: string): Promise<Receipt> {
     const wanted = { chunk, owner };
     await this.expect(wanted);
     const held = this.held(chunk);
@@ -135,7 +135,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     }
   }
 
-  #write(chunk: ChunkId, body: AsyncIterable<Uint8Array>, checksum: string): Promise<number> {
+  #write(chunk: ChunkId, body: ChunkBody, checksum: string): Promise<number> {
     const { files, onFatal, store } = this.#parts;
     const indexed = store.rowsOfChunk(chunk).length > 0;
     return files.write(chunk, body, checksum, CHUNK_BYTES_MAX, indexed).catch((error) => {
@@ -147,7 +147,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   /**
    * Writes a chunk's file and commits its index row. The copy also replaces the chunk's stripe, which may have been the bad part.
    */
-  async #keep({ chunk, owner }: OwnedChunk, body: AsyncIterable<Uint8Array>, checksum: string): Promise<Receipt> {
+  async #keep({ chunk, owner }: OwnedChunk, body: ChunkBody, checksum: string): Promise<Receipt> {
     const { replica } = this.#parts;
     const sizeBytes = await this.#write(chunk, body, checksum);
     const row: ChunkRow = { chunk, owner, sizeBytes, checksum };

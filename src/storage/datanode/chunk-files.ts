@@ -4,13 +4,13 @@
  *
  * A chunk is hashed while it is written to `chunks/incoming/`, and then renamed. When `write` resolves, file and directory are
  * durable. So a chunk with a row in the index always has a complete file. The next start removes what a crash leaves in
- * `incoming`.
+ * `incoming`. A gateway on the same machine may write the file itself, into the staging directory (local-chunk-files.ts).
  *
  * A bad copy moves to `quarantine/<id>` (or `<id>.1`, `<id>.2`, …) for people to look at. For a missing copy, an empty file is
  * created there. So the names in `quarantine` that have no file in `chunks` show after a restart which copies must be replaced.
  */
 
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type AllocateBytes, copyOf } from "../../base/buffer-pool.ts";
@@ -19,13 +19,13 @@ import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../bas
 import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
-import type { SealedBlob } from "../../ports.ts";
+import type { ChunkBody, SealedBlob, StagedChunk } from "../../ports.ts";
 import { hasZerosIndex } from "../../wire/extents.ts";
 import { isShardName } from "../../wire/stripe.ts";
 import { readDirectly } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
-import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.ts";
@@ -33,6 +33,8 @@ import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
 /** The directories in `chunks`. */
 const PREFIXES = Array.from({ length: 256 }, (_, prefix) => prefix.toString(16).padStart(2, "0"));
+/** A staged file that is this much older than a new one was left behind by a gateway that has died. */
+const STAGED_AGE_MS_MAX = 10 * 60_000;
 
 /** @throws QdfsError BAD_REQUEST if this is neither a chunk id nor a shard's name. Such a name must not become a file name. */
 export function checkChunkId(chunk: string): ChunkId {
@@ -41,52 +43,69 @@ export function checkChunkId(chunk: string): ChunkId {
   return chunk;
 }
 
+/** @throws QdfsError BAD_REQUEST */
+export function chunkPath(dataDir: string, chunk: ChunkId): string {
+  return join(dataDir, "chunks", checkChunkId(chunk).slice(0, 2), chunk);
+}
+
+/** Where a gateway on the same machine writes chunks for the DataNode with this disk ID. */
+export function stagingDirectory(dataDir: string, diskId: string): string {
+  return join(dataDir, "chunks", "incoming", `for-${encodeURIComponent(diskId)}`);
+}
+
 export class DiskChunkFiles implements ChunkFiles {
+  readonly #dataDir: string;
   readonly #chunks: string;
   readonly #incoming: string;
+  /** Undefined: staged files are not accepted. */
+  readonly #staging: string | undefined;
   readonly #quarantine: string;
   readonly #key: SealingKey | undefined;
   readonly #directories = new DirectorySync();
   #serial = 0;
+  /** The modification time of the staged file that caused the last search for leftovers. */
+  #sweptMs = 0;
 
   /**
-   * Opens `chunks/` and `quarantine/` of a data directory. `key`: the directory's key, if it is encrypted.
+   * Opens `chunks/` and `quarantine/` of a data directory. `key`: the directory's key, if it is encrypted. With a `diskId` and
+   * without a key, staged files are accepted.
    * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
    */
-  static open(dataDir: string, key?: SealingKey): DiskChunkFiles {
+  static open(dataDir: string, key?: SealingKey, diskId?: string): DiskChunkFiles {
     try {
-      return new DiskChunkFiles(dataDir, key);
+      return new DiskChunkFiles(dataDir, key, diskId);
     } catch (error) {
       throw fileFailure(error, dataDir);
     }
   }
 
-  private constructor(dataDir: string, key: SealingKey | undefined) {
+  private constructor(dataDir: string, key: SealingKey | undefined, diskId: string | undefined) {
+    this.#dataDir = dataDir;
     this.#key = key;
     this.#chunks = join(dataDir, "chunks");
     this.#incoming = join(this.#chunks, "incoming");
     this.#quarantine = join(dataDir, "quarantine");
     rmSync(this.#incoming, { recursive: true, force: true });
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
+    this.#staging = key === undefined && diskId !== undefined ? madeIfRoom(stagingDirectory(dataDir, diskId)) : undefined;
     const there = new Set(readdirSync(this.#chunks));
     for (const prefix of PREFIXES) if (!there.has(prefix)) mkdirSync(join(this.#chunks, prefix));
     for (const path of [this.#chunks, dataDir]) syncDirectoryNow(path);
   }
 
-  async write(
-    chunk: ChunkId,
-    body: AsyncIterable<Uint8Array>,
-    checksum: string,
-    sizeBytesMax: number,
-    indexed: boolean,
-  ): Promise<number> {
+  async write(chunk: ChunkId, body: ChunkBody, checksum: string, sizeBytesMax: number, indexed: boolean): Promise<number> {
     const path = this.#pathOf(chunk);
     this.#serial += 1;
     const incoming = join(this.#incoming, `${chunk}.${this.#serial}`);
     try {
-      const file = await NewFile.create(incoming, { isSparse: hasZerosIndex(chunk) });
+      const { staged } = body;
+      const file = staged
+        ? this.#takeStaged(staged, incoming)
+        : await NewFile.create(incoming, { isSparse: hasZerosIndex(chunk) });
       try {
-        const sizeBytes = await receive(file, body, checksum, sizeBytesMax, this.#key?.sealing(nameOf(chunk)));
+        const sizeBytes = staged
+          ? checkStaged(file, staged, checksum, sizeBytesMax)
+          : await receive(file, body, checksum, sizeBytesMax, this.#key?.sealing(nameOf(chunk)));
         await this.#publish(file, incoming, path, indexed);
         return sizeBytes;
       } finally {
@@ -95,6 +114,28 @@ export class DiskChunkFiles implements ChunkFiles {
     } catch (error) {
       await rm(incoming, { force: true });
       throw fileFailure(error, path);
+    }
+  }
+
+  /** Moves a staged file to `incoming`, where its gateway cannot remove it any more. @throws QdfsError NOT_FOUND */
+  #takeStaged({ name }: StagedChunk, incoming: string): NewFile {
+    if (this.#staging === undefined) throw new QdfsError("NOT_FOUND", "this DataNode has no staging directory");
+    try {
+      renameSync(join(this.#staging, name), incoming);
+    } catch (error) {
+      throw systemCode(error) === "ENOENT" ? new QdfsError("NOT_FOUND", `there is no staged file ${name}`) : error;
+    }
+    this.#sweep(this.#staging, statSync(incoming).mtimeMs);
+    return NewFile.takeOver(incoming);
+  }
+
+  /** Removes old staged files, at most once in STAGED_AGE_MS_MAX. If one is still wanted, its gateway sends the bytes instead. */
+  #sweep(staging: string, nowMs: number): void {
+    if (Math.abs(nowMs - this.#sweptMs) < STAGED_AGE_MS_MAX) return;
+    this.#sweptMs = nowMs;
+    for (const path of readdirSync(staging).map((name) => join(staging, name))) {
+      const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? nowMs;
+      if (nowMs - writtenMs > STAGED_AGE_MS_MAX) rmSync(path, { recursive: true, force: true });
     }
   }
 
@@ -165,11 +206,7 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   #pathOf(chunk: ChunkId): string {
-    return join(this.#directoryOf(chunk), chunk);
-  }
-
-  #directoryOf(chunk: ChunkId): string {
-    return join(this.#chunks, checkChunkId(chunk).slice(0, 2));
+    return chunkPath(this.#dataDir, chunk);
   }
 
   /**
@@ -206,6 +243,25 @@ export class DiskChunkFiles implements ChunkFiles {
 /** The name that a chunk's encryption is bound to, so that one chunk cannot be substituted for another. */
 function nameOf(chunk: ChunkId): string {
   return `chunk ${chunk}`;
+}
+
+/** Creates a directory. Returns undefined if the disk is full, because a DataNode must start then, too. */
+function madeIfRoom(directory: string): string | undefined {
+  try {
+    mkdirSync(directory);
+    return directory;
+  } catch (error) {
+    if (isOutOfSpace(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Returns the size of a staged file. It is not read again: the gateway has computed the checksum of what it wrote. */
+function checkStaged({ sizeBytes }: NewFile, staged: StagedChunk, checksum: string, sizeBytesMax: number): number {
+  if (sizeBytes > sizeBytesMax) throw new QdfsError("BAD_REQUEST", `a chunk has at most ${sizeBytesMax} bytes`);
+  if (sizeBytes !== staged.sizeBytes || staged.checksum !== checksum)
+    throw new QdfsError("CORRUPT", "the staged file does not have the size and the checksum of the chunk");
+  return sizeBytes;
 }
 
 /** Writes a stream to a file and checks its size and checksum. */

@@ -3,7 +3,7 @@
  * alignment of the memory allow it. A cached copy would be flushed at once and rarely read soon. It would also cost more CPU time
  * than everything else about a chunk, and evict the pages of the registers.
  */
-import { closeSync, constants, fdatasync, ftruncate, open, openSync, write } from "node:fs";
+import { closeSync, constants, fdatasync, fstatSync, ftruncate, open, openSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { systemCode } from "./file-failure.ts";
 
@@ -30,6 +30,18 @@ export class NewFile {
   /** `isSparse`: pieces that are all zeros become holes, and take no space. @throws what `open` throws: EEXIST, ENOSPC … */
   static async create(path: string, { isSparse = false } = {}): Promise<NewFile> {
     return new NewFile(path, await openInPool(path, "wx"), isSparse);
+  }
+
+  /** Opens a file that another process has written, in order to flush it. @throws what `open` throws: ENOENT … */
+  static takeOver(path: string): NewFile {
+    const file = new NewFile(path, openSync(path, constants.O_WRONLY | constants.O_NOFOLLOW), false);
+    try {
+      file.#sizeBytes = fstatSync(file.#file).size;
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+    return file;
   }
 
   private constructor(path: string, file: number, isSparse: boolean) {

@@ -50,14 +50,15 @@ function isGood(status: number): boolean {
 
 export class HttpBulkClient implements BulkClient {
   readonly #runtime: Runtime;
-  readonly #connections = new HttpConnections();
+  readonly #connections: HttpConnections;
   readonly #requests: HttpRequests;
   readonly #credentials: Credentials | undefined;
   /** Caches the TLS link of each secure server by its HTTP address, until a connection fails. */
   readonly #links = new Map<string, Promise<Link>>();
 
-  constructor(runtime: Runtime, credentials?: Credentials) {
+  constructor(runtime: Runtime, credentials?: Credentials, connections: HttpConnections = new HttpConnections()) {
     this.#runtime = runtime;
+    this.#connections = connections;
     this.#requests = new HttpRequests(runtime);
     this.#credentials = credentials;
   }

@@ -8,16 +8,21 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { checkedName } from "../../base/register-name.ts";
 import { Semaphore } from "../../base/semaphore.ts";
-import type { BulkHandler, Caller, OpenedChunk, SealedBlob } from "../../ports.ts";
+import type { BulkHandler, Caller, ChunkBody, OpenedChunk, SealedBlob } from "../../ports.ts";
 import { traffic } from "../../telemetry/traffic.ts";
 import { isShardName } from "../../wire/stripe.ts";
 import { receivedPieces } from "./bodies.ts";
 import {
+  ACCEPT_FILE_HEADER,
   ACCEPT_STRIPE_HEADER,
   CHECKSUM_HEADER,
+  FILE_STATUS,
+  LOCAL_BYTES_MIN,
   OWNER_HEADER,
   parseChunkPath,
   parseRange,
+  parseStaged,
+  STAGED_HEADER,
   STRIPE_STATUS,
   stripeCodec,
   TICKET_HEADER,
@@ -77,9 +82,19 @@ async function put(chunk: ChunkId, request: Request, handler: BulkHandler, calle
   const ticket = request.headers.get(TICKET_HEADER) ?? undefined;
   const owner = isShardName(chunk) && ticket === undefined ? "" : ownerIn(request.headers.get(OWNER_HEADER) ?? "");
   checkStore(chunk, owner, ticket, caller);
-  const receipt = await handler.putChunk(chunk, owner, receivedPieces(request, caller), checksum);
+  const receipt = await handler.putChunk(chunk, owner, bodyOf(request, caller), checksum);
   traffic.receivedBytes += receipt.sizeBytes;
   return Response.json(receipt);
+}
+
+/** @throws QdfsError BAD_REQUEST */
+function bodyOf(request: Request, caller: Caller): ChunkBody {
+  const staged = request.headers.get(STAGED_HEADER);
+  const pieces = receivedPieces(request, caller);
+  if (staged === null) return pieces;
+  if (request.headers.get("content-length") !== "0")
+    throw new QdfsError("BAD_REQUEST", `a request with the header ${STAGED_HEADER} must have an empty body`);
+  return Object.assign(pieces, { staged: parseStaged(staged) });
 }
 
 /** @throws QdfsError BAD_REQUEST, BAD_PATH */
@@ -128,6 +143,8 @@ async function get(
   const isHead = request.method === "HEAD";
   if (range === undefined) {
     if (!isHead) traffic.sentBytes += sizeBytes;
+    if (request.headers.has(ACCEPT_FILE_HEADER) && stored instanceof Blob && sizeBytes >= LOCAL_BYTES_MIN)
+      return new Response(String(sizeBytes), { status: FILE_STATUS });
     return new Response(blob, { headers });
   }
   const { start, end } = range;

@@ -1,6 +1,8 @@
 /** What client and server of the bulk plane share: paths, headers, ranges and receipts. */
+import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
-import type { Receipt } from "../../ports.ts";
+import { KIB } from "../../limits.ts";
+import type { Receipt, StagedChunk } from "../../ports.ts";
 import { type Codec, codecOf } from "../../wire/codec.ts";
 import type { Stripe } from "../../wire/messages.ts";
 
@@ -15,6 +17,22 @@ export const ACCEPT_STRIPE_HEADER = "x-qdfs-accept-stripe";
 /** The HTTP status (Multiple Choices) of a reply that carries a chunk's shard locations instead of its bytes. */
 export const STRIPE_STATUS = 300;
 export const stripeCodec: Codec<Stripe> = codecOf("Stripe");
+/** Replaces the body of a PUT: the name, size and checksum of a file in the DataNode's staging directory (local-chunks.ts). */
+export const STAGED_HEADER = "x-qdfs-staged";
+/** Present if the client can read the DataNode's files. The DataNode may then answer with FILE_STATUS and the chunk's size. */
+export const ACCEPT_FILE_HEADER = "x-qdfs-accept-file";
+/** The HTTP status (See Other) of a reply that tells the client to read the chunk's file. */
+export const FILE_STATUS = 303;
+/** Smaller chunks always go through the socket, because opening their file would cost more than the copy. */
+export const LOCAL_BYTES_MIN = 256 * KIB;
+
+/** Parses the value of STAGED_HEADER. @throws QdfsError BAD_REQUEST */
+export function parseStaged(header: string): StagedChunk {
+  const [, name, size, checksum] = /^([0-9a-f-]{36}) (\d{1,15}) (xxh3:[0-9a-f]{16})$/.exec(header) ?? [];
+  if (name === undefined || checksum === undefined)
+    throw new QdfsError("BAD_REQUEST", `the header ${STAGED_HEADER} is malformed`);
+  return { name, sizeBytes: Number(size), checksum };
+}
 
 const CHUNK_PATH = /^\/chunks\/([0-9a-f]{16}-(?:0|[1-9]\d{0,8})(?:-[0-9a-f]{32}-[0-9a-f]{16})?)(\/report|\/sha256)?$/;
 

@@ -1,0 +1,72 @@
+/**
+ * The chunk files of a DataNode, as a gateway on the same machine uses them. The gateway only reads chunks and creates files in
+ * the staging directory. Everything else is left to the DataNode (chunk-files.ts).
+ *
+ * The staging directory is named after the DataNode's disk ID, and an encrypted DataNode has none. So plaintext is never written
+ * to an encrypted data directory, or to that of another DataNode.
+ */
+import { randomUUID } from "node:crypto";
+import { closeSync, existsSync, open, read } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import type { ChunkId } from "../../base/ids.ts";
+import type { LocalChunkFiles, Log, StagedFile } from "../../ports.ts";
+import { systemCode } from "../files/file-failure.ts";
+import { NewFile } from "../files/new-file.ts";
+import { chunkPath, stagingDirectory } from "./chunk-files.ts";
+
+const openInPool = promisify(open);
+const readInPool = promisify(read);
+
+/** Undefined unless `dataDir` belongs to the DataNode with this disk ID, and is not encrypted. */
+export function localChunkFiles(dataDir: string, diskId: string, log: Log): LocalChunkFiles | undefined {
+  const staging = stagingDirectory(dataDir, diskId);
+  if (!existsSync(staging)) return undefined;
+  /** The caller falls back to HTTP. If the disk is at fault, the DataNode then meets the same error, and reports it. */
+  const failed = (error: unknown): undefined => {
+    if (systemCode(error) === "") throw error;
+    log.debug("a chunk file could not be used directly", { error });
+    return undefined;
+  };
+  return {
+    stage: (bytes) => stage(staging, bytes).catch(failed),
+    read: async (chunk, target) => (await readInto(dataDir, chunk, target).catch(failed)) ?? false,
+  };
+}
+
+async function stage(staging: string, bytes: Uint8Array): Promise<StagedFile> {
+  const name = randomUUID();
+  const path = join(staging, name);
+  // The file stays open until the DataNode has flushed it, so that the kernel cannot forget a write error.
+  const file = await NewFile.create(path);
+  const release = (): void => {
+    try {
+      file.close();
+    } catch {
+      // The DataNode's flush decides whether the bytes are durable.
+    }
+    if (existsSync(path)) rm(path, { force: true }).catch(() => {}); // the DataNode removes what is left over
+  };
+  try {
+    await file.append(bytes);
+  } catch (error) {
+    release();
+    throw error;
+  }
+  return { name, release };
+}
+
+async function readInto(dataDir: string, chunk: ChunkId, target: Uint8Array): Promise<boolean> {
+  const file = await openInPool(chunkPath(dataDir, chunk), "r");
+  try {
+    for (let at = 0; at < target.length; ) {
+      const { bytesRead } = await readInPool(file, target, at, target.length - at, at);
+      if (bytesRead === 0) return false;
+      at += bytesRead;
+    }
+    return true;
+  } finally {
+    closeSync(file);
+  }
+}
