@@ -228,6 +228,8 @@ export const S3_SKEW_MS_MAX = 15 * 60_000;
 export const S3_IDLE_MS = 2 * 60_000;
 /** A body is cut off if its client sends nothing for this long, because it takes up memory that other uploads need. */
 export const S3_SILENT_MS = 60_000;
+/** With N = 1, how long a request waits for a DataNode that is overloaded or restarting, before it fails with 503. */
+export const S3_SOLE_REPLICA_MS = 15_000;
 /** How long a presigned URL may be valid. */
 export const S3_PRESIGNED_SEC_MAX = 7 * 24 * 3_600;
 

@@ -77,3 +77,33 @@ export function mergeExpositions(processes: readonly (readonly [label: string, t
   }
   return [...families.values()].map(({ comments, samples }) => `${[...comments.values(), ...samples].join("\n")}\n`).join("");
 }
+
+/**
+ * Adds up the metrics of several processes that act as one server. `unsummed` matches the metrics that cannot be added, which get
+ * the value of the first process that has them.
+ */
+export function sumExpositions(texts: readonly string[], unsummed?: RegExp): string {
+  const families = new Map<string, { readonly comments: string; readonly samples: Map<string, number> }>();
+  for (const text of texts.flatMap(familiesIn)) {
+    const [comments = "", name = ""] = /^# HELP (\w+).*\n.*\n/.exec(text) ?? [];
+    if (families.has(name) && unsummed?.test(name)) continue;
+    const family = families.get(name) ?? { comments, samples: new Map<string, number>() };
+    families.set(name, family);
+    for (const [, series = "", value] of text.matchAll(/^(\w.*) (\S+)$/gm))
+      family.samples.set(series, (family.samples.get(series) ?? 0) + Number(value));
+  }
+  const lineOf = ([series, value]: Sample): string => `${series} ${value}\n`;
+  return [...families.values()].map(({ comments, samples }) => comments + [...samples].map(lineOf).join("")).join("");
+}
+
+/** Only the counters and histograms, which still count after their process has ended. */
+export function withoutGauges(text: string): string {
+  return familiesIn(text)
+    .filter((family) => !/^# TYPE \w+ gauge$/m.test(family))
+    .join("");
+}
+
+/** The text of each metric, from its HELP line to its last sample. */
+function familiesIn(text: string): readonly string[] {
+  return text === "" ? [] : text.split(/^(?=# HELP )/m);
+}

@@ -87,6 +87,12 @@ export class Buckets {
     return await this.#settings.get(name, () => this.readSettings(name));
   }
 
+  /** Drops the cached settings of all buckets. */
+  forgetAll(): void {
+    this.#settings.forgetAll();
+    this.#directories.forgetAll();
+  }
+
   /** As `settings`, but not from the cache. */
   async readSettings(name: string): Promise<BucketSettings | undefined> {
     return (await this.#stored(name).read())?.value;

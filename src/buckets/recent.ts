@@ -27,4 +27,8 @@ export class Recent<Value> {
   forget(name: string): void {
     this.#known.delete(name);
   }
+
+  forgetAll(): void {
+    this.#known.clear();
+  }
 }

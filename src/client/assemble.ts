@@ -32,6 +32,10 @@ export interface Assembly extends Connections {
    * own timeout still applies. Default: a few seconds.
    */
   readonly retryTimeoutMs?: number | undefined;
+  /** Replaces `retryTimeoutMs` while files have only one replica (N = 1), because no other one can step in for a slow one. */
+  readonly soleReplicaTimeoutMs?: number | undefined;
+  /** The memory for uploads whose content arrives slowly. Default: UPLOAD_RESERVE_BYTES_MAX. */
+  readonly uploadReserveBytes?: number | undefined;
   /** If set, all chunks are read through this cache. The caller is responsible for closing it. */
   readonly chunkCache?: ChunkCache | undefined;
   /** See ConnectOptions. */
@@ -42,11 +46,11 @@ export interface Assembly extends Connections {
 
 /** Builds a client over any adapters and fetches the map. @throws QdfsError CLUSTER_UNREACHABLE */
 export async function assemble(assembly: Assembly): Promise<Client> {
-  const { addresses, cache, runtime, timeoutMs, retryTimeoutMs, traceparent } = assembly;
+  const { addresses, cache, runtime, timeoutMs, retryTimeoutMs, soleReplicaTimeoutMs, traceparent } = assembly;
   const counter = new HeardCounter();
   const servers = new ControlServers(assembly.control);
-  const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, retryTimeoutMs);
-  const limits = new TransferLimits(runtime.timers);
+  const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, retryTimeoutMs, soleReplicaTimeoutMs);
+  const limits = new TransferLimits(runtime.timers, assembly.uploadReserveBytes);
   const portsOver = (connections: Connections, servers: ControlServers, spokenFor?: string): ClientPorts & DownloadPorts => {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);

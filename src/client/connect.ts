@@ -28,7 +28,9 @@ export { Client } from "./client.ts";
 export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
-type InternalOptions = Partial<Pick<Assembly, "runtime" | "retryTimeoutMs" | "chunkCache">> & {
+type InternalOptions = Partial<
+  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "uploadReserveBytes" | "chunkCache">
+> & {
   /** Finds the files of the DataNode with this disk ID, if they are on this machine. */
   readonly localFiles?: ((diskId: string) => LocalChunkFiles | undefined) | undefined;
 };
@@ -67,6 +69,8 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     timeoutMs: options.timeoutMs,
     absentMs: options.absentMs,
     retryTimeoutMs: options.retryTimeoutMs,
+    soleReplicaTimeoutMs: options.soleReplicaTimeoutMs,
+    uploadReserveBytes: options.uploadReserveBytes,
     chunkCache: options.chunkCache,
     traceparent: options.traceparent,
     ...connectionsWith(runtime, credentials, clusterId, findFiles),

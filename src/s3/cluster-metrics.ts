@@ -29,8 +29,8 @@ interface Parts extends MetricsAccess {
   readonly client: Pick<Client, "serverMetrics">;
   readonly keys: AccessKeys;
   readonly clock: Clock;
-  /** The metrics of this gateway. */
-  readonly own: () => string;
+  /** The metrics of the gateways on this port. Undefined: they cannot be collected now. */
+  readonly own: () => Promise<string | undefined>;
 }
 
 interface TextAnswer {
@@ -46,6 +46,8 @@ const REFUSED: TextAnswer = {
 };
 
 const NOT_SERVED: TextAnswer = { status: 404, text: "qdfs serves all its metrics at /minio/v2/metrics/cluster." };
+
+const UNAVAILABLE: TextAnswer = { status: 503, text: "The first gateway of this port does not answer." };
 
 const Claims = v.object({ sub: v.string(), iss: v.literal("prometheus"), exp: v.number() });
 
@@ -70,9 +72,15 @@ export class ClusterMetrics {
   }
 
   async #answer(path: string, bearer: string | undefined): Promise<TextAnswer> {
-    const { isPublic, own } = this.#parts;
+    const { isPublic } = this.#parts;
     if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer)))) return REFUSED;
-    return { status: 200, text: (path === OF_GATEWAY ? own() : await this.#ofCluster()).trimEnd() };
+    return path === OF_GATEWAY ? await this.ofGateway() : { status: 200, text: (await this.#ofCluster()).trimEnd() };
+  }
+
+  /** The metrics of the gateways on this port. The caller has checked who asks. */
+  async ofGateway(): Promise<TextAnswer> {
+    const text = await this.#parts.own();
+    return text === undefined ? UNAVAILABLE : { status: 200, text: text.trimEnd() };
   }
 
   async #accepts(bearer: string): Promise<boolean> {
@@ -101,9 +109,9 @@ export class ClusterMetrics {
   }
 
   async #collect(): Promise<string> {
-    const servers = await this.#parts.client.serverMetrics();
+    const [servers, own = ""] = await Promise.all([this.#parts.client.serverMetrics(), this.#parts.own()]);
     const answered = [...servers].flatMap(([name, text]) => (text === undefined ? [] : [[name, text] as const]));
-    const all = [...answered, ["gateway", this.#parts.own()] as const];
+    const all = [...answered, ["gateway", own] as const];
     return (
       metric(
         "qdfs_server_scraped",

@@ -1,5 +1,5 @@
-/** How long S3 requests take, by method and status, for Prometheus. */
-import { durations } from "../base/exposition.ts";
+/** The metrics of S3 for Prometheus: how long requests take, and how many gateways answer them. */
+import { durations, metric } from "../base/exposition.ts";
 import { Histogram } from "../base/histogram.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS"]);
@@ -21,4 +21,12 @@ export class RequestMeter {
     const help = "How long S3 requests took until their answer began, by method and status.";
     return durations("qdfs_s3_request_duration_seconds", help, [...this.#times]);
   }
+}
+
+/** The processes behind the port, of which there are several with `--gateways`. */
+export function gatewayCountMetrics(answering: number, restarts: number): string {
+  return (
+    metric("qdfs_s3_gateways", "Gateway processes that answer on this port.", [["", answering]]) +
+    metric("qdfs_s3_gateway_restarts_total", "How often one of them has died or failed to start.", [["", restarts]])
+  );
 }

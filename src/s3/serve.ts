@@ -6,12 +6,13 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { tokenIn } from "../access/token.ts";
+import { parseAddressRange } from "../base/address-range.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { formatAddress, isLoopback } from "../base/units.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
 import { connect } from "../client/connect.ts";
-import { DRAIN_MS } from "../limits.ts";
+import { DRAIN_MS, S3_SOLE_REPLICA_MS, UPLOAD_RESERVE_BYTES_MAX } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { localChunkFiles } from "../storage/datanode/local-chunk-files.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
@@ -24,8 +25,10 @@ import { connectionLimits, OpenResponses, superviseConnections } from "./connect
 import { type KeyAlias, keysOfAccounts } from "./gateway/access-keys.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
+import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
-import { RequestMeter } from "./request-meter.ts";
+import { listenOn } from "./listen-on.ts";
+import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
 import { currentTraceparent } from "./tracing.ts";
 import { webhookMetrics } from "./webhooks/metrics.ts";
@@ -38,6 +41,7 @@ interface CacheOptions {
   readonly sizeBytes: number;
 }
 
+/** Further gateways on the port get a copy of these options, so new ones must be plain data (cli/serve/gateway-link.ts). */
 export interface S3Options {
   readonly host: string;
   /** 0: any free port. */
@@ -55,8 +59,8 @@ export interface S3Options {
   readonly keyUse?: KeyUse;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[];
-  /** Whether a reverse proxy at this address is trusted to report a client's address and protocol. */
-  readonly isTrustedProxy?: (address: string) => boolean;
+  /** Reverse proxies in these ranges, such as 10.0.0.0/24, are trusted to report a client's address and protocol. */
+  readonly trustedProxies?: readonly string[];
   /** The whole cluster runs together with this gateway, and stops with it. */
   readonly isWholeCluster?: boolean;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
@@ -71,6 +75,8 @@ export interface S3Options {
   readonly cache?: CacheOptions | undefined;
   /** The data directory of a DataNode on this machine. If the cluster has no other, the gateway uses its chunk files directly. */
   readonly nodeDirectory?: string | undefined;
+  /** The other gateways that share the port. */
+  readonly siblings?: Siblings | undefined;
   readonly runtime: Runtime;
 }
 
@@ -79,8 +85,8 @@ export interface S3Server extends AccessKey {
   /** `http://HOST:PORT`, or with https */
   readonly endpoint: string;
   readonly region: string;
-  /** Makes this gateway accept one more key. False: a stored key has the same access key. */
-  addAlias(alias: KeyAlias): boolean;
+  /** Makes the gateways on this port accept one more key. False: a stored key has the same access key. */
+  addAlias(alias: KeyAlias): Promise<boolean>;
   /** Refuses new connections, and closes each open one after its request in progress. Waits for that at most DRAIN_MS. */
   drain(): Promise<void>;
 }
@@ -93,13 +99,22 @@ const METRICS_TARGET = "/.metrics";
  * ACCESS_DENIED: this is not the token of a gateway; LOCAL_FILE: the certificate or the cache cannot be used
  */
 export async function serveS3(options: S3Options): Promise<S3Server> {
-  const { host, port, addresses, region, requiredRegion, domain, key, tls, webhooks = [], runtime } = options;
-  const certificate = tls && readCertificate(tls);
+  const { host, port, addresses, region, requiredRegion, domain, key, tls, webhooks = [], siblings, runtime } = options;
+  const isFirst = siblings === undefined || siblings.number === 1;
+  const certificate = tls && (siblings?.certificate ?? readCertificate(tls));
   const cache = options.cache && (await openCache(options.cache, runtime));
   const { nodeDirectory } = options;
   const localFiles =
     nodeDirectory === undefined ? undefined : (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log);
-  const connecting = connect({ addresses, runtime, localFiles, chunkCache: cache, traceparent: currentTraceparent });
+  const connecting = connect({
+    addresses,
+    runtime,
+    localFiles,
+    chunkCache: cache,
+    traceparent: currentTraceparent,
+    soleReplicaTimeoutMs: S3_SOLE_REPLICA_MS,
+    uploadReserveBytes: Math.floor(UPLOAD_RESERVE_BYTES_MAX / (siblings?.count ?? 1)),
+  });
   const client = await connecting.catch(async (error: unknown) => {
     await cache?.close();
     throw error;
@@ -114,36 +129,39 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       : await openKeys(client, runtime, key, options.keyUse);
     const names = new Set(webhooks.map(({ name }) => name));
     const common = { client, runtime, region };
-    const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy: options.isTrustedProxy, isSecure: tls !== undefined };
-    const gateway = new Gateway({ ...common, ...web, keys, requiredRegion, webhooks: names });
+    const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
+    const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
+    const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };
+    const gateway = new Gateway({ ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false);
     const meter = new RequestMeter();
+    let notifiers: readonly Notifier[] = [];
+    let loop: EventLoopWatch | undefined;
     const ownMetrics = (): string => {
       const ofWebhooks = webhookMetrics(notifiers, runtime.clock.wallMs());
-      return meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + loop.metrics() + processMetrics(runtime.tracer);
+      return meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + (loop?.metrics() ?? "") + processMetrics(runtime.tracer);
     };
-    const clusterMetrics = new ClusterMetrics({ ...options.metricsAccess, client, keys, clock: runtime.clock, own: ownMetrics });
+    const ofPort = async () => (siblings === undefined ? ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics());
+    const clusterMetrics = new ClusterMetrics({ ...options.metricsAccess, client, keys, clock: runtime.clock, own: ofPort });
     const responses = new OpenResponses();
     const answer = (request: IncomingMessage, response: ServerResponse, begin: () => void) => {
       const { method = "", url = "", headers, socket } = request;
       responses.add(response);
-      const checked =
-        health.answer(method, url, headers.authorization) ?? clusterMetrics.answer(method, url, headers.authorization);
+      const { remoteAddress = "", remotePort = 0 } = socket;
+      const isForOwnMetrics =
+        url === METRICS_TARGET && headers.authorization === undefined && (isLoopback(remoteAddress) || remoteAddress === host);
+      const checked = isForOwnMetrics
+        ? clusterMetrics.ofGateway()
+        : (health.answer(method, url, headers.authorization) ?? clusterMetrics.answer(method, url, headers.authorization));
       if (checked !== undefined) {
         void checked.then(({ status, text }) => {
           const length = Buffer.byteLength(text) + 1;
-          response.writeHead(status, { "content-type": "text/plain", "content-length": length, "cache-control": "no-store" });
+          const type = isForOwnMetrics ? "text/plain; charset=utf-8" : "text/plain";
+          response.writeHead(status, { "content-type": type, "content-length": length, "cache-control": "no-store" });
           response.end(`${text}\n`);
         });
         return;
       }
-      const isFromThisHost = isLoopback(socket.remoteAddress ?? "") || socket.remoteAddress === host;
-      if (url === METRICS_TARGET && isFromThisHost && headers.authorization === undefined) {
-        response.setHeader("content-type", "text/plain; charset=utf-8");
-        response.end(ownMetrics());
-        return;
-      }
-      const { remoteAddress = "", remotePort = 0 } = socket;
       const noteProof = () => response.statusCode < 400 && guard.proved(remoteAddress, remotePort);
       respond(gateway, meter, runtime, request, response, begin).then(noteProof, (error: unknown) => {
         // A destroyed response means that the client has disconnected.
@@ -159,22 +177,30 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const server = secure ?? createServer(limits, onRequest);
     superviseConnections(server);
     server.on("checkContinue", (request, response) => answer(request, response, () => response.writeContinue()));
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject).listen(port, host, resolve);
-    });
-    const loop = new EventLoopWatch(runtime);
+    const hear = (news: News): void => {
+      if (news.kind === "alias") keys.addAlias(news.alias);
+      else if (news.kind === "certificate") secure?.setSecureContext(news.certificate);
+      else gateway.hear(news);
+    };
+    siblings?.join({ hear, metrics: ownMetrics });
+    const own = await listenOn(server, options, runtime.timers, siblings);
+    loop = new EventLoopWatch(runtime);
     const buckets = new Buckets(client, runtime);
-    const notifiers = webhooks.map((webhook) => new Notifier({ ...common, buckets, webhook: new Webhook(webhook, runtime) }));
-    const address = server.address();
-    const own = typeof address === "object" && address !== null ? address.port : port;
+    if (isFirst)
+      notifiers = webhooks.map((webhook) => new Notifier({ ...common, buckets, webhook: new Webhook(webhook, runtime) }));
     const guard = new ConnectionGuard(runtime, own);
-    const renew = (renewed: Certificate) => secure?.setSecureContext(renewed);
-    const stopWatching = tls && certificate && watchCertificate(runtime, tls, certificate, renew);
+    const share = (current: Certificate): void => void siblings?.tell({ kind: "certificate", certificate: current });
+    const renew = (renewed: Certificate): void => {
+      secure?.setSecureContext(renewed);
+      share(renewed);
+    };
+    const stopWatching = isFirst ? tls && certificate && watchCertificate(runtime, tls, certificate, renew) : undefined;
+    if (isFirst && certificate !== undefined) share(certificate);
     const stopReading = keys.keepFresh(runtime.timers);
     const drain = async () => {
       responses.drain();
       gateway.drain();
-      loop.stop();
+      loop?.stop();
       guard.stop();
       stopReading();
       stopWatching?.();
@@ -184,7 +210,10 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       server.closeAllConnections();
       await close();
     };
-    const addAlias = (alias: KeyAlias) => keys.addAlias(alias);
+    const addAlias = async (alias: KeyAlias): Promise<boolean> => {
+      await siblings?.tell({ kind: "alias", alias });
+      return keys.addAlias(alias);
+    };
     return { endpoint: `${secure ? "https" : "http"}://${formatAddress(host, own)}`, region, ...newest, addAlias, drain };
   } catch (error) {
     await close();

@@ -18,8 +18,8 @@ export interface Ready {
 /**
  * Set by a parent command for its children, whose standard input is a pipe from the parent. The pipe closes when the parent ends.
  * `temporary`: the child then deletes its data. `chaos`: the parent can shift the wall clock through the pipe
- * (cli/serve/server-runtime.ts).
+ * (cli/serve/server-runtime.ts). `gateway`: the child shares its parent's S3 port (cli/serve/gateway-link.ts).
  */
 export const PARENT_ENV = "QDFS_PARENT";
 
-export type ParentKind = "kept" | "temporary" | "chaos";
+export type ParentKind = "kept" | "temporary" | "chaos" | "gateway";

@@ -116,6 +116,11 @@ export class Policies {
     });
   }
 
+  /** Drops the cached policies of all buckets. */
+  forgetAll(): void {
+    this.#known.forgetAll();
+  }
+
   async #read(bucket: string): Promise<{ readonly bytes: Uint8Array; readonly version: FileVersion } | undefined> {
     // Older DataNodes know no such register. Any read finds out whether the level has risen, because that renumbers everything.
     if (!hasFeature(this.#client.map, "bucketPolicies")) await this.#buckets.readSettings(bucket);

@@ -2,13 +2,15 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { parseAddresses, parseCount } from "../../base/units.ts";
 import type { S3Options } from "../../s3/serve.ts";
+import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { cacheSizeOption, parseCacheSize } from "../flags/cache-size-flag.ts";
+import { gatewayCountOf } from "../flags/gateways-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import { addressesOf } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
-import { GatewayCommand, gatewaySettingsOf } from "../serve/gateway-command.ts";
+import { GatewayCommand, gatewaySettingsOf, groupOptionsOf } from "../serve/gateway-command.ts";
 import { formatAccess, givenKey } from "../serve/s3-access.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
@@ -24,7 +26,7 @@ export class S3Command extends GatewayCommand {
       are files, so S3 clients and \`qdfs\` see the same data.
 
       A cluster can have any number of gateways, for example behind a load balancer. They are stateless, and all consistency
-      guarantees hold across them.
+      guarantees hold across them. One gateway uses about one CPU core. With --gateways, several share the port.
 
       With --cache, the gateway has a read cache in memory and in that directory. It still checks the current version and the
       permissions with the cluster on every request. If the DataNodes are encrypted, so is the cache.
@@ -39,6 +41,7 @@ export class S3Command extends GatewayCommand {
       ["For the cluster on this machine", "$0 s3"],
       ["For another cluster, and reachable from elsewhere", "$0 s3 --supernode 10.0.0.9:7000 --host 10.0.0.5"],
       ["For a secure cluster", "$0 s3 --supernode qdfs1-…@10.0.0.9:7000 --host 10.0.0.5"],
+      ["On four CPU cores", "$0 s3 --host 10.0.0.5 --gateways 4"],
       ["Over HTTPS", "$0 s3 --host 10.0.0.5 --tls-cert fullchain.pem --tls-key privkey.pem"],
       ["Buckets also as photos.s3.example.com", "$0 s3 --domain s3.example.com"],
       ["With a read cache, for a remote cluster", "$0 s3 --supernode 10.0.0.9:7000 --cache /var/cache/qdfs --cache-size 100GiB"],
@@ -58,15 +61,22 @@ export class S3Command extends GatewayCommand {
   readonly cacheSize = cacheSizeOption();
 
   override async run(output: Output): Promise<Exit> {
+    if (process.env[PARENT_ENV] === "gateway") return await (await import("../serve/child-gateway.ts")).serveAsChild(this);
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     validateHost(this.host);
     const settings = gatewaySettingsOf(this);
     const cache = cacheOf(this);
+    const group = groupOptionsOf(gatewayCountOf(this.gateways, false), this, output);
+    if (cache !== undefined && group.count > 1)
+      throw new QdfsError("BAD_USAGE", "--cache needs --gateways 1, because several gateways cannot share a cache");
     const given = givenSupernode(this);
     const addresses = given === undefined ? (addressesOf(undefined) ?? [DEFAULT_SUPERNODE]) : parseAddresses(given);
     const key = givenKey(this);
-    const [{ serveS3 }, runtime] = await Promise.all([import("../../s3/serve.ts"), serverRuntime(this, "s3")]);
-    const { drain, ...access } = await serveS3({ ...settings, host: this.host, port, addresses, key, cache, runtime });
+    const [{ serveGateways }, runtime] = await Promise.all([import("../serve/gateway-group.ts"), serverRuntime(this, "s3")]);
+    const { drain, ...access } = await serveGateways(
+      { ...settings, host: this.host, port, addresses, key, cache, runtime },
+      group,
+    );
     const ready: GatewayReady = { event: "ready", role: "s3", ...access, pid: process.pid };
     const words = [`qdfs s3 is running on ${access.endpoint} (pid ${process.pid})`, ...formatAccess(access, key === undefined)];
     this.noteHealth(output, access.endpoint, CLUSTER_HEALTH_ROUTE);

@@ -5,8 +5,13 @@ import { parseAddressRange } from "../../base/address-range.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { secretOfVariable } from "../../local/small-file.ts";
 import type { S3Options } from "../../s3/serve.ts";
+import { asFlags } from "../entry/arguments.ts";
+import { gatewaysOption } from "../flags/gateways-flag.ts";
 import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
+import type { Output } from "../output/output.ts";
+import type { GroupOptions } from "./gateway-group.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
+import type { LogFlags } from "./server-runtime.ts";
 import { ServiceCommand } from "./service-command.ts";
 
 export abstract class GatewayCommand extends ServiceCommand {
@@ -35,12 +40,13 @@ export abstract class GatewayCommand extends ServiceCommand {
     description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",
   });
   readonly webhook = webhookOption();
+  readonly gateways = gatewaysOption();
 }
 
 export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
 export type GatewaySettings = Pick<
   S3Options,
-  "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "isTrustedProxy" | "webhooks" | "metricsAccess"
+  "region" | "requiredRegion" | "domain" | "tls" | "corsOrigins" | "trustedProxies" | "webhooks" | "metricsAccess"
 >;
 
 /** @throws QdfsError BAD_USAGE */
@@ -56,17 +62,21 @@ export function gatewaySettingsOf({
 }: GatewayFlags): GatewaySettings {
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
-  const proxies = trustedProxy.flatMap((text) => text.split(",")).map(parseProxies);
   return {
     region: region ?? REGION_DEFAULT,
     requiredRegion: region,
     domain,
     tls: tlsCert === undefined || tlsKey === undefined ? undefined : { cert: tlsCert, key: tlsKey },
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
-    isTrustedProxy: (address) => proxies.some((isInside) => isInside(address)),
+    trustedProxies: trustedProxy.flatMap((text) => text.split(",")).map(parseProxies),
     webhooks: webhooksOf(webhook),
     metricsAccess: { isPublic: publicMetrics, token: metricsToken() },
   };
+}
+
+/** How `count` gateways run. The further ones log as this command does, and through its output. */
+export function groupOptionsOf(count: number, { quiet, verbose, logFormat }: LogFlags, output: Output): GroupOptions {
+  return { count, logFlags: asFlags({ quiet, verbose, logFormat }), say: (text, server) => output.notice(text, server) };
 }
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */
@@ -77,9 +87,8 @@ function metricsToken(): string | undefined {
 }
 
 /** @throws QdfsError BAD_USAGE */
-function parseProxies(text: string): (address: string) => boolean {
-  const isInside = parseAddressRange(text.trim());
-  if (isInside !== undefined) return isInside;
+function parseProxies(text: string): string {
+  if (parseAddressRange(text.trim()) !== undefined) return text.trim();
   throw new QdfsError(
     "BAD_USAGE",
     `--trusted-proxy takes an IP address or a range such as 10.0.0.0/24, not ${JSON.stringify(text)}`,

@@ -34,7 +34,7 @@ export interface S3Access {
 }
 
 /** How long a child may drain after its parent has ended. */
-const ORPHAN_DRAIN_MS = 800;
+export const ORPHAN_DRAIN_MS = 800;
 
 /** What a child does when its parent has ended; undefined: this process is not a child. */
 let onOrphaned: (() => void) | undefined;

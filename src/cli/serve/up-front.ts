@@ -5,17 +5,19 @@ import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Runtime } from "../../ports.ts";
 import type { S3Server } from "../../s3/serve.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
+import { gatewayCountOf } from "../flags/gateways-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
-import { type GatewayFlags, gatewaySettingsOf } from "./gateway-command.ts";
+import { type GatewayFlags, gatewaySettingsOf, groupOptionsOf } from "./gateway-command.ts";
 import { givenKey, minioKey } from "./s3-access.ts";
+import type { LogFlags } from "./server-runtime.ts";
 import type { S3Access } from "./serving.ts";
 import { serveUpS3, type UpS3Options } from "./up-s3.ts";
 
 /** With the default --port, S3 clients find the cluster at port 9000. */
 const S3_PORT_OFFSET = 2_000;
 
-export interface FrontFlags extends GatewayFlags {
+export interface FrontFlags extends GatewayFlags, LogFlags {
   readonly host: string | undefined;
   readonly bucket: readonly string[];
   readonly s3Port: string | undefined;
@@ -37,6 +39,8 @@ export interface WantedFront {
   /** Without --host, the key from MinIO's variables is accepted as well. A string says why that key cannot be used. */
   readonly extraKey: AccessKey | string | undefined;
   readonly s3Port: Port;
+  readonly gateways: number;
+  readonly log: LogFlags;
   readonly page: { readonly host: string; readonly port: Port } | undefined;
 }
 
@@ -56,6 +60,7 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
   if (host !== undefined) validateHost(host);
   if (host === undefined && consolePort !== undefined) throw new QdfsError("BAD_USAGE", "--console-port needs --host");
   const settings = gatewaySettingsOf(flags);
+  const gateways = gatewayCountOf(flags.gateways, host !== undefined);
   const buckets = flags.bucket.map((text) => parseBucket(text));
   if (flags.noS3) {
     if (host === undefined && buckets.length === 0) return undefined;
@@ -72,6 +77,8 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
     extraKey: key === undefined && host === undefined ? minioKeyOrProblem() : undefined,
     s3: { ...settings, host: host ?? "127.0.0.1", buckets, key, keyUse: host === undefined ? "own" : "replacing" },
     s3Port: { number: s3Port, isRequired: flags.s3Port !== undefined || host !== undefined || buckets.length > 0 },
+    gateways,
+    log: flags,
     page: hasPage
       ? { host: flags.consoleHost ?? host, port: { number: pagePort, isRequired: consolePort !== undefined } }
       : undefined,
@@ -88,10 +95,10 @@ function minioKeyOrProblem(): AccessKey | string | undefined {
   }
 }
 
-function acceptExtraKey(gateway: S3Server, key: AccessKey | string, output: Output): void {
+async function acceptExtraKey(gateway: S3Server, key: AccessKey | string, output: Output): Promise<void> {
   const ignore = (why: string) => output.warning(`MinIO's variables are ignored: ${why}`, { minioVariablesIgnored: why });
   if (typeof key === "string") ignore(key);
-  else if (gateway.addAlias({ ...key, of: gateway.accessKey }))
+  else if (await gateway.addAlias({ ...key, of: gateway.accessKey }))
     output.notice(`the access key ${key.accessKey} from MinIO's variables is valid too, until this command ends`);
   else ignore(`the access key ${key.accessKey} already exists with another secret`);
 }
@@ -119,11 +126,12 @@ export async function serveFront(
   };
   const { s3, s3Port, page } = wanted;
   const consoleAt = page && { host: page.host, port: page.port.number };
+  const group = groupOptionsOf(wanted.gateways, wanted.log, output);
   const serveGateway = () =>
-    serveUpS3(runtime, address, s3Port.number, { ...s3, consoleAt, notice: (text) => output.notice(text) });
+    serveUpS3(runtime, address, s3Port.number, { ...s3, consoleAt, group, notice: (text) => output.notice(text) });
   const gateway = await onPort<S3Server>(s3Port, "--s3-port", "S3 clients cannot use this cluster", serveGateway);
   if (gateway === undefined) return undefined;
-  if (wanted.extraKey !== undefined) acceptExtraKey(gateway, wanted.extraKey, output);
+  if (wanted.extraKey !== undefined) await acceptExtraKey(gateway, wanted.extraKey, output);
   try {
     const served =
       page &&

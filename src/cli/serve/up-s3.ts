@@ -11,6 +11,7 @@ import type { Runtime } from "../../ports.ts";
 import type { S3Options, S3Server } from "../../s3/serve.ts";
 import type { WantedBucket } from "../flags/bucket-flag.ts";
 import { drawnPair, newToken } from "../locations/new-token.ts";
+import type { GroupOptions } from "./gateway-group.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 
 const ALL = { prefixes: ["/"], untilMs: 0 } as const;
@@ -19,6 +20,8 @@ const ACCOUNT = "s3-of-up";
 
 export interface UpS3Options extends Partial<Omit<S3Options, "port" | "addresses" | "runtime">> {
   readonly buckets?: readonly WantedBucket[];
+  /** The default is one gateway. */
+  readonly group?: GroupOptions;
   /** Tells the operator what the start has changed about keys and policies. */
   readonly notice?: (text: string) => void;
 }
@@ -28,8 +31,8 @@ export interface UpS3Options extends Partial<Omit<S3Options, "port" | "addresses
  * cluster's address, or its administrator's token if it is secure @throws QdfsError as serveS3
  */
 export async function serveUpS3(runtime: Runtime, address: string, port: number, options: UpS3Options = {}): Promise<S3Server> {
-  const [{ serveS3 }, { connect }] = await Promise.all([import("../../s3/serve.ts"), import("../../client/connect.ts")]);
-  const { buckets = [], key, notice = () => {}, ...rest } = options;
+  const [{ serveGateways }, { connect }] = await Promise.all([import("./gateway-group.ts"), import("../../client/connect.ts")]);
+  const { buckets = [], key, group, notice = () => {}, ...rest } = options;
   const common = { host: "127.0.0.1", region: REGION_DEFAULT, ...rest, port, isWholeCluster: true, runtime };
   const admin = tokenIn([address]);
   const client = await connect({ addresses: [address], runtime });
@@ -37,7 +40,7 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
     if (admin === undefined) {
       await makeBuckets(client, runtime, buckets);
       if (key !== undefined && rest.keyUse === "replacing") await inheritOpenPolicies(client, runtime, key, notice);
-      return await serveS3({ ...common, addresses: [address], key });
+      return await serveGateways({ ...common, addresses: [address], key }, group);
     }
     const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });
     // Clients can keep using their access key after the next start, because the same seed yields the same one.
@@ -45,7 +48,7 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
     // A gateway cannot create accounts, but the access key must be able to add the first user through it.
     await (await import("../../buckets/users/account.ts")).ensureUsersAccount(client, runtime);
     await makeBuckets(client, runtime, buckets);
-    return { ...(await serveS3({ ...common, addresses: [token] })), accessKey, secretKey };
+    return { ...(await serveGateways({ ...common, addresses: [token] }, group)), accessKey, secretKey };
   } finally {
     await client.close();
   }

@@ -24,7 +24,7 @@ export class TransferLimits {
   readonly parityBuffers = new BufferPool(PARITY_KEPT_BYTES_MAX);
   readonly memory: UploadMemory;
 
-  constructor(timers: Timers) {
-    this.memory = new UploadMemory(timers);
+  constructor(timers: Timers, uploadReserveBytes?: number) {
+    this.memory = new UploadMemory(timers, uploadReserveBytes);
   }
 }

@@ -14,13 +14,14 @@ import { abandonStragglers, type StoringChunk } from "./chunk-put.ts";
 export class UploadMemory {
   readonly #buffers = new BufferPool(UPLOAD_BYTES_MAX);
   readonly #bytes = new Semaphore(UPLOAD_BYTES_MAX);
-  readonly #reserveBytes = new Semaphore(UPLOAD_RESERVE_BYTES_MAX);
+  readonly #reserveBytes: Semaphore;
   readonly #reserved = new WeakSet<Uint8Array>();
   readonly #timers: Timers;
   /** Chunks that are still being copied. */
   readonly #puts = new Set<StoringChunk>();
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, reserveBytes = UPLOAD_RESERVE_BYTES_MAX) {
+    this.#reserveBytes = new Semaphore(reserveBytes);
     this.#timers = timers;
   }
 

@@ -56,8 +56,8 @@ export class MapHolder {
   #keeping: Promise<void> = Promise.resolve();
   /** The server that sent the first map. For a short-lived client, it is the only server known to be alive. */
   firstHeard: string | undefined;
-  /** How long this client's operations retry while too few replicas answer. */
-  readonly retryTimeoutMs: number;
+  readonly #retryTimeoutMs: number;
+  readonly #soleReplicaTimeoutMs: number;
 
   /** `timeoutMs`: the caller's own time limit, if any. */
   constructor(
@@ -68,8 +68,10 @@ export class MapHolder {
     runtime: Runtime,
     timeoutMs = FIRST_NODES_MS,
     retryTimeoutMs = UNAVAILABLE_TIMEOUT_MS,
+    soleReplicaTimeoutMs = retryTimeoutMs,
   ) {
-    this.retryTimeoutMs = retryTimeoutMs;
+    this.#retryTimeoutMs = retryTimeoutMs;
+    this.#soleReplicaTimeoutMs = soleReplicaTimeoutMs;
     this.#servers = servers;
     this.#addresses = addresses;
     this.#cache = cache;
@@ -82,6 +84,11 @@ export class MapHolder {
   get map(): ClusterMap {
     if (this.#map === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "the cluster map was not fetched yet");
     return this.#map;
+  }
+
+  /** How long this client's operations retry while too few replicas answer. */
+  get retryTimeoutMs(): number {
+    return this.#map?.policy.n === 1 ? this.#soleReplicaTimeoutMs : this.#retryTimeoutMs;
   }
 
   /** The default timeout of a step, used if the caller has given none. */

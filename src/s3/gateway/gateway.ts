@@ -25,11 +25,12 @@ import type { Call, S3Response } from "./call.ts";
 import type { Arrival } from "./condition-values.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
-import { Listeners } from "./listeners.ts";
+import { type ListenerNews, Listeners } from "./listeners.ts";
 import { operationOf } from "./operations.ts";
 import { type ClusterAccess, Owners } from "./owners.ts";
 import { isPageRead, servePage } from "./pages.ts";
 import { Sessions, type Signer, stsResult } from "./sessions.ts";
+import type { Siblings } from "./siblings.ts";
 import { type Origin, originOf } from "./source.ts";
 
 export interface GatewayParts {
@@ -49,6 +50,8 @@ export interface GatewayParts {
   readonly isSecure?: boolean;
   /** Whether a reverse proxy at this address is trusted to report the client's address and protocol. */
   readonly isTrustedProxy?: ((address: string) => boolean) | undefined;
+  /** The other gateways on the same port. */
+  readonly siblings?: Siblings | undefined;
 }
 
 /** A request as the HTTP server received it. */
@@ -86,7 +89,13 @@ export class Gateway {
     this.#parts = parts;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
     this.#sessions = new Sessions(parts.keys);
-    this.#listeners = new Listeners(parts.runtime.timers);
+    this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
+  }
+
+  /** Takes the news of another gateway on the same port. */
+  hear(news: ListenerNews | { readonly kind: "settings" }): void {
+    if (news.kind === "settings") this.#owners.forgetSettings();
+    else this.#listeners.hear(news);
   }
 
   /** Ends the streaming responses of event listeners, which would otherwise block a shutdown. */
@@ -107,6 +116,8 @@ export class Gateway {
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
       answer = await (isSts ? this.#answerSts(request, body, requestId) : this.#carryOut(request, body, peer)).catch(refuse);
+      // The client's next request may reach another gateway, which must not answer it from its cache.
+      if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
     } catch (error) {
       answer = refuse(error);
     }
@@ -222,6 +233,11 @@ function endpointOf({ headers }: S3Request, isSecure: boolean): string {
 /** Replaces ACCESS_DENIED with a generic error, to hide the gateway's name and readable buckets from anonymous callers. */
 function asUnsigned(error: unknown): never {
   throw codeOf(error) === "ACCESS_DENIED" ? notSigned() : error;
+}
+
+/** Whether the request creates or deletes a bucket, or changes its settings. */
+function changesSettings({ method, key }: S3Request): boolean {
+  return key === "" && (method === "PUT" || method === "DELETE");
 }
 
 /** An upload from an HTML form. The form is signed, not the request. */

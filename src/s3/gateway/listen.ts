@@ -1,7 +1,7 @@
 /**
  * ListenBucketNotification, MinIO's extension behind `mc watch`: a streaming response with one line of JSON per event. Writes and
  * deletes come from the cluster's change log, so they include those of other gateways and clients. Reads are not logged, so a
- * listener receives only the reads that its own gateway serves.
+ * listener receives only the reads that the gateways on its own port serve.
  */
 import { isOfReplacedVersions, watchedVersionOf } from "../../client/files/watch.ts";
 import type { FileVersion, WatchEvent } from "../../client/types.ts";
@@ -38,7 +38,7 @@ export async function listenBucketNotification(call: Call): Promise<S3Response> 
   await buckets.require(request.bucket);
   // A listing waits until the change log has every acknowledged write, so the watch below does not report earlier writes.
   await client.names(`/${request.bucket}/`, { limit: 1 });
-  const listener = listeners.add(
+  const listener = await listeners.add(
     request.bucket,
     filter.events.some((name) => READ_EVENTS.includes(name)),
   );

@@ -60,6 +60,14 @@ export class Owners {
     return this.#keys.get(name) !== undefined || this.#keys.owners().has(name);
   }
 
+  /** Drops the cached settings and policies of all buckets, because another gateway has changed some. */
+  forgetSettings(): void {
+    for (const { buckets, policies } of [this.nobody, ...this.#accessByOwner.values()]) {
+      buckets.forgetAll();
+      policies.forgetAll();
+    }
+  }
+
   /** Closes the clients of accounts that no longer have a key, so that a long-running gateway does not accumulate them. */
   #forgetFormer(): void {
     const owners = this.#keys.owners();

@@ -25,6 +25,7 @@ import {
   S3_PRESIGNED_SEC_MAX,
   S3_SILENT_MS,
   S3_SKEW_MS_MAX,
+  S3_SOLE_REPLICA_MS,
   SCRUB_PERIOD_MS,
   TOMBSTONE_GRACE_DEFAULT_MS,
   UPLOAD_BYTES_MAX,
@@ -60,7 +61,8 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "headers of a request; each metadata entry is one": count(S3_HEADERS_MAX),
     "how long a connection may be idle": time(S3_IDLE_MS),
     "the memory that all uploads of a gateway share; more wait": size(UPLOAD_BYTES_MAX),
-    "the memory that its slow uploads share besides": size(UPLOAD_RESERVE_BYTES_MAX),
+    "the memory that slow uploads share besides, divided among the gateways of a port": size(UPLOAD_RESERVE_BYTES_MAX),
+    "with N = 1, how long a request waits for a DataNode that does not answer": time(S3_SOLE_REPLICA_MS),
   },
   Clusters: {
     "copies of a file (N)": count(REPLICAS_MAX),

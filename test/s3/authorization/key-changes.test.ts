@@ -78,10 +78,10 @@ test.each(["open", "secure"])("an alias works until its gateway ends, and its po
   await using up = await cluster(mode);
   const { s3 } = up;
   const of = FIRST.accessKey;
-  expect([s3.gateway.addAlias({ ...FIRST, secretKey: "another secret", of }), s3.gateway.addAlias({ ...SECOND, of })]).toEqual([
-    false,
-    true,
-  ]);
+  expect([
+    await s3.gateway.addAlias({ ...FIRST, secretKey: "another secret", of }),
+    await s3.gateway.addAlias({ ...SECOND, of }),
+  ]).toEqual([false, true]);
   expect((await s3.send("GET", "/photos")).status).toBe(200);
   s3.gateway = { ...s3.gateway, ...SECOND };
   expect((await s3.send("PUT", "/photos?policy", POLICY)).status).toBe(204);

@@ -1,0 +1,36 @@
+/** `--gateways`: how many processes answer S3 requests on one port. */
+import { Option } from "clipanion";
+import { QdfsError } from "../../base/errors.ts";
+import { parseCount } from "../../base/units.ts";
+import { MIB } from "../../limits.ts";
+import { type MachineLimits, machineLimits } from "../../supervisor/machine-limits.ts";
+
+const GATEWAYS_MAX = 64;
+/** With more gateways than this, a single DataNode is the bottleneck. */
+const DEFAULT_MAX = 8;
+/** What the default leaves to the DataNode and the SuperNode. */
+const SERVERS: MachineLimits = { cores: 2, memoryBytes: 512 * MIB };
+/** What a gateway needs under load, with its buffers for uploads and downloads. */
+const GATEWAY_BYTES = 256 * MIB;
+
+export function gatewaysOption() {
+  return Option.String("--gateways", {
+    description:
+      "N number of gateway processes that share the S3 port, on Linux (default: 1; for `server` and `up --host`, as many as the CPU and memory limits allow)",
+  });
+}
+
+/** `isForOthers`: the command runs a whole cluster for other machines. @throws QdfsError BAD_USAGE */
+export function gatewayCountOf(typed: string | undefined, isForOthers: boolean): number {
+  // Other systems let processes share a port, but give all connections to one of them.
+  const canShare = process.platform === "linux";
+  if (typed === undefined) return isForOthers && canShare ? defaultGatewayCount(machineLimits()) : 1;
+  const count = parseCount(typed, "--gateways", 1, GATEWAYS_MAX);
+  if (count > 1 && !canShare) throw new QdfsError("BAD_USAGE", "--gateways can be more than 1 only on Linux");
+  return count;
+}
+
+export function defaultGatewayCount({ cores, memoryBytes }: MachineLimits): number {
+  const fitting = Math.min(cores - SERVERS.cores, (memoryBytes - SERVERS.memoryBytes) / GATEWAY_BYTES, DEFAULT_MAX);
+  return Math.max(1, Math.floor(fitting));
+}

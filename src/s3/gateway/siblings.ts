@@ -1,0 +1,40 @@
+/**
+ * Several gateway processes can share one port (`--gateways`). A client must not notice which of them has accepted its
+ * connection, so they tell each other what a single gateway would know. src/cli/serve/gateway-group.ts carries the messages.
+ */
+import type { KeyAlias } from "./access-keys.ts";
+import type { ListenerNews } from "./listeners.ts";
+
+/** A TLS certificate and its private key, in PEM. */
+type Certificate = Readonly<Record<"cert" | "key", string>>;
+
+export type News =
+  /** A client has changed settings, so cached ones are out of date. */
+  | { readonly kind: "settings" }
+  | { readonly kind: "alias"; readonly alias: KeyAlias }
+  /** The certificate for new connections. Only the first gateway reads the files. */
+  | { readonly kind: "certificate"; readonly certificate: Certificate }
+  | ListenerNews;
+
+/** A gateway, as the others on its port see it. */
+export interface Sibling {
+  hear(news: News): void;
+  /** The metrics of this process alone. */
+  metrics(): string;
+}
+
+/** The other gateways on the same port, as one gateway sees them. */
+export interface Siblings {
+  /** How many gateways share the port. */
+  readonly count: number;
+  /** This gateway's number. Gateway 1 claims the port, watches the certificate files and notifies the webhooks. */
+  readonly number: number;
+  /** The certificate with which a further gateway starts. */
+  readonly certificate?: Certificate | undefined;
+  /** From now on, `own` hears the news. It first hears the earlier news that still apply. */
+  join(own: Sibling): void;
+  /** Resolves when the others have heard the news, or after cached settings have expired anyway. Never rejects. */
+  tell(news: News): Promise<void>;
+  /** The metrics of all gateways together. Undefined: the first gateway does not answer. */
+  metrics(): Promise<string | undefined>;
+}
