@@ -108,7 +108,8 @@ ${queryOver(`s3://${BUCKET}/${KEY}`)}`;
 /** Runs a script, and returns the lines that it prints. DuckDB downloads no extensions, and gets no proxy or AWS settings. */
 async function run(executable: string, script: string): Promise<readonly string[]> {
   const stdin = `SET autoinstall_known_extensions = false;\n${script}\n`;
-  const args = ["-init", "/dev/null", "-bail", "-csv", "-noheader"];
+  // conda-forge builds httpfs itself, so the extension does not have the signature of DuckDB's own builds.
+  const args = ["-unsigned", "-init", "/dev/null", "-bail", "-csv", "-noheader"];
   const { exit, stdout, stderr } = await runCommand(executable, args, { stdin, env: { HOME: process.env.HOME ?? "" } });
   if (exit !== 0) throw new Error(`${executable} has failed: ${stderr.trim().slice(-600)}`);
   return stdout.toString().trim().split(/\r?\n/);

@@ -1,4 +1,5 @@
 import { describe, expect, spyOn } from "bun:test";
+import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
 import { ChunkUpload } from "../../../src/client/files/chunk-upload.ts";
 import { FRESH_MS } from "../../../src/mount/tree.ts";
 import { ROOT_NODE } from "../../../src/mount/types.ts";
@@ -258,6 +259,19 @@ describe("large files", () => {
       expect(asked()).toBeGreaterThan(130);
     });
     readChunk.mockRestore();
+  });
+
+  it("random reads fetch only their ranges, and a read from the beginning whole chunks", async ({ a, client, root }) => {
+    const text = textOf(8 * CHUNK);
+    await client.put(`${root}/f`, Buffer.from(text));
+    using wholeChunks = spyOn(ChunkStores.prototype, "get");
+    await a.withFile("f", "r", async (file) => {
+      for (const at of [5 * CHUNK + 7, CHUNK - 50, 7 * CHUNK])
+        expect(`${await file.read(at, 100)}`).toBe(text.slice(at, at + 100));
+      expect(wholeChunks).toHaveBeenCalledTimes(0);
+      await file.read(0, 100);
+      expect(wholeChunks).toHaveBeenCalledTimes(1);
+    });
   });
 });
 
