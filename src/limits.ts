@@ -118,9 +118,10 @@ export const FILES_IN_FLIGHT = 64;
 export const PARTITIONS_CHANGING_MAX = 256;
 /** Files or chunks per page of a scan: less than 4 ms of work. Pages of 4,096 delay other requests by up to 33 ms. */
 export const SCAN_PAGE_MAX = 512;
-/** What one DataNode copies per second for a change. */
+/** The most files that one DataNode migrates per second while clients are active. Without clients there is no limit. */
 export const MIGRATION_FILES_PER_SEC = 2_000;
-export const MIGRATION_BYTES_PER_SEC = 64 * MIB;
+/** The most bytes that one DataNode migrates per second, unless `--rebalance-rate` sets another limit. */
+export const MIGRATION_BYTES_PER_SEC = 256 * MIB;
 /** Chunks that one request asks a DataNode to fetch. */
 export const TAKE_CHUNKS_MAX = 4;
 

@@ -167,6 +167,12 @@ export interface ClusterStatus {
     readonly chunks: number;
     readonly sizeBytes: number;
     readonly waitsFor: readonly string[];
+    /** The partitions whose data is copied: the moved ones, and some that are still moving. */
+    readonly copied?: number;
+    /** The files that are still to be copied, approximately. */
+    readonly filesLeft?: number;
+    /** The time until the end at the recent speed. 0 if it is not known. */
+    readonly remainingMs?: number;
   } | null;
   /** Partitions that are moving, and for how long nothing has been copied for them. */
   readonly joint: readonly { readonly partition: number; readonly number: number; readonly forMs: number }[];

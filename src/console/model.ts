@@ -87,6 +87,8 @@ export interface Moves {
   readonly moved: number;
   readonly sizeBytes: number;
   readonly waitsFor: readonly string[];
+  readonly copied?: number;
+  readonly remainingMs?: number;
 }
 
 /** What one replica holds of a file. `behind`: an older version. */

@@ -67,6 +67,8 @@ export interface DataNodeParts {
   readonly capacityBytes: number;
   /** The scrub reads and verifies every stored byte within this time. */
   readonly scrubPeriodMs: number;
+  /** The most bytes that this node migrates per second. Default: MIGRATION_BYTES_PER_SEC. */
+  readonly rebalanceBytesPerSec?: number | undefined;
   /** The audit log. Only a secure cluster has one. */
   readonly audit?: AuditLog | undefined;
   readonly callers?: RecentCallers | undefined;
@@ -164,7 +166,7 @@ function withBackgroundWork(below: ReturnType<typeof withRegisters>) {
     repairs,
     garbage: new GarbageCollector({ ...node, chunkRepair: repairs.chunks }, () => repairs.catchUp.all()),
     unownedData: new UnownedDataSweep(node),
-    migration: new PartitionMigration(node),
+    migration: new PartitionMigration({ ...node, reconciler: repairs.reconciler }),
   };
 }
 

@@ -65,6 +65,8 @@ export interface DataNodeOptions {
   readonly capacityBytes: number;
   /** Every stored byte is read and verified again within this time. */
   readonly scrubPeriodMs: number;
+  /** The most bytes that this DataNode migrates per second. Default: MIGRATION_BYTES_PER_SEC. */
+  readonly rebalanceBytesPerSec?: number | undefined;
   /** Divides the delays of erasure coding in the background, and multiplies its rates. Default: 1. */
   readonly stripesSpeed?: number | undefined;
   readonly audit?: Partial<AuditOptions>;
@@ -159,6 +161,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       version: VERSION,
       capacityBytes: options.capacityBytes || diskSpace(dataDir.path).sizeBytes,
       scrubPeriodMs: options.scrubPeriodMs,
+      rebalanceBytesPerSec: options.rebalanceBytesPerSec,
       stripesSpeed: options.stripesSpeed,
       audit,
       callers: gate?.callers,

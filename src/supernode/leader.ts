@@ -82,9 +82,10 @@ export class Leader {
 
     const workers = new Workers({ runtime, onFatal });
     this.workers = workers;
-    const rebalancer = new Rebalancer({ runtime, workers, nodes, maps, ...given.rebalance, isHeard });
+    const totals = () => catalogue.totals();
+    const rebalancer = new Rebalancer({ runtime, workers, nodes, maps, ...given.rebalance, isHeard, totals });
     this.#rebalancer = rebalancer;
-    const planned = { runtime, maps, totals: () => catalogue.totals(), rates: () => rebalancer.rates() };
+    const planned = { runtime, maps, totals, rates: () => rebalancer.rates() };
     this.liveStorage = new LiveStorage({ ...planned, events, heard: (node) => membership.liveness(node), tellAll });
     this.leaving = new Leaving({
       ...planned,

@@ -170,13 +170,25 @@ export function formatQuorumStatus({ policy, quorums, waitingFor }: StatusReply)
 }
 
 /** The progress of rebalancing, one or more lines. */
-export function formatRebalance({ moving, waiting, moved, files, chunks, sizeBytes, waitsFor }: Rebalance): readonly string[] {
+export function formatRebalance(rebalance: Rebalance): readonly string[] {
+  const { moving, waiting, moved, files, chunks, sizeBytes, waitsFor, filesLeft = 0, remainingMs = 0 } = rebalance;
   const parts = [
     `${formatCount(moving)} of ${formatMany(moving + waiting + moved, "partition")} in progress`,
     `${formatCount(moved)} done`,
   ];
   const carried = `${formatFiles(files)}, ${formatMany(chunks, "chunk")} processed, ${formatSize(sizeBytes)} copied`;
-  return [`rebalancing: ${parts.join(", ")}; ${carried}`, ...waitsFor.map((what) => `  waiting: ${what}`)];
+  const outlook = [
+    `${Math.floor(100 * copiedShare(rebalance))} % complete`,
+    ...(filesLeft > 0 ? [`${formatFiles(filesLeft)} left`] : []),
+    ...(remainingMs > 0 ? [`about ${formatDuration(Math.ceil(remainingMs / 1_000) * 1_000)} to go`] : []),
+  ];
+  const waits = waitsFor.map((what) => `  waiting: ${what}`);
+  return [`rebalancing: ${parts.join(", ")}; ${carried}`, `  ${outlook.join(", ")}`, ...waits];
+}
+
+/** The share of a rebalancing that is complete, from 0 to 1. A SuperNode before 0.3.0 does not report `copied`. */
+export function copiedShare({ moving, waiting, moved, copied = 0 }: Rebalance): number {
+  return Math.max(moved, copied) / Math.max(1, moving + waiting + moved);
 }
 
 /** What an adaptive quorum is doing. */

@@ -7,7 +7,7 @@ import { exposures, stoppedBy } from "../doctor/exposure.ts";
 import { type Headline, statusHeadline } from "../doctor/headline.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
 import type { ClusterEvent, ClusterMap, HistoryReply, Rebalance, StatusReply } from "../wire/messages.ts";
-import { nodeRow } from "./cluster.ts";
+import { copiedShare, nodeRow } from "./cluster.ts";
 import { type EventRow, eventLine, eventRow } from "./events.ts";
 import { formatRate, formatResponseTime, type HistoryRow, historyRows } from "./history.ts";
 import { responseTimes } from "./response-times.ts";
@@ -178,8 +178,9 @@ function formatFailureImpact(partitions: number | null): string {
   return partitions === 0 ? "nothing stops" : `${formatMany(partitions, "partition")} stop${partitions === 1 ? "s" : ""}`;
 }
 
-function formatMoves({ moving, waiting, moved, sizeBytes }: Rebalance): string {
+function formatMoves(rebalance: Rebalance): string {
+  const { moving, waiting, moved, sizeBytes } = rebalance;
   const all = moving + waiting + moved;
-  const share = all === 0 ? 0 : moved / all;
+  const share = copiedShare(rebalance);
   return `rebalancing  ${bar(share)}  ${formatCount(moving)} of ${formatMany(all, "partition")} in progress, ${formatSize(sizeBytes)} copied`;
 }

@@ -2187,6 +2187,12 @@ export interface Rebalance {
   readonly sizeBytes: number;
   /** what delays the rebalancing, as text */
   readonly waitsFor: readonly string[];
+  /** partitions whose data is copied: those that are done, and some that are still joint */
+  readonly copied?: number;
+  /** files that are still to be copied, approximately */
+  readonly filesLeft?: number;
+  /** the time until the end at the recent speed; 0: unknown */
+  readonly remainingMs?: number;
 }
 
 /** Partitions that use the same quorum now. */

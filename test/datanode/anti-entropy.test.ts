@@ -8,7 +8,7 @@ import { QdfsError } from "../../src/base/errors.ts";
 import { partitionOf } from "../../src/cluster/map.ts";
 import { Alarms } from "../../src/datanode/health/alarms.ts";
 import type { ChunkDifference, FileDifference, Repaired } from "../../src/datanode/reconciler/anti-entropy-repair.ts";
-import { AntiEntropy, COMPARE_AGAIN_MS, COMPARE_PAGE } from "../../src/datanode/repair/anti-entropy.ts";
+import { AntiEntropy, COMPARE_AGAIN_MS, COMPARE_PAGE, COMPARE_STEADY_PER_SEC } from "../../src/datanode/repair/anti-entropy.ts";
 import { RangeDigests } from "../../src/datanode/repair/range-digests.ts";
 import type { NodeWrites } from "../../src/datanode-ports.ts";
 import { absentHead } from "../../src/register/head.ts";
@@ -195,12 +195,26 @@ describe("comparing with a peer", () => {
       await equal.put(path, "none");
       await one.put(path, path === different ? "older" : "none");
     }
-    await equal.compare();
-    await one.compare();
+    for (const { entropy, runtime } of [equal, one]) {
+      entropy.begin(); // as after a restart
+      await runtime.until(entropy.worker.idle());
+    }
     expect(one.found).toEqual([different]);
     expect(equal.asked.length).toBeLessThanOrEqual(2 * Math.ceil(10_000 / COMPARE_PAGE) + 3);
     expect(equal.sentBytes).toBeLessThan(1_500);
     expect(one.sentBytes).toBeLessThan(8_000);
+  });
+
+  test("the steady comparison is slow and has no bursts, and finds what follows the last name that is held here", async () => {
+    const bench = new Bench();
+    const paths = Array.from({ length: 1_500 }, (_, i) => `/f/${1_000 + i}`).filter(isShared);
+    for (const path of paths) await bench.put(path, path === paths.at(-1) ? "absent" : "none");
+    const askedAtMs: number[] = [];
+    bench.answers = () => void askedAtMs.push(bench.runtime.clock.monotonicMs());
+    await bench.compare();
+    expect(bench.found).toEqual(paths.slice(-1));
+    expect(bench.asked[0]?.through).toBe(paths[255]);
+    expect(askedAtMs[1] - askedAtMs[0]).toBeCloseTo((256 / COMPARE_STEADY_PER_SEC) * 1_000, -2);
   });
 
   test("gives new writes time to arrive", async () => {

@@ -1,10 +1,6 @@
 import { expect, test } from "bun:test";
-import {
-  MIGRATION_SHARE_FIRST,
-  MIGRATION_SHARE_MIN,
-  MigrationThrottle,
-} from "../../src/datanode/migration/migration-throttle.ts";
-import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../src/limits.ts";
+import { MIGRATION_SHARE_MIN, MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
+import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../src/limits.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { Workers } from "../../src/workers/workers.ts";
 
@@ -29,20 +25,20 @@ async function copy(runtime: FakeRuntime, throttle: MigrationThrottle, spanMs: n
 test("a migration starts slowly, and reaches the allowed rate if the load does not suffer", async () => {
   const runtime = new FakeRuntime();
   const throttle = throttleOf(runtime, () => true);
-  expect(await copy(runtime, throttle, 1_000, () => 0.1)).toBeLessThan(3 * MIGRATION_SHARE_FIRST * MIGRATION_FILES_PER_SEC);
+  expect(await copy(runtime, throttle, 1_000, () => 0.1)).toBeLessThan(3 * MIGRATION_SHARE_MIN * MIGRATION_FILES_PER_SEC);
   await copy(runtime, throttle, 20_000, () => 0.1);
-  expect(throttle.share).toBe(1);
+  expect(throttle.busyShare).toBe(1);
 });
 
 test("settles that take more than twice as long slow a migration down to the minimum, and it recovers afterwards", async () => {
   const runtime = new FakeRuntime();
   const throttle = throttleOf(runtime, () => true);
   await copy(runtime, throttle, 10_000, () => 2);
-  const before = throttle.share;
+  const before = throttle.busyShare;
   await copy(runtime, throttle, 15_000, () => 5);
-  expect(throttle.share).toBe(MIGRATION_SHARE_MIN);
+  expect(throttle.busyShare).toBe(MIGRATION_SHARE_MIN);
   await copy(runtime, throttle, 60_000, () => 2);
-  expect(throttle.share).toBeGreaterThan(before / 2);
+  expect(throttle.busyShare).toBeGreaterThan(before / 2);
 });
 
 test("one slow settle in sixteen is chance, not load", async () => {
@@ -50,7 +46,7 @@ test("one slow settle in sixteen is chance, not load", async () => {
   const throttle = throttleOf(runtime, () => true);
   let count = 0;
   await copy(runtime, throttle, 20_000, () => (count++ % 16 === 0 ? 50 : 2));
-  expect(throttle.share).toBeGreaterThan(MIGRATION_SHARE_FIRST);
+  expect(throttle.busyShare).toBeGreaterThan(MIGRATION_SHARE_MIN);
 });
 
 test("a network that stays slower becomes the new normal after a while", async () => {
@@ -58,9 +54,9 @@ test("a network that stays slower becomes the new normal after a while", async (
   const throttle = throttleOf(runtime, () => true);
   await copy(runtime, throttle, 5_000, () => 2);
   await copy(runtime, throttle, 15_000, () => 20);
-  expect(throttle.share).toBe(MIGRATION_SHARE_MIN);
+  expect(throttle.busyShare).toBe(MIGRATION_SHARE_MIN);
   await copy(runtime, throttle, 600_000, () => 20);
-  expect(throttle.share).toBeGreaterThan(10 * MIGRATION_SHARE_MIN);
+  expect(throttle.busyShare).toBeGreaterThan(10 * MIGRATION_SHARE_MIN);
 });
 
 test("without clients, slow settles do not slow a migration down, but they do as soon as clients are back", async () => {
@@ -71,9 +67,9 @@ test("without clients, slow settles do not slow a migration down, but they do as
   expect(await copy(runtime, throttle, 10_000, () => 2)).toBeGreaterThan(4_900);
   hasClients = true;
   await copy(runtime, throttle, 15_000, () => 2);
-  expect(throttle.share).toBe(MIGRATION_SHARE_MIN);
+  expect(throttle.busyShare).toBe(MIGRATION_SHARE_MIN);
   hasClients = false;
-  expect(throttle.share).toBe(1);
+  expect(await copy(runtime, throttle, 1_000, () => 0.1)).toBeGreaterThan(4 * MIGRATION_FILES_PER_SEC);
 });
 
 test("without clients, the chunks of a single large file are copied at the full rate", async () => {
@@ -82,8 +78,20 @@ test("without clients, the chunks of a single large file are copied at the full 
   expect(runtime.clock.monotonicMs()).toBeLessThanOrEqual(1_000);
 });
 
-function throttleOf(runtime: FakeRuntime, hasClients: () => boolean): MigrationThrottle {
+test.each([
+  { limit: 1_000, hasClients: false, expected: 1_000 },
+  { limit: 2, hasClients: false, expected: 2 },
+  { limit: 1_000, hasClients: true, expected: 12.5 },
+  { limit: 100, hasClients: true, expected: 8 },
+  { limit: 2, hasClients: true, expected: 2 },
+])("the operator's limit in MiB/s is never exceeded, and clients lower it: %j", async ({ limit, hasClients, expected }) => {
+  const runtime = new FakeRuntime();
+  await runtime.until(throttleOf(runtime, () => hasClients, limit * MIB).bytes(10 * expected * MIB));
+  expect(runtime.clock.monotonicMs()).toBeWithin(9_900, 10_100);
+});
+
+function throttleOf(runtime: FakeRuntime, hasClients: () => boolean, bytesPerSec?: number): MigrationThrottle {
   const worker = new Workers({ runtime, hasClients }).add({ name: "migration", busyShare: () => throttle.busyShare });
-  const throttle = new MigrationThrottle(worker);
+  const throttle = new MigrationThrottle(worker, bytesPerSec);
   return throttle;
 }

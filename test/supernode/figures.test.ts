@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
+import { formatRebalance } from "../../src/views/cluster.ts";
 import { LeaveStep } from "../../src/wire/messages.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
@@ -80,6 +81,26 @@ test("the time before a drain does not slow down the rate from which its end is 
   const askedMs = cluster.runtime.clock.monotonicMs();
   cluster.runtime.advanceUntil(() => cluster.map.partitions.every(({ sets }) => !sets[0].nodes.includes(4)), 60_000);
   expect(expectedMs / (cluster.runtime.clock.monotonicMs() - askedMs)).toBeWithin(0.5, 2);
+});
+
+test("status counts the files and bytes of a migration of small files, and estimates its end", async () => {
+  const { cluster, client, status, leave } = await clusterOf(4, 0, 2);
+  await cluster.until(Promise.all(Array.from({ length: 60 }, (_, index) => client.put(`/s${index}`, someBytes(10, index)))));
+  cluster.runtime.advance(5_000);
+  const held = cluster.members[3].store.usage().files;
+  await leave(4, LeaveStep.DRAIN);
+  const seen = [];
+  for (let { rebalance } = await status(); rebalance !== null; { rebalance } = await status()) {
+    seen.push({ ...rebalance, atMs: cluster.runtime.clock.monotonicMs() });
+    cluster.runtime.advance(400);
+  }
+  for (const { files, filesLeft, sizeBytes } of seen) {
+    expect(files + filesLeft).toBe(held);
+    expect(sizeBytes).toBeGreaterThanOrEqual(10 * files);
+  }
+  const halfway = seen.find(({ filesLeft }) => filesLeft < held / 2);
+  expect(halfway.remainingMs / (cluster.runtime.clock.monotonicMs() - halfway.atMs)).toBeWithin(0.5, 2);
+  expect(formatRebalance(halfway)[1]).toMatch(/^ {2}\d\d % complete, \d+ files left, about .* to go$/);
 });
 
 test("a DataNode counts as busy with clients while they read from it, but not while other DataNodes copy from it", async () => {

@@ -10,6 +10,7 @@ import { stopSignal } from "../entry/signals.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
+import { parseRebalanceRate, rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
@@ -83,6 +84,7 @@ export class DataNodeCommand extends ServerCommand {
       "SIZE planned size, as in 100GiB; `qdfs doctor` warns near and above it, but writes continue (default: the size of the disk)",
   });
   readonly scrubPeriod = scrubPeriodOption();
+  readonly rebalanceRate = rebalanceRateOption();
   readonly stripesSpeed = Option.String("--stripes-speed", "1", {
     description: `N makes background erasure coding start and retry N times sooner, from 1 to ${STRIPES_SPEED_MAX} (default: 1)`,
   });
@@ -103,6 +105,7 @@ export class DataNodeCommand extends ServerCommand {
     const keyFiles = keyFilesOf(this);
     const listening = this.listening(DATANODE_PORT);
     const scrubPeriodMs = this.scrubPeriod === undefined ? SCRUB_PERIOD_MS : parseScrubPeriod(this.scrubPeriod);
+    const rebalanceBytesPerSec = parseRebalanceRate(this.rebalanceRate);
     const stripesSpeed = parseCount(this.stripesSpeed, "--stripes-speed", 1, STRIPES_SPEED_MAX);
     const dataDirs = (this.data ?? [""]).map(parseDataDir);
     const [dataDir = "", ...more] = dataDirs;
@@ -116,6 +119,7 @@ export class DataNodeCommand extends ServerCommand {
       ...listening,
       ...own,
       runtime,
+      rebalanceBytesPerSec,
       stripesSpeed,
       dataDir,
       keyFiles,

@@ -24,6 +24,7 @@ import { auditOf, auditOptions } from "../flags/audit-flags.ts";
 import { bucketOption } from "../flags/bucket-flag.ts";
 import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
+import { parseRebalanceRate, rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import { storageFor, storageOptions } from "../flags/storage-flags.ts";
@@ -102,6 +103,7 @@ export class UpCommand extends GatewayCommand {
   readonly directShards = storageOptions.directShards();
   readonly acceptRisk = storageOptions.acceptRisk();
   readonly scrubPeriod = scrubPeriodOption();
+  readonly rebalanceRate = rebalanceRateOption();
   readonly adaptiveCalm = Option.String("--adaptive-calm", { description: "DURATION see `qdfs help supernode`" });
   readonly adaptiveDwell = Option.String("--adaptive-dwell", { description: "DURATION see `qdfs help supernode`" });
   readonly s3Port = Option.String("--s3-port", {
@@ -145,6 +147,7 @@ export class UpCommand extends GatewayCommand {
     const quorum = quorumFor(this.quorum, nodes);
     const storage = storageFor(this, nodes);
     if (this.scrubPeriod !== undefined) parseScrubPeriod(this.scrubPeriod); // fail now, not in each child
+    parseRebalanceRate(this.rebalanceRate);
     retentionOf(this); // fail before anything is started
     auditOf(this);
     const wanted = frontOf(flags, port);

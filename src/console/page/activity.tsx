@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { formatCount, formatMany, formatSize } from "../../base/units.ts";
+import { formatCount, formatDuration, formatMany, formatSize } from "../../base/units.ts";
 import { badCopies } from "../../views/copies.ts";
 import type { ClusterEvent } from "../../wire/messages.ts";
 import type { Moves, Node, Scrub, Severity, Status } from "../model.ts";
@@ -70,16 +70,17 @@ function jobsOf(moves: Moves | null, nodes: readonly Node[], scrubs: readonly Sc
   ];
 }
 
-function moving({ moving, waiting, moved, sizeBytes, waitsFor }: Moves): Job {
+function moving({ moving, waiting, moved, sizeBytes, waitsFor, copied = 0, remainingMs = 0 }: Moves): Job {
   const all = moving + waiting + moved;
   const parts = [
     `${formatCount(moved)} of ${formatMany(all, "partition")} moved, ${formatCount(moving)} moving`,
     `${formatSize(sizeBytes)} copied`,
+    ...(remainingMs > 0 ? [`about ${formatDuration(Math.ceil(remainingMs / 1_000) * 1_000)} to go`] : []),
   ];
   return {
     title: "Rebalancing partitions",
     words: [...parts, ...waitsFor].join("; "),
-    done: all === 0 ? 0 : moved / all,
+    done: all === 0 ? 0 : Math.max(moved, copied) / all,
   };
 }
 

@@ -27,9 +27,9 @@ export class ContentSource {
     if (version.sizeBytes === 0) return NO_BYTES;
     const own = this.#replica.content(path, version.operation.random);
     if (own !== undefined && checksumOf(own) === version.checksum) return own;
-    const { bytes, error } = await this.fromOthers(path, configuration, version);
-    if (bytes === undefined) throw error;
-    return bytes;
+    const found = await this.fromOthers(path, configuration, version);
+    if ("error" in found) throw found.error;
+    return found.bytes;
   }
 
   /**
@@ -40,15 +40,15 @@ export class ContentSource {
     path: Path,
     configuration: Configuration,
     version: Version,
-  ): Promise<{ readonly bytes?: Uint8Array; readonly lost: boolean; readonly error: QdfsError }> {
+  ): Promise<{ readonly bytes: Uint8Array } | { readonly lost: boolean; readonly error: QdfsError }> {
     const tally = new Tally(configuration, () => 1);
     const what = `the content of version ${version.version} of ${path}`;
-    if (version.sizeBytes === 0) return { bytes: NO_BYTES, lost: false, error: tally.unavailable(what) };
+    if (version.sizeBytes === 0) return { bytes: NO_BYTES };
     let lost = true;
     for (const node of this.#peers.inOrder(replicasOf(configuration))) {
       if (node === this.#peers.self) continue;
       const found = await this.#fetch(node, path, configuration, version);
-      if ("bytes" in found) return { bytes: found.bytes, lost: false, error: tally.unavailable(what) };
+      if ("bytes" in found) return found;
       tally.no(node, found.cause);
       lost &&= found.answered;
     }

@@ -33,6 +33,8 @@ export interface PurgeParts extends ChunkCollectorParts {
 }
 
 const FILES_AT_ONCE = 16;
+/** Names whose heads are examined in one turn of the event loop, which takes a few milliseconds. */
+const FILES_PER_PAGE = 256;
 const CAUSES_MAX = 5;
 const SKIPPED_MAX = 1_000;
 /** The accept of a put follows the confirmation of its chunks within this time, or they are confirmed again. */
@@ -62,7 +64,7 @@ export class Purge {
   /** `absent`: see PurgeRequest. */
   async heads(absent: readonly NodeNumber[]): Promise<void> {
     const { trash, versions, uploads } = this.#scope;
-    if (trash || versions) await this.#eachHead(this.#files(), absent, (path, head) => this.#file(path, head));
+    if (trash || versions) await this.#eachHead(this.#files(absent), absent, (path, head) => this.#file(path, head));
     if (uploads) await this.#eachHead(this.#internal(["upload", "multipart"]), absent, (name, head) => this.#abort(name, head));
     if (uploads) await this.#eachHead(this.#internal(["part"]), absent, (name, head) => this.#removePart(name, head));
     await this.#parts.replica.flush(); // the inline bytes of dropped versions go with the next commit (P23)
@@ -191,7 +193,7 @@ export class Purge {
   async tombstones(absent: readonly NodeNumber[]): Promise<void> {
     if (this.#scope.dryRun) return;
     const erase = (name: Path, head: Head) => this.#erase(name, head, absent);
-    await this.#eachHead(this.#files(), absent, erase);
+    await this.#eachHead(this.#files(absent), absent, erase);
     await this.#eachHead(this.#internal(["upload", "multipart", "part", "version"]), absent, erase);
   }
 
@@ -220,10 +222,33 @@ export class Purge {
 
   // ------------------------------------------------------------------------------------------------------------ scans
 
-  async *#files(): AsyncGenerator<Path, undefined> {
+  /** The files that this node works on, without most of those that have nothing to purge. */
+  async *#files(absent: readonly NodeNumber[]): AsyncGenerator<Path, undefined> {
     const { prefix } = this.#scope;
     if (prefix !== "/") yield* new Set([prefix, markerOf(prefix)]);
-    yield* this.#namesAfter(markerOf(prefix));
+    const options = { prefix: markerOf(prefix), pageRows: FILES_PER_PAGE, isStopped: this.#isStopped };
+    const isWanted = (name: Path): boolean => this.#isOurs(name, absent) && !this.#hasOnlyLiveVersion(name);
+    for await (const names of pathPages(this.#parts, options))
+      yield* await this.#parts.replica.readBetweenCommits(() => names.filter(isWanted));
+  }
+
+  /** Reads past the cache of heads. A scan of all files would replace what clients need there, and gain nothing from it. */
+  #hasOnlyLiveVersion(name: Path): boolean {
+    try {
+      const stored = this.#parts.store.held(name);
+      const head = stored && readableHead(stored.head);
+      return head !== undefined && !head.current.tombstone && head.history.length === 0 && newestArchived(head) === 0;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      return false; // the work on the file reports the failure
+    }
+  }
+
+  /** Whether this node is the first replica of the register that takes part. */
+  #isOurs(name: Path, absent: readonly NodeNumber[]): boolean {
+    const { maps } = this.#parts;
+    if (maps.numberOf(name) === undefined) return false;
+    return replicasOf(maps.configurationOf(name)).find((node) => !absent.includes(node)) === maps.self;
   }
 
   /** The registers of these kinds that belong to the files (base/register-name.ts). */
@@ -246,10 +271,9 @@ export class Purge {
     absent: readonly NodeNumber[],
     work: (name: Path, head: Head) => Promise<void>,
   ): Promise<void> {
-    const { maps, store } = this.#parts;
+    const { store } = this.#parts;
     const withHead = async (name: Path): Promise<void> => {
-      if (maps.numberOf(name) === undefined) return;
-      if (replicasOf(maps.configurationOf(name)).find((node) => !absent.includes(node)) !== maps.self) return;
+      if (!this.#isOurs(name, absent)) return;
       const stored = store.register(name);
       if (stored === undefined) return;
       await work(name, readableHead(stored.head) ?? (await this.#parts.coordinator.settledHead(name, "settle")));

@@ -1,5 +1,5 @@
 /**
- * Limits the speed of a migration, so that clients do not notice it. It also never exceeds the configured limits.
+ * Limits the speed of a migration, so that clients do not notice it. It also never exceeds the operator's limit on bytes.
  *
  * Every migrated file begins with a settle. A settle costs the same as a strong read: a small request to a quorum, through the
  * same queues, disks and processors as client requests. So its duration shows what clients experience. The baseline is the
@@ -8,17 +8,17 @@
  * communicating. The baseline rises slowly, so a network that has become slower for good is accepted after a while.
  *
  * While no client keeps a DataNode busy, slow settles are caused by the migration itself, and nobody gains from slowing it down.
- * It then runs at the configured limits, as soon as the first window has measured the baseline.
+ * Only the limit on bytes applies then, as soon as the first window has measured the baseline.
  */
-import { MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../limits.ts";
+import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../limits.ts";
 import { RateLimit } from "../../workers/rate-limit.ts";
 import type { Worker } from "../../workers/worker.ts";
 
 /**
- * Share of the limits per second at which copying begins (25 files per second), and its minimum however slow everything is (8).
+ * The share of MIGRATION_FILES_PER_SEC at which copying begins, and its minimum however slow everything is. These 100 files per
+ * second take about 1 % of a DataNode's time. A lower minimum would leave files without all their copies for days.
  */
-export const MIGRATION_SHARE_FIRST = 1 / 80;
-export const MIGRATION_SHARE_MIN = 1 / 250;
+export const MIGRATION_SHARE_MIN = 1 / 20;
 /** Number of settles in a window. */
 const WINDOW = 16;
 /** This share of a window must be about as quick as the baseline, or the migration slows down. */
@@ -28,35 +28,37 @@ const STRETCH_MAX = 2;
 const FELT_MS = 0.5;
 const SLOWER = 0.6;
 const FASTER = 1.15;
-/** Growth of the baseline per window. */
-const FORGET = 1.01;
-/** Lower bound for the share of the byte limit: a chunk is one request, however large it is. */
-const BYTES_SHARE_MIN = 1 / 8;
+/** Growth of the baseline per second, and the most seconds that one window counts for. */
+const FORGET = 1.005;
+const WINDOW_SEC_MAX = 2;
+/** While clients are active, the limit on bytes is this share of the operator's, and slow settles lower it further. */
+const BYTES_BUSY_SHARE = 1 / 4;
+/** Clients never lower the limit on bytes below this: a chunk is one request, however large it is. */
+const BYTES_PER_SEC_MIN = 8 * MIB;
 
 export class MigrationThrottle {
   readonly #worker: Worker;
   readonly #files: RateLimit;
   readonly #bytes: RateLimit;
   /** The share of the limits that is used while clients are busy. */
-  busyShare = MIGRATION_SHARE_FIRST;
+  busyShare = MIGRATION_SHARE_MIN;
   #shortestMs = Number.POSITIVE_INFINITY;
   #tookMs: number[] = [];
+  #windowEndedMs = 0;
 
   /** The worker's `busyShare` must return that of this throttle. */
-  constructor(worker: Worker) {
+  constructor(worker: Worker, bytesPerSec = MIGRATION_BYTES_PER_SEC) {
     this.#worker = worker;
-    this.#files = new RateLimit(worker, MIGRATION_FILES_PER_SEC, () => this.share);
-    this.#bytes = new RateLimit(worker, MIGRATION_BYTES_PER_SEC, () => Math.max(worker.share, BYTES_SHARE_MIN));
-  }
-
-  /** The share of the limits that is used now, between MIGRATION_SHARE_MIN and 1. */
-  get share(): number {
-    return Number.isFinite(this.#shortestMs) ? this.#worker.share : this.busyShare;
+    this.#files = new RateLimit(worker, MIGRATION_FILES_PER_SEC, () => this.busyShare);
+    const leastShare = Math.min(1, BYTES_PER_SEC_MIN / bytesPerSec);
+    this.#bytes = new RateLimit(worker, bytesPerSec, () =>
+      worker.hasClients ? Math.max(BYTES_BUSY_SHARE * this.busyShare, leastShare) : 1,
+    );
   }
 
   /** Resolves when one more file may be migrated. */
-  file(): Promise<void> {
-    return this.#files.spend(1);
+  async file(): Promise<void> {
+    if (this.#worker.hasClients || !Number.isFinite(this.#shortestMs)) await this.#files.spend(1);
   }
 
   /** Resolves when this many more bytes may be fetched. */
@@ -79,8 +81,11 @@ export class MigrationThrottle {
     const [median = 0, calm = 0] = [sorted[WINDOW / 2], sorted[WINDOW * CALM]];
     this.#tookMs = [];
     const { hasClients } = this.#worker;
+    const nowMs = this.#worker.runtime.clock.monotonicMs();
+    const growth = FORGET ** Math.min(WINDOW_SEC_MAX, (nowMs - this.#windowEndedMs) / 1_000);
+    this.#windowEndedMs = nowMs;
     // At full speed, the migration's own queues would raise the baseline.
-    this.#shortestMs = Math.min(this.#shortestMs * (hasClients ? FORGET : 1), median);
+    this.#shortestMs = Math.min(this.#shortestMs * (hasClients ? growth : 1), median);
     if (!hasClients) return;
     const factor = calm > STRETCH_MAX * this.#shortestMs ? SLOWER : FASTER;
     this.busyShare = Math.min(1, Math.max(MIGRATION_SHARE_MIN, this.busyShare * factor));

@@ -20,7 +20,7 @@
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
+import { inParallel } from "../../base/parallel.ts";
 import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { ballotIn, isAbsent } from "../../register/ballot.ts";
@@ -32,11 +32,19 @@ import type { Workers } from "../../workers/workers.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { Reconciler } from "../reconciler/reconciler.ts";
 import { type Change, changeOf, takeInventory } from "./inventory.ts";
 import { MigrationThrottle } from "./migration-throttle.ts";
 
-/** Files and groups of chunks that one DataNode copies at a time for a change. */
-const MIGRATION_FILES_IN_FLIGHT = 8;
+/**
+ * Files that one DataNode copies at a time. They form batches: their requests share messages, and their writes share a commit.
+ * While clients are active, the throttle starts so few files that they hardly overlap.
+ */
+const MIGRATION_FILES_IN_FLIGHT = 64;
+/** A group of chunks takes the place of this many files. */
+const CHUNK_GROUP_WEIGHT = 8;
+/** Nobody waits for a replica that is not needed. If it has this many unanswered requests, it gets no more until it answers. */
+const UNANSWERED_MAX = 16 * MIGRATION_FILES_IN_FLIGHT;
 /** Pause before a file or chunk that could not be copied is tried again. */
 const MIGRATION_RETRY_MS = 300;
 /** If chunks are still missing after this long, the inventory is taken again. They may have been collected as garbage. */
@@ -55,12 +63,23 @@ interface Job {
   inventoryMs: number;
 }
 
+/** The copying of one file, one group of chunks, or the record of a partition's erased operations. */
+interface Step {
+  readonly job: Job;
+  /** How many of the MIGRATION_FILES_IN_FLIGHT places it takes. */
+  readonly weight: number;
+  readonly run: () => Promise<void>;
+}
+
 export interface PartitionMigrationParts {
   readonly runtime: Runtime;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly coordinator: Coordinator;
+  readonly reconciler: Reconciler;
   readonly workers: Workers;
+  /** The operator's limit. Default: MIGRATION_BYTES_PER_SEC. */
+  readonly rebalanceBytesPerSec?: number | undefined;
 }
 
 export class PartitionMigration {
@@ -68,15 +87,19 @@ export class PartitionMigration {
   readonly #maps: AdoptedMap;
   readonly #peers: Peers;
   readonly #coordinator: Coordinator;
+  readonly #reconciler: Reconciler;
   readonly #jobs = new Map<number, Job>();
+  /** For each replica, the number of requests to copy something that it has not answered yet. */
+  readonly #unanswered = new Map<NodeNumber, number>();
   readonly #throttle: MigrationThrottle;
   readonly #worker: Worker;
 
-  constructor({ runtime, maps, peers, coordinator, workers }: PartitionMigrationParts) {
+  constructor({ runtime, maps, peers, coordinator, reconciler, workers, rebalanceBytesPerSec }: PartitionMigrationParts) {
     this.#runtime = runtime;
     this.#maps = maps;
     this.#peers = peers;
     this.#coordinator = coordinator;
+    this.#reconciler = reconciler;
     this.#worker = workers.add({
       name: "migration",
       unit: "items",
@@ -84,7 +107,7 @@ export class PartitionMigration {
       busyShare: () => this.#throttle.busyShare,
       remaining: () => this.#jobs.values().reduce((sum, { left }) => sum + (left ? left.paths.size + left.chunks.size : 0), 0),
     });
-    this.#throttle = new MigrationThrottle(this.#worker);
+    this.#throttle = new MigrationThrottle(this.#worker, rebalanceBytesPerSec);
   }
 
   /**
@@ -152,27 +175,41 @@ export class PartitionMigration {
     }
   }
 
-  async #copyAll(jobs: readonly Job[]): Promise<void> {
-    const work: (() => Promise<void>)[] = [];
+  #copyAll(jobs: readonly Job[]): Promise<void> {
+    const bounds = { count: MIGRATION_FILES_IN_FLIGHT, weight: MIGRATION_FILES_IN_FLIGHT };
+    return inParallel(
+      this.#steps(jobs),
+      bounds,
+      ({ weight }) => weight,
+      (step) => this.#attempt(step),
+    );
+  }
+
+  /** What is left of the jobs, one job after the other, at the pace of the throttle. */
+  async *#steps(jobs: readonly Job[]): AsyncGenerator<Step, undefined> {
     for (const job of jobs) {
-      if (job.left !== undefined && job.left.forgotten > 0) work.push(() => this.#attempt(job, () => this.#copyForgotten(job)));
-      for (const path of job.left?.paths ?? []) work.push(() => this.#attempt(job, () => this.#copyFile(job, path)));
-      const chunks = [...(job.left?.chunks.values() ?? [])];
-      for (let at = 0; at < chunks.length; at += TAKE_CHUNKS_MAX) {
-        const some = chunks.slice(at, at + TAKE_CHUNKS_MAX);
-        work.push(() => this.#attempt(job, () => this.#copyChunks(job, some)));
+      if (job.left === undefined) continue;
+      if (job.left.forgotten > 0) yield { job, weight: 1, run: () => this.#copyForgotten(job) };
+      for (const path of [...job.left.paths]) {
+        if (!this.#isWanted(job)) break;
+        await this.#throttle.file();
+        yield { job, weight: 1, run: () => this.#copyFile(job, path) };
       }
+      const chunks = [...job.left.chunks.values()];
+      for (let at = 0; at < chunks.length; at += TAKE_CHUNKS_MAX)
+        yield { job, weight: CHUNK_GROUP_WEIGHT, run: () => this.#copyChunks(job, chunks.slice(at, at + TAKE_CHUNKS_MAX)) };
     }
-    await several(work, MIGRATION_FILES_IN_FLIGHT, async (step) => {
-      if (!this.#worker.isStopped) await step();
-    });
+  }
+
+  #isWanted(job: Job): boolean {
+    return !this.#worker.isStopped && this.#jobs.get(job.change.of.partition) === job;
   }
 
   /** Runs one step. If it fails, the next round tries it again. */
-  async #attempt(job: Job, step: () => Promise<void>): Promise<void> {
-    if (this.#jobs.get(job.change.of.partition) !== job) return;
+  async #attempt({ job, run }: Step): Promise<void> {
+    if (!this.#isWanted(job)) return;
     try {
-      await step();
+      await run();
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       job.waitsFor = messageOf(error);
@@ -181,13 +218,14 @@ export class PartitionMigration {
 
   async #copyFile(job: Job, path: Path): Promise<void> {
     const { change, left } = job;
-    await this.#throttle.file();
     const settled = await this.#throttle.settling(() => this.#coordinator.settle(path, OPERATION_BUDGET_MS));
     const ballot = ballotIn(settled.ballot);
     if (!isAbsent(ballot)) {
       await this.#everywhere(change, path, async (node) => {
+        // This node has the settled value already, so it need not settle the file again to complete it.
+        const learnedBytes = node === this.#maps.self ? await this.#reconciler.learnSettled(path, change.of.number, settled) : 0;
         const answer = await this.#peers.call(node, change.of.number, { complete: { path, ballot } }, COMPLETE_MS);
-        const sizeBytes = answer.completed?.sizeBytes ?? 0;
+        const sizeBytes = learnedBytes + (answer.completed?.sizeBytes ?? 0);
         job.sizeBytes += sizeBytes;
         await this.#throttle.bytes(sizeBytes);
         if (answer.completed && answer.completed.lost > 0)
@@ -241,13 +279,16 @@ export class PartitionMigration {
     const have = new Set<NodeNumber>();
     const causes: string[] = [];
     const ask = async (node: NodeNumber): Promise<void> => {
+      const unanswered = this.#countUnanswered(node, 1);
       try {
-        const cause = await act(node);
+        const cause = unanswered > UNANSWERED_MAX ? "answers too slowly" : await act(node);
         if (cause === undefined) have.add(node);
         else causes.push(`${nodeName(node)}: ${cause}`);
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
         causes.push(`${nodeName(node)}: ${messageOf(error)}`);
+      } finally {
+        this.#countUnanswered(node, -1);
       }
     };
     const enough = (): boolean => reachesIn(to, writeNeed, have) && joining.every((node) => have.has(node));
@@ -259,6 +300,12 @@ export class PartitionMigration {
     });
     if (enough()) return;
     throw new QdfsError("QUORUM_UNAVAILABLE", `${what} is not copied yet (${causes.join("; ")})`);
+  }
+
+  #countUnanswered(node: NodeNumber, change: number): number {
+    const count = (this.#unanswered.get(node) ?? 0) + change;
+    this.#unanswered.set(node, count);
+    return count;
   }
 }
 

@@ -6,7 +6,7 @@
 
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { chunkPartitionOf, partitionOf } from "../../cluster/map.ts";
+import { chunkPartitionOf, isReplica, partitionOf } from "../../cluster/map.ts";
 import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import { LEFT_PARTITION_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -33,10 +33,20 @@ export interface UnownedDataSweepParts {
 export class UnownedDataSweep {
   readonly #parts: UnownedDataSweepParts;
   readonly #worker: Worker;
+  /**
+   * Partitions in which a scan found no files, and of which this node has not been a replica since. No file can have arrived in
+   * them (P5). A rebalancing issues a map every few seconds, and without this set each of them would cost a scan of all files.
+   */
+  readonly #withoutFiles = new Set<number>();
 
   constructor(parts: UnownedDataSweepParts) {
     this.#parts = parts;
-    this.#worker = parts.workers.add({ name: "unowned-data", unit: "items", step: () => this.#sweep() });
+    this.#worker = parts.workers.add({
+      name: "unowned-data",
+      unit: "items",
+      step: () => this.#sweep(),
+      busyShare: () => DROP_BUSY_SHARE,
+    });
   }
 
   /**
@@ -47,21 +57,40 @@ export class UnownedDataSweep {
    */
   async adopt(map: ClusterMap, joined: ReadonlySet<number>, inForce: () => void): Promise<void> {
     const { replica, stripeRecords } = this.#parts;
-    if (joined.size === 0) await replica.write({ map }, inForce);
-    else await stripeRecords.whileJoining(joined, () => this.#join(map, joined, inForce));
+    try {
+      if (joined.size === 0) await replica.write({ map }, inForce);
+      else await stripeRecords.whileJoining(joined, () => this.#join(map, joined, inForce));
+    } finally {
+      for (const [partition, configuration] of map.partitions.entries())
+        if (isReplica(configuration, this.#parts.maps.self)) this.#withoutFiles.delete(partition);
+    }
   }
 
   async #join(map: ClusterMap, joined: ReadonlySet<number>, inForce: () => void): Promise<void> {
     const { replica, chunks, store } = this.#parts;
     const isJoined = (partition: number): boolean => joined.has(partition);
     const { sequence } = store;
-    const held = await this.#held(map, isJoined);
+    const held = { paths: await this.#filesBeforeJoining(map, joined), chunks: await this.#chunksIn(map, isJoined) };
     const writes = (): Partial<NodeWrites> => {
       const later = store.changesAfter(sequence, Number.MAX_SAFE_INTEGER).map(({ path }) => path);
       const dropped = [...held.paths, ...later.filter((path) => isJoined(partitionOf(map, path)))];
       return { map, dropped, droppedChunks: held.chunks };
     };
     await chunks.drop(held.chunks, () => replica.write(writes, inForce));
+  }
+
+  /** The files that this node holds in the partitions that it is about to join. The map in force does not change meanwhile. */
+  async #filesBeforeJoining(map: ClusterMap, joined: ReadonlySet<number>): Promise<readonly Path[]> {
+    const { maps } = this.#parts;
+    if (joined.isSubsetOf(this.#withoutFiles)) return [];
+    const isOthers = (partition: number): boolean => maps.numberOfPartition(partition) === undefined;
+    const empty = new Set([...maps.map.partitions.keys()].filter(isOthers));
+    const paths = await this.#filesIn(map, (partition) => {
+      empty.delete(partition);
+      return joined.has(partition);
+    });
+    for (const partition of empty) this.#withoutFiles.add(partition);
+    return paths;
   }
 
   /** Schedules a sweep. Call this at the start, and after every adoption of a map. */
@@ -74,10 +103,13 @@ export class UnownedDataSweep {
     if (maps.map.partitions.length === 0) return;
     try {
       const left = (partition: number): boolean => maps.numberOfPartition(partition) === undefined;
-      const held = await this.#held(maps.map, left);
-      for (let at = 0; at < Math.max(held.paths.length, held.chunks.length) && !this.#worker.isStopped; at += DROP_BATCH) {
-        const some = held.chunks.slice(at, at + DROP_BATCH);
-        const paths = held.paths.slice(at, at + DROP_BATCH);
+      const held = { paths: await this.#filesIn(maps.map, left), chunks: await this.#chunksIn(maps.map, left) };
+      for (let at = 0; at < Math.max(held.paths.length, held.chunks.length) && !this.#worker.isStopped; ) {
+        const beganMs = runtime.clock.monotonicMs();
+        const count = this.#worker.hasClients ? DROP_BUSY_BATCH : DROP_BATCH;
+        const some = held.chunks.slice(at, at + count);
+        const paths = held.paths.slice(at, at + count);
+        at += count;
         // Decide this only when the write is executed: the node may have joined the partition again.
         const writes = (): Partial<NodeWrites> => ({
           dropped: paths.filter((path) => left(partitionOf(maps.map, path))),
@@ -85,6 +117,7 @@ export class UnownedDataSweep {
         });
         await chunks.drop(some, () => replica.write(writes));
         this.#worker.advance(paths.length + some.length);
+        await this.#worker.pause(this.#worker.restMs(runtime.clock.monotonicMs() - beganMs));
       }
       if (held.paths.length + held.chunks.length > 0)
         runtime.log.info("dropped data that belongs to other nodes now", {
@@ -97,20 +130,24 @@ export class UnownedDataSweep {
     }
   }
 
-  /** All files and chunks that this node holds in the selected partitions. */
-  async #held(
-    map: ClusterMap,
-    of: (partition: number) => boolean,
-  ): Promise<{ readonly paths: readonly Path[]; readonly chunks: readonly OwnedChunk[] }> {
+  /** All files that this node holds in the selected partitions. `of` is called with the partition of every file. */
+  async #filesIn(map: ClusterMap, of: (partition: number) => boolean): Promise<readonly Path[]> {
     const paths: Path[] = [];
     for await (const page of pathPages(this.#parts)) paths.push(...page.filter((path) => of(partitionOf(map, path))));
+    return paths;
+  }
+
+  async #chunksIn(map: ClusterMap, of: (partition: number) => boolean): Promise<readonly OwnedChunk[]> {
     const chunks: OwnedChunk[] = [];
     for await (const page of chunkPages(this.#parts)) {
       for (const { chunk, owner } of page) if (of(chunkPartitionOf(map, chunk))) chunks.push({ chunk, owner });
     }
-    return { paths, chunks };
+    return chunks;
   }
 }
 
-/** Files and chunks that are dropped in one commit. */
+/** Files and chunks that are dropped in one commit, and the same while clients are active, whose writes wait for that commit. */
 const DROP_BATCH = 500;
+const DROP_BUSY_BATCH = 16;
+/** The share of the time that the sweep takes while clients are active. */
+const DROP_BUSY_SHARE = 0.1;

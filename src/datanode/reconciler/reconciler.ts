@@ -64,13 +64,12 @@ export class Reconciler {
    */
   async complete({ path, ballot }: Complete, configuration: Configuration): Promise<Completed> {
     const { maps, replica } = this.#parts;
-    if (compareBallots(replica.accepted(path).ballot, ballot) < 0) await this.takeSettled(path);
+    let sizeBytes = compareBallots(replica.accepted(path).ballot, ballot) < 0 ? await this.takeSettled(path) : 0;
     const accepted = replica.accepted(path).ballot;
     if (compareBallots(accepted, ballot) < 0)
       throw new QdfsError("QUORUM_UNAVAILABLE", `${nodeName(maps.self)} holds an older value of ${path}`);
     maps.checkPartition(maps.partitionOf(path), configuration.number); // the replicas may have changed during the settle
     if (isAbsent(accepted)) return { sizeBytes: 0, lost: 0 };
-    let sizeBytes = 0;
     let lost = 0;
     for await (const { version, failure, isLost } of this.contents(path, configuration)) {
       if (failure === undefined) sizeBytes += version.sizeBytes;
@@ -103,20 +102,32 @@ export class Reconciler {
 
   /**
    * Has the file settled and fetches the result. The settle may find a value that was chosen without this node. Then nothing
-   * was written here, and the value is learned.
+   * was written here, and the value is learned. Resolves with the size of the inline bytes that were learned with it.
    * @throws as Coordinator.settle
    */
-  async takeSettled(path: Path, settledBy: NodeNumber = this.#parts.maps.self): Promise<void> {
-    const { coordinator, maps, replica } = this.#parts;
-    const { number } = maps.configurationOf(path);
-    const isNew = (settled: Settled): boolean => compareBallots(settled.ballot, replica.accepted(path).ballot) > 0;
+  async takeSettled(path: Path, settledBy: NodeNumber = this.#parts.maps.self): Promise<number> {
+    const { number } = this.#parts.maps.configurationOf(path);
     let settled = await this.#settle(path, settledBy, false);
     // Nothing at or below the erase floor is learned (P14), so the value needs a new ballot.
-    if (isNew(settled) && this.#isErased(path, settled.ballot)) settled = await this.#settle(path, settledBy, true);
-    if (!isNew(settled)) return;
+    if (this.#isNew(path, settled) && this.#isErased(path, settled.ballot)) settled = await this.#settle(path, settledBy, true);
+    return await this.learnSettled(path, number, settled);
+  }
+
+  /**
+   * Stores the result of a settle that began in configuration `number`, unless this replica's value is as new, or the ballot is
+   * at or below the erase floor (P14). Resolves with the size of the inline bytes that were learned with it.
+   * @throws QdfsError CONFIGURATION_STALE, QUORUM_UNAVAILABLE, STORAGE_FULL
+   */
+  async learnSettled(path: Path, number: number, settled: Settled): Promise<number> {
+    if (!this.#isNew(path, settled) || this.#isErased(path, settled.ballot)) return 0;
     const { current } = headCodec.decode(settled.head);
-    const content = isInline(current) ? await coordinator.inlineBytes(path, current) : null;
+    const content = isInline(current) ? await this.#parts.coordinator.inlineBytes(path, current) : null;
     await this.#learn(path, number, settled.ballot, settled.head, content);
+    return content?.length ?? 0;
+  }
+
+  #isNew(path: Path, { ballot }: Settled): boolean {
+    return compareBallots(ballot, this.#parts.replica.accepted(path).ballot) > 0;
   }
 
   /**
@@ -203,12 +214,12 @@ export class Reconciler {
     version: Version,
   ): Promise<Pick<Restored, "failure" | "isLost"> | undefined> {
     const { contents, replica } = this.#parts;
-    const { bytes, lost, error } = await contents.fromOthers(path, configuration, version);
-    if (bytes === undefined) return { failure: error, isLost: lost };
+    const found = await contents.fromOthers(path, configuration, version);
+    if ("error" in found) return { failure: found.error, isLost: found.lost };
     const head = headCodec.encode(headAlone(version));
     const { random } = version.operation;
     try {
-      await replica.fill({ path, operationId: random, head, content: bytes, configuration: configuration.number });
+      await replica.fill({ path, operationId: random, head, content: found.bytes, configuration: configuration.number });
       return undefined;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;

@@ -43,10 +43,12 @@ import type { Range, RangeDigests } from "./range-digests.ts";
 export const COMPARE_PAGE = 4 * KIB;
 export const COMPARE_FAN_OUT = 16;
 /** Names per second that a DataNode compares: RETURN once with its peers after a restart, STEADY all the time from then on. */
-const COMPARE_RETURN_PER_SEC = 4_000;
-const COMPARE_STEADY_PER_SEC = 500;
-/** The share of these rates while clients are active. 500 names per second double the p99 latency of a light load. */
-const COMPARE_BUSY_SHARE = 1 / 8;
+const COMPARE_RETURN_PER_SEC = 20_000;
+export const COMPARE_STEADY_PER_SEC = 40;
+/** The share of the RETURN rate while clients are active. The STEADY rate is so low that clients do not notice it. */
+const COMPARE_BUSY_SHARE = 1 / 40;
+/** At the STEADY rate, a question covers only this many names. A whole page at once would be a burst of CPU time on both sides. */
+const COMPARE_STEADY_NAMES = 256;
 /** A difference is checked again after this long, because the file may just have been written. */
 export const COMPARE_AGAIN_MS = 2_000;
 /** Differences examined at a time, and bytes per second that are fetched to repair them. */
@@ -109,7 +111,7 @@ export class AntiEntropy {
       busyShare: () => COMPARE_BUSY_SHARE,
     });
     this.#quick = new RateLimit(this.worker, COMPARE_RETURN_PER_SEC);
-    this.#slow = new RateLimit(this.worker, COMPARE_STEADY_PER_SEC);
+    this.#slow = new RateLimit(this.worker, COMPARE_STEADY_PER_SEC, () => 1);
     this.#bytes = new RateLimit(this.worker, COMPARE_BYTES_PER_SEC, () => 1); // repairs do not yield to clients
     this.findings = new Findings(runtime.log, parts.alarms);
   }
@@ -128,11 +130,13 @@ export class AntiEntropy {
    * @throws QdfsError if it is interrupted again
    */
   async with(peer: NodeNumber): Promise<void> {
-    const rate = this.#returnedTo.has(peer) ? this.#quick : this.#slow;
+    const isQuick = this.#returnedTo.has(peer);
+    const rate = isQuick ? this.#quick : this.#slow;
     const position = this.#positions.get(peer) ?? { chunks: false, after: "" };
     this.#positions.set(peer, position);
     while (!this.worker.isStopped) {
-      const { ranges, end } = await this.#ask(peer, { ...position, through: "" }, COMPARE_PAGE);
+      const through = isQuick ? "" : await this.#parts.ranges.nameAhead(position, COMPARE_STEADY_NAMES);
+      const { ranges, end } = await this.#ask(peer, { ...position, through }, COMPARE_PAGE);
       for (const range of ranges) {
         const found = await this.#differences(peer, { ...position, through: range.through }, range, COMPARE_PAGE);
         if (found.length > 0) await this.#repairAll(peer, position.chunks, found);
@@ -143,7 +147,7 @@ export class AntiEntropy {
         await rate.spend(range.count);
         if (this.worker.isStopped) return;
       }
-      if (!end) continue;
+      if (!end || through !== "") continue;
       position.after = "";
       if (position.chunks) break;
       position.chunks = true;

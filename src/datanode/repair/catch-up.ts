@@ -29,8 +29,9 @@ import type { Reconciler } from "../reconciler/reconciler.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Freshness } from "./freshness.ts";
 
-/** Files that a DataNode fetches at a time to catch up. */
-const CATCH_UP_IN_FLIGHT = 16;
+/** Files that a DataNode fetches from one peer at a time to catch up, and the same while clients are active. */
+const CATCH_UP_IN_FLIGHT = 64;
+const CATCH_UP_BUSY_IN_FLIGHT = 16;
 
 export class CatchUp {
   readonly #runtime: Runtime;
@@ -209,18 +210,25 @@ export class CatchUp {
       }
       end ??= changes.current;
       this.#behind.set(peer, Math.max(0, end - after));
+      // A node without partitions, such as a new one, has missed nothing in the whole log. A migration will bring its share.
+      const through = this.#hasPartitions() ? changes.through : changes.current;
       taken = Math.min(taken, await this.#takeAll(peer, changes.changes));
       if (this.#worker.isStopped) return false;
       this.#worker.advance(changes.changes.length);
-      const sequence = Math.min(changes.through, taken);
+      const sequence = Math.min(through, taken);
       if (sequence > this.#store.cursor(diskId)) await this.#replica.write({ cursors: [{ diskId, sequence }] });
-      after = changes.through;
+      after = through;
       // An answer that ends before the log does may have skipped a file that was written again in the meantime.
       const reachedEnd = after >= changes.current && taken === Number.POSITIVE_INFINITY;
       if (reachedEnd) this.#freshness.caughtUp(peer, askedMs);
       if (after >= end || changes.changes.length === 0) return reachedEnd;
     }
     return false;
+  }
+
+  #hasPartitions(): boolean {
+    const { map, self } = this.#maps;
+    return map.partitions.some((configuration) => isReplica(configuration, self));
   }
 
   /** The sequence number before the first file that could not be fetched. Infinity if all were. */
@@ -232,7 +240,7 @@ export class CatchUp {
       await sleep(this.#runtime.timers, CATCH_UP_GRACE_MS);
     }
     let taken = Number.POSITIVE_INFINITY;
-    await several(missed, CATCH_UP_IN_FLIGHT, async (change) => {
+    await several(missed, this.#worker.hasClients ? CATCH_UP_BUSY_IN_FLIGHT : CATCH_UP_IN_FLIGHT, async (change) => {
       if (this.#worker.isStopped || !this.#missed(change)) return;
       try {
         await this.#take(peer, change.path);

@@ -120,6 +120,15 @@ export class RangeDigests {
     return sum;
   }
 
+  /** The name that this node holds `count` names after `after`, or "" if fewer follow. */
+  nameAhead({ chunks, after }: Omit<Range, "through">, count: number): Promise<string> {
+    const { replica, store } = this.#parts;
+    return replica.readBetweenCommits(() => {
+      const names = chunks ? store.chunksAfter(after, count).map(rowName) : store.pathsAfter(after, count);
+      return names[count - 1] ?? "";
+    });
+  }
+
   /** Whether this node shares any partition with the peer. */
   sharesWith(peer: NodeNumber): boolean {
     return this.#parts.maps.map.partitions.some((_, partition) => this.#shares(partition, peer));

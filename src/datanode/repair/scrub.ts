@@ -13,6 +13,7 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { formatDuration } from "../../base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
+import { isJoining } from "../../cluster/moves.ts";
 import type { ChunkFiles, NodeStore, StoredRow } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -156,7 +157,7 @@ export class Scrub {
   /**
    * Requests another pass after the current one, because this node has just joined partitions. The migration copied what the
    * others had when they were scanned (P16). Later writes are at W replicas, and until now it did not count as damage if this
-   * node lacked them.
+   * node lacked them. The pass waits while this node is joining further partitions, so that one pass covers them all.
    */
   again(): void {
     this.#isDueAnyway = true;
@@ -171,8 +172,10 @@ export class Scrub {
 
   #isDue({ startedAtMs }: ScrubState): boolean {
     const elapsedMs = this.#parts.runtime.clock.wallMs() - startedAtMs;
+    const { map, self } = this.#parts.maps;
+    if (this.#isDueAnyway && !map.partitions.some((configuration) => isJoining(configuration, self))) return true;
     // the clock was set back, so the time of the last pass is unknown
-    return this.#isDueAnyway || elapsedMs < 0 || elapsedMs >= this.#parts.periodMs;
+    return elapsedMs < 0 || elapsedMs >= this.#parts.periodMs;
   }
 
   #begin(forced: boolean): ScrubState {

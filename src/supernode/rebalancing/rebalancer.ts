@@ -18,17 +18,20 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf } from "../../cluster/moves.ts";
+import { mustCopy } from "../../cluster/must-copy.ts";
 import { deadOf, placeable } from "../../cluster/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../cluster/up-nodes.ts";
 import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../register/quorum.ts";
+import type { CatalogueTotals } from "../../supernode-ports.ts";
 import type { Carried, ClusterMap, Configuration, Rebalance, ReplicaSet } from "../../wire/messages.ts";
 import type { Worker } from "../../workers/worker.ts";
 import type { Workers } from "../../workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import { type Rates, ratesOf } from "./move-rates.ts";
+import { RemainingTime } from "./remaining-time.ts";
 
 /** After a change of the plan, such as a new DataNode, rebalancing waits this long, because several often come together. */
 const REBALANCE_CALM_MS = 2_000;
@@ -44,6 +47,8 @@ export interface RebalancerParts {
   readonly maps: MapInForce;
   /** True if the node has sent a heartbeat. */
   readonly isHeard: (node: NodeNumber) => boolean;
+  /** What the catalogue lists in each partition. */
+  readonly totals: () => ReadonlyMap<number, CatalogueTotals>;
   /** How long the plan must be unchanged before a change begins, and how many partitions change at a time. */
   readonly calmMs?: number | undefined;
   readonly changingMax?: number | undefined;
@@ -64,6 +69,7 @@ export class Rebalancer {
   readonly #nodes: Nodes;
   readonly #maps: MapInForce;
   readonly #isHeard: RebalancerParts["isHeard"];
+  readonly #totals: RebalancerParts["totals"];
   readonly #calmMs: number;
   readonly #changingMax: number;
   /** The planned moves and redirections, and the nodes, policy and time that the plan is based on. */
@@ -73,6 +79,9 @@ export class Rebalancer {
   /** For each changing partition, the DataNode that copies it, and its latest report. */
   readonly #movers = new Map<number, NodeNumber>();
   readonly #carried = new Map<number, Carried>();
+  /** The partitions whose mover has failed to answer during their change. */
+  readonly #withFailedMover = new Set<number>();
+  readonly #remaining = new RemainingTime();
   /** Totals of the changes that have ended since the last time that no partition had to move. */
   #moved = NOTHING_MOVED;
   #movingSinceMs: number;
@@ -82,7 +91,7 @@ export class Rebalancer {
   /** Whether the last step left partitions changing, so that the next step follows sooner. */
   #isMoving = false;
 
-  constructor({ runtime, workers, nodes, maps, isHeard, calmMs, changingMax }: RebalancerParts) {
+  constructor({ runtime, workers, nodes, maps, isHeard, totals, calmMs, changingMax }: RebalancerParts) {
     this.#calmMs = calmMs ?? REBALANCE_CALM_MS;
     this.#changingMax = changingMax ?? PARTITIONS_CHANGING_MAX;
     this.#runtime = runtime;
@@ -90,6 +99,7 @@ export class Rebalancer {
     this.#nodes = nodes;
     this.#maps = maps;
     this.#isHeard = isHeard;
+    this.#totals = totals;
     this.#worker = workers.add({
       name: "rebalancer",
       unit: "partitions",
@@ -120,6 +130,9 @@ export class Rebalancer {
     const sum = (of: (one: Carried) => number): number => carried.reduce((total, one) => total + of(one), 0);
     const waits = carried.flatMap(({ of, waitsFor }) => (waitsFor === "" ? [] : [`partition ${of.partition}: ${waitsFor}`]));
     const blocked = [...this.#begins(map), ...this.#redirects].flatMap(({ next }) => this.#whyNot(map, next) ?? []);
+    const copied = this.#copied();
+    const left = this.#moved.partitions + changing.length + this.#moves.length - copied;
+    const isDelayed = blocked.length + waits.length > 0;
     return {
       moving: changing.length,
       waiting: this.#moves.length,
@@ -129,7 +142,28 @@ export class Rebalancer {
       sizeBytes: this.#moved.sizeBytes + sum(({ sizeBytes }) => sizeBytes),
       // Reasons that block many partitions come first, because not all reasons are shown.
       waitsFor: [...new Set([...blocked, ...waits])].slice(0, WAITS_SHOWN),
+      copied,
+      filesLeft: this.#filesLeft(map),
+      remainingMs: isDelayed ? 0 : this.#remaining.estimateMs(left, this.#runtime.clock.monotonicMs()),
     };
+  }
+
+  /** The number of partitions whose data is copied, including those that are still joint. */
+  #copied(): number {
+    return this.#moved.partitions + [...this.#carried.values()].filter(({ done }) => done).length;
+  }
+
+  /** The files that are still to be copied. Deleted files are copied, too, but the catalogue's totals leave them out. */
+  #filesLeft(map: ClusterMap): number {
+    const totals = this.#totals();
+    const moves = [...this.#moves, ...changingIn(map).map(([partition, { sets }]) => ({ partition, to: sets[1] }))];
+    let left = 0;
+    for (const { partition, to } of moves) {
+      const from = map.partitions[partition]?.sets[0];
+      const { done = false, files = 0 } = this.#carried.get(partition) ?? {};
+      if (!done && from && to && mustCopy(from, to)) left += Math.max(0, (totals.get(partition)?.files ?? 0) - files);
+    }
+    return left;
   }
 
   /** The measured or expected speed of moves. */
@@ -150,7 +184,10 @@ export class Rebalancer {
   /** One step for all partitions. Returns true while a change is in progress. */
   async #look(): Promise<boolean> {
     const before = changingIn(this.#maps.map);
-    if (before.length > 0) await this.#order(before);
+    if (before.length > 0) {
+      await this.#order(before);
+      this.#remaining.note(this.#copied(), this.#runtime.clock.monotonicMs());
+    }
     if (this.#worker.isStopped) return false;
     const steps = await this.#maps.change((map) => {
       const next = this.#nextSteps(map);
@@ -205,6 +242,7 @@ export class Rebalancer {
     for (const partition of changes.keys()) {
       this.#carried.delete(partition);
       this.#movers.delete(partition);
+      this.#withFailedMover.delete(partition);
     }
   }
 
@@ -224,6 +262,7 @@ export class Rebalancer {
     this.#redirects = redirectsOf(map);
     if (this.#moves.length + changingIn(map).length > 0) return;
     this.#moved = NOTHING_MOVED;
+    this.#remaining.reset();
   }
 
   #begins(map: ClusterMap): readonly Redirect[] {
@@ -291,13 +330,18 @@ export class Rebalancer {
       if (code === undefined) throw error;
       this.#runtime.log.debug(`${nodeName(node)} did not report the progress of its copies`, { error: messageOf(error) });
       if (code === "CONFIGURATION_STALE") await this.#nodes.tell([node]);
-      else for (const { partition } of of) this.#movers.delete(partition); // ask another node next time
+      else {
+        for (const { partition } of of) {
+          this.#movers.delete(partition); // ask another node next time
+          this.#withFailedMover.add(partition);
+        }
+      }
     }
   }
 
   /**
-   * The DataNode that copies a partition. A joining replica is best, because it has most to fetch. The choice stays as
-   * long as the node is up.
+   * The DataNode that copies a partition. A joining replica is best, because it has most to fetch, and then each file is settled
+   * only once. The choice stays as long as the node is up.
    */
   #moverOf(partition: number, configuration: Configuration): NodeNumber | undefined {
     const known = this.#movers.get(partition);
@@ -305,8 +349,9 @@ export class Rebalancer {
     const all = [...joiningIn(configuration), ...replicasOf(configuration)];
     const steady = all.filter((node) => this.#nodes.isSteady(node));
     const candidates = steady.length > 0 ? steady : all.filter((node) => this.#nodes.isUp(node));
-    // A random choice, so that after a failure it may be another node.
-    const mover = candidates[Math.floor(this.#runtime.random.unit() * Math.min(2, candidates.length))] ?? candidates[0];
+    // The choice between the first two is random after a failure, so that it may be another node, and if none of them joins.
+    const choices = joiningIn(configuration).length > 0 && !this.#withFailedMover.has(partition) ? 1 : 2;
+    const mover = candidates[Math.floor(this.#runtime.random.unit() * Math.min(choices, candidates.length))];
     if (mover !== undefined) this.#movers.set(partition, mover);
     return mover;
   }

@@ -4128,7 +4128,7 @@ function writeLeaveReply(w: DirectWriter, m: Message): void {
   if (m.shardLoss != null) w.uint32(66).string(m.shardLoss);
 }
 function readRebalance(r: StrictReader, outer: number): Message {
-  const m: Message = { moving: 0, waiting: 0, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [] };
+  const m: Message = { moving: 0, waiting: 0, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [], copied: 0, filesLeft: 0, remainingMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4139,6 +4139,9 @@ function readRebalance(r: StrictReader, outer: number): Message {
       case 40: m.chunks = r.uint64(); break;
       case 48: m.sizeBytes = r.uint64(); break;
       case 58: m.waitsFor.push(r.string()); break;
+      case 64: m.copied = r.uint32(); break;
+      case 72: m.filesLeft = r.uint64(); break;
+      case 80: m.remainingMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -4153,6 +4156,9 @@ function writeRebalance(w: DirectWriter, m: Message): void {
   if (m.chunks != null) w.uint32(40).uint64(m.chunks);
   if (m.sizeBytes != null) w.uint32(48).uint64(m.sizeBytes);
   if (m.waitsFor != null) for (const value of m.waitsFor) w.uint32(58).string(value);
+  if (m.copied != null) w.uint32(64).uint32(m.copied);
+  if (m.filesLeft != null) w.uint32(72).uint64(m.filesLeft);
+  if (m.remainingMs != null) w.uint32(80).uint64(m.remainingMs);
 }
 function readQuorumShare(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, partitions: 0, changing: false };

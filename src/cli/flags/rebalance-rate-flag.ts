@@ -1,0 +1,19 @@
+/** `--rebalance-rate` of `qdfs datanode`, and of `qdfs up`, which passes it on to its DataNodes. */
+import { Option } from "clipanion";
+import { QdfsError } from "../../base/errors.ts";
+import { parseSize } from "../../base/units.ts";
+import { MIB, MIGRATION_BYTES_PER_SEC } from "../../limits.ts";
+
+export function rebalanceRateOption() {
+  return Option.String("--rebalance-rate", {
+    description: `SIZE bytes per second that a DataNode may copy when partitions move; it copies less while clients are active (default: ${MIGRATION_BYTES_PER_SEC / MIB}MiB)`,
+  });
+}
+
+/** Bytes per second in `100MiB` or `100MiB/s`. @throws QdfsError BAD_USAGE */
+export function parseRebalanceRate(text: string | undefined): number {
+  if (text === undefined) return MIGRATION_BYTES_PER_SEC;
+  const bytesPerSec = parseSize(text.replace(/\/s$/, ""));
+  if (bytesPerSec >= MIB) return bytesPerSec;
+  throw new QdfsError("BAD_USAGE", `--rebalance-rate takes at least 1MiB per second, not ${JSON.stringify(text)}`);
+}

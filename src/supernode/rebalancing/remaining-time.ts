@@ -1,0 +1,33 @@
+/**
+ * Estimates when a rebalancing ends, from the speed at which partitions were copied recently. Files and chunks are spread over
+ * the partitions by a hash, so all partitions take about equally long, whatever the sizes of the files are.
+ */
+
+/** The speed is measured over this time, or over more if it has fewer than SAMPLES_MIN samples. */
+const WINDOW_MS = 30_000;
+const SAMPLES_MIN = 8;
+
+export class RemainingTime {
+  /** The moments (monotonic) at which the number of copied partitions changed, the oldest first. */
+  #samples: { readonly atMs: number; readonly copied: number }[] = [];
+
+  /** Begins a new measurement. */
+  reset(): void {
+    this.#samples = [];
+  }
+
+  /** Call this regularly while partitions move. */
+  note(copied: number, nowMs: number): void {
+    if (this.#samples.at(-1)?.copied === copied) return;
+    this.#samples.push({ atMs: nowMs, copied });
+    while (this.#samples.length > SAMPLES_MIN && nowMs - (this.#samples[1]?.atMs ?? nowMs) > WINDOW_MS) this.#samples.shift();
+  }
+
+  /** The time that `left` more partitions will take. 0 if the speed is not known. */
+  estimateMs(left: number, nowMs: number): number {
+    const [first] = this.#samples;
+    const last = this.#samples.at(-1);
+    if (first === undefined || last === undefined || last.copied <= first.copied) return 0;
+    return Math.ceil((left * (nowMs - first.atMs)) / (last.copied - first.copied));
+  }
+}
