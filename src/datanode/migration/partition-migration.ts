@@ -25,7 +25,7 @@ import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, T
 import type { Runtime } from "../../ports.ts";
 import { ballotIn, isAbsent } from "../../register/ballot.ts";
 import { reachesIn, writeNeed } from "../../register/quorum.ts";
-import type { AnswerBody, Carried, ChunkAt, Moving, Rescanned } from "../../wire/messages.ts";
+import type { AnswerBody, Carried, ChunkAt, Moving, RequestBody, Rescanned } from "../../wire/messages.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { Worker } from "../../workers/worker.ts";
 import type { Workers } from "../../workers/workers.ts";
@@ -224,7 +224,7 @@ export class PartitionMigration {
       await this.#everywhere(change, path, async (node) => {
         // This node has the settled value already, so it need not settle the file again to complete it.
         const learnedBytes = node === this.#maps.self ? await this.#reconciler.learnSettled(path, change.of.number, settled) : 0;
-        const answer = await this.#peers.call(node, change.of.number, { complete: { path, ballot } }, COMPLETE_MS);
+        const answer = await this.#ask(node, change.of.number, { complete: { path, ballot } }, COMPLETE_MS);
         const sizeBytes = learnedBytes + (answer.completed?.sizeBytes ?? 0);
         job.sizeBytes += sizeBytes;
         await this.#throttle.bytes(sizeBytes);
@@ -254,7 +254,7 @@ export class PartitionMigration {
   async #copyChunks(job: Job, chunks: readonly ChunkAt[]): Promise<void> {
     const { change, left } = job;
     await this.#everywhere(change, `chunk ${chunks[0]?.chunk}`, async (node) => {
-      const answer: AnswerBody = await this.#peers.call(node, 0, { take: { of: change.of, chunks } }, TAKE_MS);
+      const answer: AnswerBody = await this.#ask(node, 0, { take: { of: change.of, chunks } }, TAKE_MS);
       const { missing = [], lost = [], sizeBytes = 0 } = answer.taken ?? {};
       job.sizeBytes += sizeBytes;
       await this.#throttle.bytes(sizeBytes);
@@ -264,6 +264,16 @@ export class PartitionMigration {
     for (const chunk of chunks) left?.chunks.delete(rowName(chunk));
     job.chunks += chunks.length;
     this.#worker.advance(chunks.length);
+  }
+
+  /** As Peers.call, but the timeout also applies to this node, so that one stalled copy here does not hold up all partitions. */
+  #ask(node: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
+    const called = this.#peers.call(node, configuration, body, timeoutMs);
+    if (node !== this.#maps.self) return called;
+    return new Promise((resolve, reject) => {
+      const cancel = this.#runtime.timers.after(timeoutMs, () => reject(new QdfsError("DEADLINE", "did not finish in time")));
+      called.finally(cancel).then(resolve, reject);
+    });
   }
 
   /**
