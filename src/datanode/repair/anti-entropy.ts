@@ -47,7 +47,7 @@ const COMPARE_RETURN_PER_SEC = 20_000;
 export const COMPARE_STEADY_PER_SEC = 40;
 /** The share of the RETURN rate while clients are active. The STEADY rate is so low that clients do not notice it. */
 const COMPARE_BUSY_SHARE = 1 / 40;
-/** At the STEADY rate, a question covers only this many names. A whole page at once would be a burst of CPU time on both sides. */
+/** At the STEADY rate, a question covers only this many names, because a whole page would cause a burst of CPU time. */
 const COMPARE_STEADY_NAMES = 256;
 /** A difference is checked again after this long, because the file may just have been written. */
 export const COMPARE_AGAIN_MS = 2_000;
