@@ -36,3 +36,18 @@ test("old bytes in a buffer reach neither padding nor parity", () => {
     expect(encodeStripe(bytes, { k: 4, m: 2 }, { allocate })).toEqual(encodeStripe(bytes, { k: 4, m: 2 }));
   }
 });
+
+test("at most 16 MiB of chunks are encoded at a time, a larger one alone, and a failure frees its share", async () => {
+  const buffers = new ChunkBuffers(new FakeRuntime().clock);
+  const running = new Set();
+  const seen = [];
+  const encode = (mib) =>
+    buffers.lendToEncode(mib * MIB, async () => {
+      seen.push([...running.add(mib)]);
+      await Bun.sleep(0);
+      running.delete(mib);
+      throw new Error("a holder is down");
+    });
+  await Promise.allSettled([7, 9, 64, 1].map(encode));
+  expect(seen).toEqual([[7], [7, 9], [64], [1]]);
+});

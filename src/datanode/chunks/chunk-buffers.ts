@@ -3,16 +3,20 @@
  * time than the encoding.
  */
 import { type AllocateBytes, BufferPool } from "../../base/buffer-pool.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import { MIB } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
 
-/** The limit for idle buffers. It fits the four chunks that are encoded at a time, with their parity, at the default size. */
-const KEPT_BYTES_MAX = 32 * MIB;
+/** The total size of the chunks that are encoded at a time: four of the default size. A larger chunk is encoded alone. */
+const ENCODING_BYTES_MAX = 16 * MIB;
+/** The limit for idle buffers. It fits the chunks that are encoded at a time, with as much parity. */
+const KEPT_BYTES_MAX = 2 * ENCODING_BYTES_MAX;
 /** Idle buffers are freed at this interval. A busy DataNode allocates them again, which costs little at this rate. */
 const FREE_EVERY_MS = 10_000;
 
 export class ChunkBuffers {
   readonly #pool = new BufferPool(KEPT_BYTES_MAX);
+  readonly #encoding = new Semaphore(ENCODING_BYTES_MAX);
   readonly #clock: Clock;
   #freeAtMs = 0;
 
@@ -34,6 +38,16 @@ export class ChunkBuffers {
     });
     for (const buffer of lent) this.#pool.give(buffer);
     return result;
+  }
+
+  /** Like `lend`, but first waits until a chunk of this size fits beside the others that are being encoded. */
+  async lendToEncode(sizeBytes: number, work: (allocate: AllocateBytes) => Promise<void>): Promise<void> {
+    if (!this.#encoding.take(sizeBytes)) await this.#encoding.wait(sizeBytes);
+    try {
+      await this.lend(work);
+    } finally {
+      this.#encoding.give(sizeBytes);
+    }
   }
 
   /** Frees the idle buffers from time to time. Call this regularly. */

@@ -62,7 +62,7 @@ export class StripeSteps {
       const recorded = stripeRecords.of(chunk);
       const next = nextStep(this.situation, chunk, row.sizeBytes, recorded);
       if (next === undefined || next.waitMs > 0 || next.waitsFor.length > 0) return;
-      if (recorded === undefined) await buffers.lend((allocate) => this.#code(attempt, row, allocate));
+      if (recorded === undefined) await buffers.lendToEncode(row.sizeBytes, (allocate) => this.#code(attempt, row, allocate));
       else if (next.step === "drop-copy") await this.#dropCopy(attempt, recorded);
       else if (next.step === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
       else if (next.step === "check") await this.#checkWriters(attempt, row, recorded);
