@@ -200,6 +200,10 @@ function weakStripe(name: string, step = "step", start = "start"): WeakRun {
   return { name, init: `${start}("${name}")`, step, stepsMax: 60, breaks: ["I7"] };
 }
 
+function weakWriter(name: string, breaks: string, step = "stepResting", start = "startWriting"): WeakRun {
+  return { ...weakStripe(name, step, start), breaks: [breaks] };
+}
+
 function soundStripe(name: string, init: string, step: string, ...happened: string[]): SoundRun {
   return { ...soundRun(name, init, ...happened), step };
 }
@@ -213,6 +217,12 @@ const STRIPES: ModelRuns = {
     soundStripe("rows come and go while a replica joins", 'startJoining("")', "stepRows", "taken over"),
     soundStripe("a stripe is taken over while a holder asks", 'startJoining("")', "stepAsking", "taken over", "collected"),
     soundStripe("a joining replica misses maps (P43)", 'startJoining("")', "stepSlow", "collected"),
+    soundStripe("a writer lies while rows and codes change (P57, P58)", 'startWriting("")', "stepWriter", "recorded", "checked"),
+    soundStripe("a writer lies while a replica joins", 'startWritingJoint("")', "stepWriter", "recorded", "taken over"),
+    soundStripe("holders collect a writer's shards", 'startWritingJoint("")', "stepRecording", "recorded", "collected"),
+    soundStripe("replicas agree on one stripe", 'startWriting("")', "stepResting", "wrong parity found", "result taken", "coded"),
+    soundStripe("a writer forges a shard that moves", 'startMoving("")', "stepResting", "moved", "writer's stripe given up"),
+    soundStripe("a writer forges a shard that is taken over", 'startChecked("")', "stepForging", "collected"),
   ],
   weak: [
     // P40, P41
@@ -230,6 +240,22 @@ const STRIPES: ModelRuns = {
     // P43
     weakStripe("moved-unasked"),
     weakStripe("taken-over-unasked", "stepAsking", "startJoining"),
+    // P57
+    weakWriter("shard-stored-without-a-ticket", "P58"),
+    weakWriter("writer-stripe-recorded-unvouched", "I7", "stepRecording"),
+    weakWriter("recorded-with-k-vouches", "I7", "stepRecording"),
+    weakWriter("writer-names-holders", "P57"),
+    weakWriter("writer-stripe-replaces-a-row", "P58"),
+    weakWriter("copy-gives-way-to-a-writer", "P58"),
+    weakWriter("recorded-while-joining", "I7", "stepRecording", "startWritingJoint"),
+    // P58
+    weakWriter("parity-never-checked", "P58"),
+    weakWriter("checked-by-take-over", "P58"),
+    { ...weakWriter("checked-by-take-over", "P58", "stepForging", "startChecked"), name: "result-kept-by-take-over" },
+    weakWriter("two-stripes-stay", "P58"),
+    weakWriter("coded-beside-a-writers-stripe", "P58"),
+    weakWriter("moved-to-a-forged-shard", "P58", "stepResting", "startMoving"),
+    weakWriter("checked-at-other-holders", "P58", "stepResting", "startMoving"),
   ],
 };
 
