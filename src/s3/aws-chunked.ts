@@ -8,7 +8,6 @@
  *     x-amz-trailer-signature:d81f…␍␊
  *     ␍␊
  */
-import { createHash } from "node:crypto";
 import { KIB } from "../limits.ts";
 import { gathered, type PieceReader } from "./piece-reader.ts";
 import { S3Error } from "./s3-error.ts";
@@ -41,7 +40,7 @@ export async function* decodeChunks(
     const [, size, signature = ""] = /^([0-9a-f]{1,12})(?:;chunk-signature=([0-9a-f]{64}))?$/i.exec(line) ?? [];
     if (size === undefined) throw new S3Error("InvalidRequest", "The body is not in the format aws-chunked.");
     const sizeBytes = Number.parseInt(size, 16);
-    const hash = signer && createHash("sha256");
+    const hash = signer && new Bun.CryptoHasher("sha256");
     for await (const piece of reader.take(sizeBytes)) {
       hash?.update(piece);
       yield piece;

@@ -15,7 +15,7 @@ const HASH_BLOCK_BYTES = 512 * KIB;
 const HASH_BLOCKS = 16;
 
 export interface BodyHash {
-  /** The piece may be overwritten as soon as this resolves. */
+  /** The piece may be overwritten as soon as this resolves. Calls must not overlap. */
   update(piece: Uint8Array): Promise<void>;
   /** The digests, in the order of the algorithms. Must be called at the end, even if the body was truncated. */
   digests(): Promise<readonly Buffer[]>;
@@ -49,6 +49,10 @@ class HashThread {
   readonly #blocks = Array.from({ length: HASH_BLOCKS }, (_, index) => index * HASH_BLOCK_BYTES);
   readonly #free = new Semaphore(HASH_BLOCKS);
   readonly #ended = new Map<number, (digests: readonly Uint8Array[]) => void>();
+  /** For each partly filled block, the function that sends it to the worker. */
+  readonly #unsent = new Set<() => void>();
+  /** The number of blocks that the worker has not returned yet. */
+  #sentBlocks = 0;
   #bodies = 0;
   #open = 0;
 
@@ -58,6 +62,8 @@ class HashThread {
     this.#worker.onerror = ({ message }) => assert(false, `the thread that hashes does not fail: ${message}`);
     this.#worker.onmessage = ({ data: reply }: MessageEvent<Reply>) => {
       if (typeof reply === "number") {
+        this.#sentBlocks -= 1;
+        for (const flush of this.#unsent) flush();
         this.#blocks.push(reply);
         this.#free.give();
       } else {
@@ -78,18 +84,36 @@ class HashThread {
     const names = algorithms.join();
     const post = (start: number, sizeBytes: number) =>
       this.#worker.postMessage({ body, algorithms: names, start, sizeBytes } satisfies Message);
+    // Each message wakes the worker, so small pieces share a block while the worker is busy. A partly filled block is sent
+    // at the worker's next reply, so a stalled body does not keep it.
+    let block: number | undefined;
+    let filledBytes = 0;
+    const flush = (): void => {
+      if (block === undefined) return;
+      post(block, filledBytes);
+      this.#sentBlocks += 1;
+      this.#unsent.delete(flush);
+      block = undefined;
+      filledBytes = 0;
+    };
     return {
       update: async (piece) => {
-        for (let at = 0; at < piece.length; at += HASH_BLOCK_BYTES) {
-          if (!this.#free.take()) await this.#free.wait();
-          const part = piece.subarray(at, at + HASH_BLOCK_BYTES);
-          const block = this.#blocks.pop();
-          assert(block !== undefined, "each slot has a block");
-          this.#memory.set(part, block);
-          post(block, part.length);
+        for (let at = 0; at < piece.length; ) {
+          if (block === undefined) {
+            if (!this.#free.take()) await this.#free.wait();
+            block = this.#blocks.pop();
+            assert(block !== undefined, "each slot has a block");
+            this.#unsent.add(flush);
+          }
+          const part = piece.subarray(at, at + HASH_BLOCK_BYTES - filledBytes);
+          this.#memory.set(part, block + filledBytes);
+          filledBytes += part.length;
+          at += part.length;
+          if (filledBytes === HASH_BLOCK_BYTES || this.#sentBlocks === 0) flush();
         }
       },
       digests: async () => {
+        flush();
         const digests = await new Promise<readonly Uint8Array[]>((resolve) => {
           this.#ended.set(body, resolve);
           post(0, 0);

@@ -2,6 +2,8 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { S3Error } from "./s3-error.ts";
 
+const LINE_FEED = Buffer.from("\n");
+
 export class PieceReader {
   readonly #pieces: AsyncIterator<Uint8Array>;
   /** The unread end of the current piece. */
@@ -63,7 +65,10 @@ export class PieceReader {
 
   /** The text before the next "\n", without a "\r" at its end. @throws S3Error IncompleteBody, EntityTooLarge */
   async line(bytesMax: number): Promise<string> {
-    const line = await gathered(this.until(Buffer.from("\n")), bytesMax);
+    // Nearly all lines are within the current piece, and need no copy.
+    const end = this.#rest.subarray(0, bytesMax + 1).indexOf(LINE_FEED);
+    const line = end === -1 ? await gathered(this.until(LINE_FEED), bytesMax) : this.#rest.subarray(0, end);
+    if (end !== -1) this.#rest = this.#rest.subarray(end + 1);
     return line.toString().replace(/\r$/, "");
   }
 }

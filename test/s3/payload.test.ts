@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { array, assert, asyncProperty, integer, nat, uint8Array } from "fast-check";
 import { checksumStream, headerOf } from "../../src/s3/checksums.ts";
+import { bodyHash } from "../../src/s3/hash-thread.ts";
 import { payloadOf } from "../../src/s3/payload.ts";
 import { gathered } from "../../src/s3/piece-reader.ts";
 import { parseRequest } from "../../src/s3/request.ts";
@@ -26,6 +27,16 @@ test("large bodies are hashed in a thread, several at a time", async () => {
   const hash = (algorithm: string, body: Buffer) => createHash(algorithm).update(body).digest("hex");
   const sent = bodies.map((body) => read({ "x-amz-content-sha256": hash("sha256", body) }, body, [1, 1_000_000]));
   expect((await Promise.all(sent)).map(({ md5 }) => md5)).toEqual(bodies.map((body) => hash("md5", body)));
+});
+
+test("small pieces are hashed in order, and stalled bodies do not hold up others", async () => {
+  const body = Buffer.from(Array.from({ length: 1_200_000 }, (_, at) => at % 251));
+  const md5Of = (bytes) => createHash("md5").update(bytes).digest("hex");
+  const stalled = Array.from({ length: 40 }, () => bodyHash(["md5"], undefined));
+  for (const hash of stalled) for (const at of [0, 10]) await hash.update(body.subarray(at, at + 10));
+  const borders = Array.from({ length: 17 }, (_, index) => (index + 1) * 70_001);
+  expect((await read({}, body, borders)).md5).toBe(md5Of(body));
+  for (const hash of stalled) expect((await hash.digests())[0].toString("hex")).toBe(md5Of(body.subarray(0, 20)));
 });
 
 const base64 = (algorithm: string, text: string) => createHash(algorithm).update(text).digest("base64");
