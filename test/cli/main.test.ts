@@ -106,6 +106,8 @@ describe("bad usage ends with exit code 2, before any cluster is asked", () => {
     ["supernode", "--port", "70000", "--data", "/tmp/never-made"],
     ["supernode", "--port", "0", "--data", "/tmp/never-made", "--quorum", "n=3,w=2,r=1"],
     ["datanode", "--port", "0", "--data", "/tmp/never-made", "--weight", "0"],
+    ["datanode", "--port", "0", "--data", "/tmp/never-made", "--rebalance-rate", "0"],
+    ["up", "--temp", "--port", "0", "--rebalance-rate", "fast"],
     ["bench", "--mix", "nonsense"],
     ["bench", "--size", "0"],
     ["bench", "--check", "--size", "4"],

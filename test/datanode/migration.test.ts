@@ -4,6 +4,7 @@ import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { partitionsOf } from "../../src/cluster/leave.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../src/cluster/map.ts";
 import { Backfill } from "../../src/datanode/migration/backfill.ts";
+import { LEFT_PARTITION_MS } from "../../src/limits.ts";
 import { LeaveStep } from "../../src/wire/messages.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -52,6 +53,27 @@ test("a DataNode that has joined partitions looks at once for what it lacks of t
   const { pass } = scrub.state;
   expect((await drain(cluster, 4))(60_000)).toBe(true);
   expect(cluster.runtime.advanceUntil(() => scrub.state.pass > pass, 60_000)).toBe(true);
+});
+
+test("a DataNode that joins partitions for a second time drops its old files, although they were empty the first time (P15)", async () => {
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4, changingMax: 24 });
+  const share = partitionsOf(cluster.map, 4).length;
+  const comeBack = async () => {
+    await cluster.until(cluster.superNode.leave({ node: 4, step: LeaveStep.CANCEL, dryRun: false, acceptLoss: false }));
+    const isBack = () => partitionsOf(cluster.map, 4).length === share && cluster.map.partitions.every(({ sets }) => !sets[1]);
+    expect(cluster.runtime.advanceUntil(isBack, LEFT_PARTITION_MS / 4)).toBe(true);
+  };
+  expect((await drain(cluster, 4))(60_000)).toBe(true);
+  await comeBack();
+  const client = await cluster.client();
+  const paths = Array.from({ length: 20 }, (_, index) => `/f${index}`);
+  await cluster.until(Promise.all(paths.map((path) => client.put(path, new Uint8Array(1)))));
+  expect((await drain(cluster, 4))(60_000)).toBe(true);
+  const { store } = cluster.disk(4);
+  const [{ sequence }, { files }] = [store, store.usage()];
+  await comeBack();
+  expect(files).toBeGreaterThan(10);
+  expect(paths.filter((path) => store.register(path)?.sequence > sequence)).toHaveLength(files); // all were copied anew
 });
 
 test("a replica that was ready to erase a tombstone which it never had can still be given the file (P14, P16)", async () => {
