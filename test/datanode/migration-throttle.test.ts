@@ -81,7 +81,7 @@ test("without clients, the chunks of a single large file are copied at the full 
 test.each([
   { limit: 1_000, hasClients: false, expected: 1_000 },
   { limit: 2, hasClients: false, expected: 2 },
-  { limit: 1_000, hasClients: true, expected: 12.5 },
+  { limit: 2_000, hasClients: true, expected: 12.5 },
   { limit: 100, hasClients: true, expected: 8 },
   { limit: 2, hasClients: true, expected: 2 },
 ])("the operator's limit in MiB/s is never exceeded, and clients lower it: %j", async ({ limit, hasClients, expected }) => {

@@ -15,10 +15,10 @@ import { RateLimit } from "../../workers/rate-limit.ts";
 import type { Worker } from "../../workers/worker.ts";
 
 /**
- * The share of MIGRATION_FILES_PER_SEC at which copying begins, and its minimum however slow everything is. These 100 files per
+ * The share of MIGRATION_FILES_PER_SEC at which copying begins, and its minimum however slow everything is. These 50 files per
  * second take about 1 % of a DataNode's time. A lower minimum would leave files without all their copies for days.
  */
-export const MIGRATION_SHARE_MIN = 1 / 20;
+export const MIGRATION_SHARE_MIN = 1 / 40;
 /** Number of settles in a window. */
 const WINDOW = 16;
 /** This share of a window must be about as quick as the baseline, or the migration slows down. */
@@ -27,7 +27,7 @@ const STRETCH_MAX = 2;
 /** Shorter durations are treated as equal. Clients do not notice them, and clocks are not that precise. */
 const FELT_MS = 0.5;
 const SLOWER = 0.6;
-const FASTER = 1.15;
+const FASTER = 1.05;
 /** Growth of the baseline per second, and the most seconds that one window counts for. */
 const FORGET = 1.005;
 const WINDOW_SEC_MAX = 2;

@@ -44,7 +44,7 @@ export const COMPARE_PAGE = 4 * KIB;
 export const COMPARE_FAN_OUT = 16;
 /** Names per second that a DataNode compares: RETURN once with its peers after a restart, STEADY all the time from then on. */
 const COMPARE_RETURN_PER_SEC = 20_000;
-export const COMPARE_STEADY_PER_SEC = 40;
+export const COMPARE_STEADY_PER_SEC = 25;
 /** The share of the RETURN rate while clients are active. The STEADY rate is so low that clients do not notice it. */
 const COMPARE_BUSY_SHARE = 1 / 40;
 /** At the STEADY rate, a question covers only this many names, because a whole page would cause a burst of CPU time. */
