@@ -19,6 +19,8 @@ test.each([
   [{ storage: "4+2", dropCopiesAfter: "2y" }, "from 0 to 365 days"],
   [{ storage: "copies", dropCopiesAfter: "1h" }, "no copies are dropped"],
   [{ dropCopiesAfter: "1h" }, "need --storage"],
+  [{ directShards: true }, "need --storage"],
+  [{ storage: "copies", directShards: true }, "direct shards need an erasure code"],
 ])("%j is refused", (flags, why) => {
   expect(() => storageFor({ ...NO_FLAGS, ...flags }, 6)).toThrow(why);
 });

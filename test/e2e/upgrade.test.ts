@@ -156,6 +156,24 @@ test.if(LONG)(`a client of ${SECOND_RELEASE.commit} reads files that have only s
   expect((await cluster.ok(["cat", "/coded/a"])).stdout.equals(content.subarray(1))).toBe(true);
 });
 
+test.if(LONG)(
+  `a client of ${THIRD_RELEASE.commit} reads files that were written as shards, and still writes copies`,
+  async () => {
+    const old = releaseOf(THIRD_RELEASE.commit);
+    await using cluster = await startCluster({ superFlags: ["--secure"] });
+    const content = bytesOf(8 * 2 ** 20, 3);
+    await cluster.ok(["storage", "set", "2+1", "--accept-risk", "--direct-shards"]);
+    await cluster.ok(["put", "-", "/direct"], { stdin: content });
+    expect(largestFile(cluster)).toBe(2 * 2 ** 20);
+    const oldRead = () => runCommand(old, ["cat", "/direct"], { env: cluster.env });
+    expect((await oldRead()).stdout.equals(content)).toBe(true);
+    await cluster.ok(["storage", "--until-done"]);
+    expect((await oldRead()).stdout.equals(content)).toBe(true);
+    expect((await runCommand(old, ["put", "-", "/copies"], { env: cluster.env, stdin: content })).exit).toBe(Exit.DONE);
+    expect(largestFile(cluster)).toBe(4 * 2 ** 20);
+  },
+);
+
 for (const { commit, level, kind, flags, hasS3 } of STARTS)
   test.if(LONG)(`${kind} cluster of ${commit} is upgraded server by server, loses nothing, and serves old clients`, async () => {
     const old = releaseOf(commit);
