@@ -5,6 +5,7 @@
 import type { AllocateBytes } from "../../base/buffer-pool.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
 import { staleError } from "../../cluster/stale.ts";
 import { codeFor, isSameCode } from "../../cluster/storage.ts";
@@ -49,6 +50,8 @@ interface Stored {
 
 export class WriterStripes {
   readonly #parts: WriterStripesParts;
+  /** One check reads shards at a time. Several would need more memory, and its page faults cost more than they gain. */
+  readonly #verifying = new Semaphore(1);
 
   constructor(parts: WriterStripesParts) {
     this.#parts = parts;
@@ -99,13 +102,18 @@ export class WriterStripes {
     const { maps } = this.#parts;
     const others = await this.#storedElsewhere(chunk);
     if (others.some((other) => other.stripe === undefined || !hasSameShards(other.stripe, stripe))) return "restore-copy";
-    // A result applies only to the holders whose shards were read.
-    const known = [stripe, ...others.map((other) => other.stripe)].filter((one) => Bun.deepEquals(one?.holders, stripe.holders));
-    const chunkDigest = known.find((one) => one?.chunkDigest)?.chunkDigest;
+    // A result applies only to the holders whose shards were read, and only while that replica has kept them from being deleted.
+    const isChecked = ({ stripe: other }: Stored): boolean => !other?.unchecked && Bun.deepEquals(other?.holders, stripe.holders);
+    const chunkDigest = others.find(isChecked)?.stripe?.chunkDigest;
     if (chunkDigest) return { chunkDigest };
     const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
     if (others.some(({ node }) => replicas.indexOf(node) < replicas.indexOf(maps.self))) return "wait";
-    return await this.#parts.buffers.lend((allocate) => this.#verifyShards(chunk, stripe, allocate));
+    await this.#verifying.wait();
+    try {
+      return await this.#parts.buffers.lend((allocate) => this.#verifyShards(chunk, stripe, allocate));
+    } finally {
+      this.#verifying.give();
+    }
   }
 
   /** Reads all shards, encodes the chunk again, and compares the bytes. Checksums would not do, because they can be forged. */
@@ -123,7 +131,9 @@ export class WriterStripes {
     const made = encodeStripe(memory.subarray(0, stripe.sizeBytes), stripe, { allocate });
     const isSame = (bytes: Uint8Array | undefined, place: number): boolean =>
       bytes !== undefined && Buffer.compare(bytes, made.shards[place] ?? memory) === 0;
-    const isRight = made.stripe.checksum === stripe.checksum && stored.every(isSame);
+    const isChunk =
+      made.stripe.checksum === stripe.checksum && (!stripe.chunkDigest || made.stripe.digest === stripe.chunkDigest);
+    const isRight = isChunk && stored.every(isSame);
     if (isRight) return { chunkDigest: made.stripe.digest };
     runtime.log.warn("a client has written wrong shards; the chunk is stored again from its data shards", { chunk });
     return "restore-copy";

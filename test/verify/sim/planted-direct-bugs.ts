@@ -33,7 +33,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
       writers("if (!Bun.deepEquals(stripe.holders, holders.wantedFor(chunk, stripe)))", "if (stripe.holders.length === 0)"),
     ],
     recipe,
-    seed: 56_000_000,
+    seed: 56_000_009,
   },
   {
     name: "writer-stripe-replaces-a-row",
@@ -47,7 +47,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     wrong: "a writer's stripe counts as checked whatever its parity is (P58)",
     edits: [writers("&& stored.every(isSame)", "&& stored.slice(0, stripe.k).every(isSame)")],
     recipe,
-    seed: 56_000_000,
+    seed: 56_000_022,
   },
   {
     name: "two-stripes-stay",
