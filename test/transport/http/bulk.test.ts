@@ -14,6 +14,7 @@ import { HttpBulkClient } from "../../../src/transport/http/bulk-client.ts";
 import { startHttpServer } from "../../../src/transport/http/server.ts";
 import { MemoryBulkClient } from "../../../src/transport/memory/bulk.ts";
 import { MemoryNetwork } from "../../../src/transport/memory/network.ts";
+import { digestOfTicket } from "../../../src/wire/stripe.ts";
 import { until } from "../../patience.ts";
 import { codeFrom } from "../../refusal.ts";
 import { SecureCluster } from "../secure-cluster.ts";
@@ -23,7 +24,7 @@ const OTHER = "0123456789abcdef-12";
 const BYTES = Buffer.from(Array.from({ length: 300_000 }, (_, index) => index % 251));
 const SUM = checksumOf(BYTES);
 const CODED = "0123456789abcdef-77";
-const STRIPE = { ...encodeStripe(BYTES, { k: 2, m: 1 }).stripe, holders: [3, 0, 1] };
+const STRIPE = { ...encodeStripe(BYTES, { k: 2, m: 1 }).stripe, holders: [3, 0, 1], unchecked: false, chunkDigest: "" };
 
 class Shelf implements BulkHandler {
   readonly chunks = new Map<string, { bytes: Buffer; owner: string }>();
@@ -104,6 +105,16 @@ function bulkSuite(name: string, client: BulkClient, http: string, dead: string,
       expect(await client.getChunk(http, CODED, { readStripe, range: { start: 0, end: 9 } })).toHaveLength(10);
       expect(await client.getChunk(http, CHUNK, { readStripe })).toHaveLength(BYTES.length);
       expect(stripes).toEqual([STRIPE]);
+    });
+
+    test("a writer's shard is stored only under a name that its ticket gives", async () => {
+      const ticket = "ab".repeat(32);
+      const shard = `${CHUNK}-${digestOfTicket(ticket).slice(0, 32)}-${SUM.slice(-16)}`;
+      const put = (name, given) => client.putChunk(http, name, "/a", BYTES, SUM, undefined, undefined, given);
+      expect(await codeFrom(put(shard, "cd".repeat(32)))).toBe("ACCESS_DENIED");
+      expect(await codeFrom(put(shard, "nonsense"))).toBe("ACCESS_DENIED");
+      expect(await codeFrom(put(CHUNK, ticket))).toBe("ACCESS_DENIED");
+      expect(await put(shard, ticket)).toMatchObject({ chunk: shard, sizeBytes: BYTES.length });
     });
 
     test("a chunk that exceeds the buffers of a socket arrives whole, and so does an early refusal", async () => {
