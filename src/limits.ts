@@ -82,6 +82,8 @@ export const ACCOUNTS_MAX = 1_000;
 export const USERS_MAX = 10_000;
 /** The size of all users, groups, named policies and service accounts together, after compression. */
 export const USERS_BYTES_MAX = 4 * MIB;
+/** Their size before compression, and the size of a file that `qdfs user import` reads. */
+export const USERS_TEXT_BYTES_MAX = 64 * MIB;
 /** The named policies that are attached to one user or one group. */
 export const ATTACHED_POLICIES_MAX = 100;
 /** A gateway may use the users that it has read for this long after the read began. A change waits as long before it returns. */

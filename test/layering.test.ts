@@ -86,6 +86,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "buckets/settings": PURE,
   buckets: [...PURE, "buckets/settings", "client"],
   client: [...PURE, "doctor"],
+  // The entry point of the npm package adds user management to the client.
+  library: ["base", "client", "buckets", "runtime"],
   mount: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "client", ...BUCKETS],
   "mount/fuse": ["base", "limits.ts", "ports.ts", "mount", "runtime"],
   s3: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "access", "client"],
@@ -151,6 +153,7 @@ const WORLDLY = [
 function partOf(file: string): string {
   const [, part = file, below] = file.split("/");
   if (part === "buckets" && (below === "settings.ts" || below === "bucket-error.ts")) return "buckets/settings";
+  if (file === "src/client/library.ts") return "library";
   if (PROCESSES.includes(dirname(file).slice("src/".length))) return `${part}/${below}/processes`;
   const inner = `${part}/${below}`;
   return part === "verify" || inner === "console/page" || inner === "mount/fuse" ? inner : part;

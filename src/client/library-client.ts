@@ -3,6 +3,7 @@ import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
 import { explanationRow, withOldNames } from "./old-names.ts";
 import type * as Files from "./types.ts";
+import type { UserManagement } from "./user-types.ts";
 
 /** Adds a missing leading "/". This also keeps programs away from internal names, which do not start with one. */
 function absolute(path: string): string {
@@ -12,10 +13,13 @@ function absolute(path: string): string {
 /** What `connect` returns. FileClient describes the methods for files. The others do what the commands of the same names do. */
 export class Client implements Files.FileClient {
   readonly #client: InternalClient;
+  /** The cluster's S3 users, groups, named policies and service accounts, as in `qdfs user`. */
+  readonly users: UserManagement;
 
   /** @internal */
-  constructor(client: InternalClient) {
+  constructor(client: InternalClient, users: UserManagement) {
     this.#client = client;
+    this.users = users;
   }
 
   put(path: string, content: Files.Content, options?: Files.PutOptions): Promise<Files.PutResult> {

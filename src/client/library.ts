@@ -3,6 +3,8 @@
  * xxhash.ts and tcp.ts replace the parts of Bun that the client uses.
  */
 import { loadHashes } from "../base/xxhash.ts";
+import { UserAdministration } from "../buckets/users/administration.ts";
+import { realRuntime } from "../runtime/runtime.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./connect.ts";
 import { Client } from "./library-client.ts";
 import type { ConnectOptions } from "./types.ts";
@@ -10,6 +12,7 @@ import type { ConnectOptions } from "./types.ts";
 export { type ErrorCode, QdfsError } from "../base/errors.ts";
 export type * from "./admin-types.ts";
 export type * from "./types.ts";
+export type * from "./user-types.ts";
 export { Client };
 
 /** Where `connect` looks if neither its options nor QDFS_SUPERNODE name an address. */
@@ -21,5 +24,6 @@ export const DEFAULT_ADDRESS: string = LOCAL_ADDRESS;
  */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   await loadHashes();
-  return new Client(await connectClient(options));
+  const client = await connectClient(options);
+  return new Client(client, new UserAdministration(client, realRuntime("quiet")));
 }

@@ -5,6 +5,7 @@ import { parseDuration } from "../base/units.ts";
 import { Recent } from "../buckets/recent.ts";
 import { type ListedKey, S3Keys } from "../buckets/s3-keys.ts";
 import { shareLink } from "../buckets/share-link.ts";
+import { createS3Key } from "../buckets/users/account.ts";
 import type { Client } from "../client/client.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import type { Runtime } from "../ports.ts";
@@ -36,7 +37,7 @@ export async function createKey(asked: ConsoleRequest, name: string, role: strin
   const prefixes = [bucket ? `/${validateBucket(bucket)}` : "/"];
   const untilMs = ttl ? runtime.clock.wallMs() + parseDuration(ttl) : 0;
   await managedKeys(asked);
-  const { accessKey, secretKey } = await keysOf(asked).create({ name, role, prefixes, untilMs });
+  const { accessKey, secretKey } = await createS3Key(asked.client, runtime, { name, role, prefixes, untilMs });
   return { name, accessKey, secretKey };
 }
 

@@ -15,7 +15,7 @@ const SOURCES = join(ROOT, "src");
 const TARGET = join(DIST, "library");
 const ENTRY = "client/library";
 /** The entry point, and the sources of its types. */
-const TYPED = [ENTRY, "client/library-client", "client/types", "client/admin-types", "base/errors"];
+const TYPED = [ENTRY, "client/library-client", "client/types", "client/admin-types", "client/user-types", "base/errors"];
 
 async function bundle(): Promise<void> {
   const { metafile } = await Bun.build({

@@ -290,3 +290,17 @@ test.if(LONG)("docs/start/one-machine.md turns one machine into three, with the 
   await photos.write("b.txt", "without the first DataNode");
   expect(guide.left).toEqual([]);
 });
+
+test.if(LONG)("the commands of docs/guides/users.md work", async () => {
+  await using guide = await TypedDocument.open("docs/guides/users.md");
+  await guide.serve("qdfs up --temp --nodes 1");
+  expect(await guide.type("add")).toMatch(/AWS_ACCESS_KEY_ID=anna AWS_SECRET_ACCESS_KEY=\w{40}.*anna +enabled +photos-rw/s);
+  expect(await guide.type("groups")).toMatch(/staff +enabled +readonly +anna/);
+  expect(await guide.type("keys")).toMatch(/anna-gallery +anna +enabled +yes +\d{4}-/);
+  await guide.type("revoke");
+  expect(await guide.type("export")).toContain("this would import 0 users");
+  expect(await guide.run("stat -c %a users.json; qdfs user ls --keys --json")).toMatch(/^600\s*$/);
+  expect(await guide.run("qdfs user rm anna -q; qdfs user import users.json")).toContain("imported 1 user");
+  expect(JSON.parse(await guide.run("qdfs user ls --json"))).toMatchObject({ name: "anna", policies: [], groups: ["staff"] });
+  expect(guide.left).toEqual([]);
+});

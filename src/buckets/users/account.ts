@@ -4,11 +4,12 @@
  */
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import type { Client } from "../../client/client.ts";
-import { isUsersAccount, USERS_ACCESS_KEY_PREFIX, USERS_ACCOUNT } from "../../cluster/accounts.ts";
+import { isOpen, isUsersAccount, USERS_ACCESS_KEY_PREFIX, USERS_ACCOUNT } from "../../cluster/accounts.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import type { AccessKey } from "../open-keys.ts";
-import { S3Keys } from "../s3-keys.ts";
+import { type NewKey, S3Keys, type WantedKey } from "../s3-keys.ts";
 import { drawSecret } from "./changes.ts";
-import type { UsersRuntime } from "./register.ts";
+import { UserRegister, type UsersRuntime, type UsersSnapshot } from "./register.ts";
 
 /**
  * Creates the account unless it exists. Returns false if a token or an ordinary S3 key has its name. Each new account has another
@@ -44,4 +45,27 @@ export async function requireUsersAccount(client: Client, runtime: UsersRuntime)
   throw new QdfsError("WRONG_STATE", `users need an account called ${USERS_ACCOUNT}, but a token or an S3 key has that name`, {
     hint: `Create a replacement under another name, and then run \`qdfs token revoke ${USERS_ACCOUNT}\``,
   });
+}
+
+/** Reads the register as an admin, without creating the account. @throws QdfsError ACCESS_DENIED, CORRUPT */
+export async function readSnapshot(client: Client, runtime: UsersRuntime): Promise<UsersSnapshot> {
+  if (isOpen(await client.refreshMap())) return await new UserRegister(client, runtime, undefined).read();
+  // Without the account, nothing that is stored can be in force. A key that has sealed nothing gives that result.
+  const { random } = runtime;
+  const key = (await usersAccountKey(client)) ?? { accessKey: random.hex(32), secretKey: drawSecret(random) };
+  return await new UserRegister(client, runtime, key).read();
+}
+
+/**
+ * Like `S3Keys.create`, but refuses the name of a user or a service account, because bucket policies could not tell them apart.
+ * @throws QdfsError ALREADY_EXISTS
+ */
+export async function createS3Key(client: Client, runtime: UsersRuntime, wanted: WantedKey, pair?: AccessKey): Promise<NewKey> {
+  if (hasFeature(await client.refreshMap(), "users")) {
+    const { users, serviceAccounts } = (await readSnapshot(client, runtime)).users;
+    const taken = [wanted.name, pair?.accessKey ?? wanted.name].find((name) => users.has(name) || serviceAccounts.has(name));
+    if (taken !== undefined)
+      throw new QdfsError("ALREADY_EXISTS", `a user or a service account is called ${taken}. See qdfs user ls`);
+  }
+  return await new S3Keys(client, runtime).create(wanted, pair);
 }

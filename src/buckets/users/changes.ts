@@ -273,7 +273,7 @@ function changeGroup(name: string, change: (group: Group, all: Users) => Group):
   };
 }
 
-function requireUnusedAccessKey({ users, serviceAccounts }: Users, accessKey: string, { isS3Key }: ChangeContext): void {
+export function requireUnusedAccessKey({ users, serviceAccounts }: Users, accessKey: string, { isS3Key }: ChangeContext): void {
   // In the principals of bucket policies, these characters are wildcards or begin reserved names.
   const reserved = /^:|^arn:|[*?]/.test(accessKey)
     ? 'an access key has no "*" or "?", and does not begin with ":" or "arn:"'
@@ -285,12 +285,12 @@ function requireUnusedAccessKey({ users, serviceAccounts }: Users, accessKey: st
   if (isS3Key(accessKey)) refuse("NameInUse", `there is already an S3 key called ${accessKey}`);
 }
 
-function checkedSecret(secretKey: string): string {
+export function checkedSecret(secretKey: string): string {
   const problem = validateSecretKey(secretKey);
   return problem === undefined ? secretKey : refuse("InvalidSecretKey", problem);
 }
 
-function checkedName(kind: string, name: string): string {
+export function checkedName(kind: string, name: string): string {
   if (NAME.test(name)) return name;
   const rule = "use 1 to 128 characters, without commas, and without a space at either end";
   return refuse("InvalidArgument", `a ${kind} cannot be called ${JSON.stringify(name)}: ${rule}`);

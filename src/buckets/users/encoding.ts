@@ -9,15 +9,12 @@ import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
 import { NONCE_BYTES, sealed, unsealed } from "../../access/sealing.ts";
 import { QdfsError } from "../../base/errors.ts";
-import { USERS_BYTES_MAX } from "../../limits.ts";
+import { USERS_BYTES_MAX, USERS_TEXT_BYTES_MAX } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
 import type { AccessKey } from "../open-keys.ts";
 import { unknownSecret } from "./changes.ts";
 import type { Users } from "./model.ts";
 import { UsersError } from "./users-error.ts";
-
-/** The limit for the text before compression. */
-const TEXT_BYTES_MAX = 16 * USERS_BYTES_MAX;
 
 export interface DecodedUsers {
   /** Secrets that could not be unsealed are replaced by random ones, and marked with `needsSecret`. */
@@ -28,31 +25,38 @@ export interface DecodedUsers {
    * * `other-key`: sealed with a key that the cluster no longer has, so neither their secrets nor their origin is known.
    */
   readonly origin: "current" | "open" | "other-key";
+  /** A hash of the stored bytes. An administrator confirms it, so that what is adopted is exactly what was reviewed. */
+  readonly fingerprint: string;
 }
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+/** The limit is the latest time that a Date can hold. */
+const Time = v.pipe(Count, v.maxValue(8.64e15));
 const Names = v.array(v.string());
-const Times = { createdAtMs: Count, updatedAtMs: Count };
+const Times = { createdAtMs: Time, updatedAtMs: Time };
 const Credential = { isEnabled: v.boolean(), needsSecret: v.optional(v.boolean()), ...Times };
+/** The fields of each kind of entry, except for the secret keys. */
+export const ENTRIES = {
+  user: { name: v.string(), id: v.string(), sessionEpoch: Count, policies: Names, ...Credential },
+  group: { name: v.string(), isEnabled: v.boolean(), members: Names, policies: Names, updatedAtMs: Time },
+  policy: { name: v.string(), text: v.string(), ...Times },
+  serviceAccount: {
+    accessKey: v.string(),
+    user: v.string(),
+    userId: v.string(),
+    name: v.string(),
+    description: v.string(),
+    expiresAtMs: Time,
+    policy: v.optional(v.string()),
+    ...Credential,
+  },
+} as const;
 const Listed = v.looseObject({
   serial: Count,
-  users: v.array(v.looseObject({ name: v.string(), id: v.string(), sessionEpoch: Count, policies: Names, ...Credential })),
-  groups: v.array(
-    v.looseObject({ name: v.string(), isEnabled: v.boolean(), members: Names, policies: Names, updatedAtMs: Count }),
-  ),
-  policies: v.array(v.looseObject({ name: v.string(), text: v.string(), ...Times })),
-  serviceAccounts: v.array(
-    v.looseObject({
-      accessKey: v.string(),
-      user: v.string(),
-      userId: v.string(),
-      name: v.string(),
-      description: v.string(),
-      expiresAtMs: Count,
-      policy: v.optional(v.string()),
-      ...Credential,
-    }),
-  ),
+  users: v.array(v.looseObject(ENTRIES.user)),
+  groups: v.array(v.looseObject(ENTRIES.group)),
+  policies: v.array(v.looseObject(ENTRIES.policy)),
+  serviceAccounts: v.array(v.looseObject(ENTRIES.serviceAccount)),
 });
 /** The secrets of the users and then of the service accounts, in the order of the first line. */
 const Secrets = v.object({ hash: v.string(), secrets: Names });
@@ -75,7 +79,7 @@ export function encodeUsers(all: Users, account: AccessKey | undefined, random: 
   };
   const text = Buffer.from(`${listed}\n${account === undefined ? secrets : seal(account)}`);
   const bytes = deflateRawSync(text);
-  if (text.length <= TEXT_BYTES_MAX && bytes.length <= USERS_BYTES_MAX) return bytes;
+  if (text.length <= USERS_TEXT_BYTES_MAX && bytes.length <= USERS_BYTES_MAX) return bytes;
   throw new UsersError("LimitExceeded", `all users and their policies must fit into ${USERS_BYTES_MAX} bytes when compressed`);
 }
 
@@ -99,7 +103,7 @@ export function decodeUsers(bytes: Uint8Array, account: AccessKey | undefined, r
       listed.serviceAccounts.map((one, at) => [one.accessKey, { ...one, ...secretAt(listed.users.length + at) }]),
     ),
   };
-  return { users, origin };
+  return { users, origin, fingerprint: hashOf(bytes).slice(0, 24) };
 }
 
 function secretsIn(
@@ -116,13 +120,13 @@ function sealingKey({ secretKey }: AccessKey): Buffer {
   return Buffer.from(hkdfSync("sha256", secretKey, "", "qdfs users", 32));
 }
 
-function hashOf(text: string): string {
-  return createHash("sha256").update(text).digest("hex");
+function hashOf(content: string | Uint8Array): string {
+  return createHash("sha256").update(content).digest("hex");
 }
 
 function inflated(bytes: Uint8Array): string {
   try {
-    return inflateRawSync(bytes, { maxOutputLength: TEXT_BYTES_MAX }).toString();
+    return inflateRawSync(bytes, { maxOutputLength: USERS_TEXT_BYTES_MAX }).toString();
   } catch {
     throw corrupt();
   }

@@ -58,7 +58,7 @@ export interface ServiceAccount {
 }
 
 export interface Users {
-  /** Rises by one with each stored change, so that a gateway notices an outdated copy. It is 0 if nothing is stored. */
+  /** Rises with each stored change, so that a gateway notices an outdated copy. It is 0 if nothing is stored. */
   readonly serial: number;
   readonly users: ReadonlyMap<string, User>;
   readonly groups: ReadonlyMap<string, Group>;
@@ -83,6 +83,18 @@ export function isEmpty({ users, groups, policies }: Users): boolean {
 /** The groups of which the user is a member, including disabled ones. This searches all groups. */
 export function groupsOf({ groups }: Users, user: string): readonly Group[] {
   return [...groups.values()].filter(({ members }) => members.includes(user));
+}
+
+/** The sorted names of each user's groups, by the name of the user. */
+export function membershipsOf({ groups }: Users): ReadonlyMap<string, readonly string[]> {
+  const memberships = new Map<string, string[]>();
+  for (const name of [...groups.keys()].sort())
+    for (const member of groups.get(name)?.members ?? []) {
+      const known = memberships.get(member);
+      if (known === undefined) memberships.set(member, [name]);
+      else known.push(name);
+    }
+  return memberships;
 }
 
 export function serviceAccountsOf({ serviceAccounts }: Users, user: string): readonly ServiceAccount[] {

@@ -81,7 +81,7 @@ export class UserRegister {
         before = old?.users ?? NO_USERS;
         const changed = apply(before);
         after = changed === before ? before : { ...changed, serial: before.serial + 1 };
-        return after === old?.users ? old : { users: after, origin: "current" };
+        return after === old?.users ? old : asCurrent(after);
       },
       by === undefined ? {} : { by },
     );
@@ -90,12 +90,27 @@ export class UserRegister {
     return { before, after };
   }
 
+  /**
+   * Stores `users` in place of exactly this version, whatever it holds, and waits as `change` does. The earlier serial number
+   * cannot be trusted then, so the new one is the time, which is above any count of changes.
+   * @throws QdfsError VERSION_DIFFERS: the register has changed since
+   */
+  async replace(version: FileVersion | undefined, users: Users, by?: string): Promise<void> {
+    const value = asCurrent({ ...users, serial: Math.floor(this.#runtime.clock.wallMs()) });
+    await this.#stored.replace(version && { version, value }, value, by);
+    await sleep(this.#runtime.timers, USERS_KNOWN_MS);
+  }
+
   /** Older DataNodes reject the register's name. Any read updates the client's map if the store level has risen. */
   async #mayExist(timeoutMs?: number): Promise<boolean> {
     if (hasFeature(this.#client.map, "users")) return true;
     await this.#client.head(`/${USERS}`, timeoutMs === undefined ? {} : { timeoutMs });
     return hasFeature(this.#client.map, "users");
   }
+}
+
+function asCurrent(users: Users): DecodedUsers {
+  return { users, origin: "current", fingerprint: "" };
 }
 
 export function notAdopted(): UsersError {

@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
-import { S3Keys } from "../../buckets/s3-keys.ts";
+import type { AccessKey } from "../../buckets/open-keys.ts";
+import { type NewKey, S3Keys, type WantedKey } from "../../buckets/s3-keys.ts";
 import type { Client } from "../../client/connect.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { CommandGroup } from "../entry/verb.ts";
@@ -36,8 +37,7 @@ class KeyCreateCommand extends CreateAccountCommand {
     const [ifSecure, ifOpen] = [this.account(this.role ?? "reader"), this.account(this.role ?? "writer")];
     const pair = this.importedPair();
     const created = await this.withClient(async (client) => {
-      const keys = await keysOf(client);
-      return await keys.create((await keys.canLimit()) ? ifSecure : ifOpen, pair);
+      return await createKey(client, (await (await keysOf(client)).canLimit()) ? ifSecure : ifOpen, pair);
     });
     const { name, role, prefixes } = created.account;
     output.notice(
@@ -102,4 +102,12 @@ export const KEY_COMMANDS: CommandGroup = {
 export async function keysOf(client: Client): Promise<S3Keys> {
   const { realRuntime } = await import("../../runtime/runtime.ts");
   return new S3Keys(client, realRuntime("quiet"));
+}
+
+export async function createKey(client: Client, wanted: WantedKey, pair: AccessKey | undefined): Promise<NewKey> {
+  const [{ createS3Key }, { realRuntime }] = await Promise.all([
+    import("../../buckets/users/account.ts"),
+    import("../../runtime/runtime.ts"),
+  ]);
+  return await createS3Key(client, realRuntime("quiet"), wanted, pair);
 }

@@ -8,6 +8,8 @@ import { ClientCommand } from "../base-command.ts";
 import type { CommandGroup } from "../entry/verb.ts";
 import { warnOfLapsedPolicies } from "../output/lapsed-policies.ts";
 import type { Output } from "../output/output.ts";
+import { printImport, printUnadopted } from "../output/user-rows.ts";
+import { usersOf } from "../user-command.ts";
 
 /** Changes the mode, and warns of what stops working when the cluster becomes secure. */
 async function setMode(client: Client, output: Output, mode: SecurityMode): Promise<void> {
@@ -26,7 +28,9 @@ class SecuritySecureCommand extends ClientCommand {
       and \`qdfs doctor\` show which DataNodes have none yet, and which clients still connect without a token.
 
       If you have replaced the cluster's keys because they may be compromised (see \`qdfs help recovery\`), this command revokes the
-      old ones.
+      old ones. S3 users keep their names, groups and policies, but need new secret keys unless you give --keep-user-secrets.
+
+      S3 users from the time when the cluster was open are listed, and stay out of force until \`qdfs user adopt\` confirms them.
     `,
     examples: [["Require a token from every client", "$0 security secure"]],
   });
@@ -35,10 +39,20 @@ class SecuritySecureCommand extends ClientCommand {
     description: "proceed even if some clients connected without a token in the last 10 minutes",
   });
 
+  readonly keepUserSecrets = Option.Boolean("--keep-user-secrets", false, {
+    description: "when revoking the old cluster keys, let S3 users keep their secret keys, which a thief may know",
+  });
+
   override async run(output: Output): Promise<Exit> {
     await this.withClient(async (client) => {
+      const hasOldKeys = Boolean((await client.refreshMap()).security?.former);
+      if (this.keepUserSecrets && !hasOldKeys)
+        throw new QdfsError("WRONG_STATE", "--keep-user-secrets applies only while the old keys of the cluster still work");
       if (!this.lockOut) await requireLogins(client);
-      await setMode(client, output, SecurityMode.SECURE);
+      const secure = () => setMode(client, output, SecurityMode.SECURE);
+      if (hasOldKeys) await revokeOldKeys(client, output, secure, this.keepUserSecrets);
+      else await secure();
+      await showUnadoptedUsers(client, output);
     });
     output.row({ mode: "secure" }, "From now on, nobody can use the cluster without a token");
     return Exit.DONE;
@@ -106,6 +120,25 @@ export const SECURITY_COMMANDS: CommandGroup = {
     { name: "security open", summary: "stop using tokens and TLS", command: SecurityOpenCommand, ignoredFlags: ["--lock-out"] },
   ],
 };
+
+async function revokeOldKeys(client: Client, output: Output, secure: () => Promise<void>, keepSecrets: boolean): Promise<void> {
+  const kept = await (await usersOf(client)).carryOverNewKeys(secure, keepSecrets);
+  if (kept === undefined) return;
+  printImport(output, kept, "kept");
+  const secrets = keepSecrets ? "" : ". Each needs a new secret key: qdfs user secret NAME";
+  output.notice(`whoever had the old keys may have changed the users, so review them with \`qdfs user ls\`${secrets}`);
+}
+
+/** The cluster is secure by now, so a failure to read the users is only a warning. */
+async function showUnadoptedUsers(client: Client, output: Output): Promise<void> {
+  try {
+    const unadopted = await (await usersOf(client)).unadopted();
+    if (unadopted !== undefined) printUnadopted(output, unadopted);
+  } catch (error) {
+    if (!(error instanceof QdfsError)) throw error;
+    output.warning(`the S3 users could not be checked: ${error.message}. Run: qdfs user adopt`, { users: error.code });
+  }
+}
 
 /** @throws QdfsError WRONG_STATE: some clients would be locked out */
 async function requireLogins(client: Client): Promise<void> {

@@ -11,7 +11,7 @@ import { CreateAccountCommand } from "../flags/account-flags.ts";
 import { forDataNodes, newToken } from "../locations/new-token.ts";
 import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../output/account-rows.ts";
 import type { Output } from "../output/output.ts";
-import { keysOf } from "./key.ts";
+import { createKey, keysOf } from "./key.ts";
 
 class TokenCreateCommand extends CreateAccountCommand {
   static override paths = [["token", "create"]];
@@ -42,7 +42,7 @@ class TokenCreateCommand extends CreateAccountCommand {
     const wanted = this.#wanted();
     if (this.s3) {
       const pair = this.importedPair();
-      printNewKey(output, await this.withClient(async (client) => (await keysOf(client)).create(wanted, pair)));
+      printNewKey(output, await this.withClient((client) => createKey(client, wanted, pair)));
       return Exit.DONE;
     }
     const { account, token } = await this.withClient(async (client) => {

@@ -159,6 +159,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/key.ts")).KEY_COMMANDS,
   },
   {
+    name: "user",
+    category: "S3",
+    summary: "manage S3 users, groups and named policies",
+    load: async () => (await import("../commands/user.ts")).USER_COMMANDS,
+  },
+  {
     name: "import",
     category: "S3",
     summary: "copy a bucket from another S3 service",

@@ -45,8 +45,7 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
     const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });
     // Clients can keep using their access key after the next start, because the same seed yields the same one.
     const { accessKey, secretKey } = await putAccount(client, runtime, token, key ?? drawnPair(admin.seed), notice);
-    // A gateway cannot create accounts, but the access key must be able to add the first user through it.
-    await (await import("../../buckets/users/account.ts")).ensureUsersAccount(client, runtime);
+    await (await import("./up-users.ts")).prepareUsers(client, runtime, notice);
     await makeBuckets(client, runtime, buckets);
     return { ...(await serveGateways({ ...common, addresses: [token] }, group)), accessKey, secretKey };
   } finally {

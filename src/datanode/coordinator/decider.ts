@@ -5,7 +5,7 @@
 
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
-import { isArchivedName, isMultipart } from "../../base/register-name.ts";
+import { isArchivedName, isMultipart, USERS } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { keptSinceMs } from "../../cluster/retention.ts";
 import { HEAD_BYTES_MAX } from "../../limits.ts";
@@ -131,7 +131,8 @@ export class Decider {
     const { maps, runtime } = this.#parts;
     const { policy } = maps.map;
     const terms = {
-      keepVersions: this.#isArchive || hasNoTrash ? 0 : policy.keepVersions,
+      // Earlier versions of the users would keep former secret keys, perhaps from before they were sealed.
+      keepVersions: this.#isArchive || hasNoTrash || this.#path === USERS ? 0 : policy.keepVersions,
       keepSinceMs: keptSinceMs(policy, runtime.clock.wallMs),
       nowMs: this.#writtenAtMs,
     };

@@ -2,6 +2,7 @@
 import { formatCount, formatDuration, formatRoundSize } from "../../base/units.ts";
 import {
   ACCOUNTS_MAX,
+  ATTACHED_POLICIES_MAX,
   CHUNK_BYTES_DEFAULT,
   CHUNKS_MAX,
   EVENTS_KEPT_MAX,
@@ -31,6 +32,8 @@ import {
   UPLOAD_BYTES_MAX,
   UPLOAD_KEPT_MS,
   UPLOAD_RESERVE_BYTES_MAX,
+  USERS_BYTES_MAX,
+  USERS_MAX,
   ZONE_CHARS_MAX,
 } from "../../limits.ts";
 import { S3_HEADERS_MAX } from "../../s3/connections.ts";
@@ -68,6 +71,9 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "copies of a file (N)": count(REPLICAS_MAX),
     "partitions, always": count(PARTITIONS),
     "tokens, access keys and revoked keys together": count(ACCOUNTS_MAX),
+    "S3 users, groups, named policies and service accounts, each": count(USERS_MAX),
+    "all of these together, compressed": size(USERS_BYTES_MAX),
+    "policies attached to one user or group": count(ATTACHED_POLICIES_MAX),
     "the weight of a DataNode": count(NODE_WEIGHT_MAX),
     "the name of a zone": `${count(ZONE_CHARS_MAX)} characters`,
     "a message to a server": size(MESSAGE_BYTES_MAX),

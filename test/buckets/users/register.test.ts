@@ -3,7 +3,8 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { inflateRawSync } from "node:zlib";
 import { USERS } from "../../../src/base/register-name.ts";
 import { S3Keys } from "../../../src/buckets/s3-keys.ts";
-import { requireUsersAccount, usersAccountKey } from "../../../src/buckets/users/account.ts";
+import { createS3Key, requireUsersAccount, usersAccountKey } from "../../../src/buckets/users/account.ts";
+import { readUsers, UserAdministration } from "../../../src/buckets/users/administration.ts";
 import { addUser, attachPolicies, putPolicy, removePolicy, removeUser } from "../../../src/buckets/users/changes.ts";
 import { UserRegister } from "../../../src/buckets/users/register.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
@@ -83,4 +84,37 @@ test("in a secure cluster, only admins and the account of the users reach the re
   } finally {
     await Promise.all([gateway.close(), writer.close()]);
   }
+});
+
+test("users from the open time are in force only after exactly they were confirmed, and their clear secrets are gone", async () => {
+  await using s3 = await ServedS3.start({}, (token) => serveUpS3(realRuntime("quiet"), token, 0));
+  const users = new UserAdministration(s3.client, runtime);
+  const asIfOpen = new UserRegister(s3.client, runtime, undefined);
+  await asIfOpen.change(addUser("anna", "annas-secret"), OPTIONS);
+  const reviewed = await users.unadopted();
+  await asIfOpen.change(addUser("intruder", "planted-secret"), OPTIONS);
+  await expect(users.list()).rejects.toThrow("qdfs user adopt");
+  await expect(users.adopt(reviewed.code)).rejects.toThrow("have changed since");
+  await users.adopt((await users.unadopted()).code, { without: ["intruder"] });
+  const secrets = async () =>
+    JSON.parse(Buffer.from(await users.export()).toString()).users.map((one) => [one.name, one.secretKey]);
+  expect([await secrets(), await users.unadopted()]).toEqual([[["anna", "annas-secret"]], undefined]);
+  expect(await s3.client.versions(USERS)).toHaveLength(1);
+  await expect(users.discardUnadopted()).rejects.toThrow("no users are waiting");
+  await expect(users.add("s3-of-up")).rejects.toThrow("already an S3 key");
+  await expect(createS3Key(s3.client, runtime, { ...ALL, name: "anna", role: "reader" })).rejects.toThrow("is called anna");
+
+  for (const keepSecrets of [true, false]) {
+    const old = await usersAccountKey(s3.client);
+    await users.carryOverNewKeys(async () => void (await s3.client.removeAccount(USERS_ACCOUNT)), keepSecrets);
+    expect(await secrets()).toEqual([["anna", keepSecrets ? "annas-secret" : ""]]);
+    expect((await usersAccountKey(s3.client)).accessKey).not.toBe(old.accessKey);
+  }
+  const { secretKey } = (await readUsers(s3.client, runtime)).users.get("anna");
+  expect(secretKey).toMatch(/^[0-9a-f]{40}$/);
+
+  await s3.client.put(USERS, Buffer.from("garbage"));
+  await expect(users.list()).rejects.toMatchObject({ code: "CORRUPT" });
+  await users.discardUnadopted();
+  expect((await users.list()).users).toEqual([]);
 });

@@ -47,6 +47,8 @@ const CONCEPTS: readonly Term[] = [
       address is expected. An open cluster needs none: everybody who can reach it has full access.`,
   },
   { name: "access key", text: "the credential of an S3 client, used together with a secret key (`qdfs help key`)" },
+  { name: "user", text: "an S3 access key whose permissions come from named policies and groups (`qdfs help user`)" },
+  { name: "service account", text: "an additional access key of a user, with at most that user's permissions" },
   { name: "ballot", text: "the number of an attempt to change a file. Of two attempts, the one with the higher ballot wins." },
   {
     name: "settle",

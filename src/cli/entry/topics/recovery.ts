@@ -43,6 +43,6 @@ The directory of a secure cluster's SuperNode may be stolen or compromised: rota
 * Stop all SuperNodes. Rename keys.json in the directory of one to old-keys.json, and start it once with --new-keys. It prints
   new tokens, as the first start did. The others join again at the end, with empty directories.
 * Restart the DataNodes one at a time with the new token.
-* Run \`qdfs security secure\`. Until then, the old keys and tokens work.
+* Run \`qdfs security secure\`. Until then, the old keys and tokens work. S3 users then need new secret keys.
 * If you delete keys.json instead, the old keys are revoked immediately, but files are unavailable until the DataNodes have new
   ones.`;
