@@ -59,7 +59,7 @@ const LARGE_QUICK: LargeSettings = { largeBytes: 24 * MIB, rounds: 1, durationMs
 const MOUNTS_FULL: MountSettings = { files: 2000, largeBytes: 256 * MIB, rounds: 3 };
 const MOUNTS_QUICK: MountSettings = { files: 100, largeBytes: 16 * MIB, rounds: 1 };
 
-const PARQUET_FULL: ParquetSettings = { rowGroups: 160, rounds: 5 };
+const PARQUET_FULL: ParquetSettings = { rowGroups: 48, rounds: 5 };
 const PARQUET_QUICK: ParquetSettings = { rowGroups: 8, rounds: 1 };
 
 const SAVED = "build/bench.json";
