@@ -131,6 +131,27 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
     expect(notified).toHaveLength(MANY);
   });
 
+  test.if(LONG)("a revocation and a quota hold at every gateway after a second", async () => {
+    const env = { HOME: dir.path, QDFS_SUPERNODE: server.supernode };
+    const run = async (line) => {
+      const { exit, stdout } = await runCommand(BINARY, line.split(" "), { env });
+      expect(exit).toBe(0);
+      await Bun.sleep(1_100);
+      return String(stdout);
+    };
+    const { accessKey, secretKey } = JSON.parse(await run("key create --name app --json"));
+    const read = () => statusOf("GET", "/data/a", undefined, { accessKeyId: accessKey, secretAccessKey: secretKey });
+    expect(await distinct(read)).toEqual([200]);
+    await run("token revoke app");
+    expect(await distinct(read)).toEqual([403]);
+
+    const write = (index) => statusOf("PUT", `/small/${index}`, "x".repeat(2_000));
+    await run("bucket create small");
+    expect(await distinct(write)).toEqual([200]);
+    await run("bucket set small --quota 1KiB");
+    expect(await distinct((index) => write(`more-${index}`))).toEqual([403]);
+  });
+
   test("a second server cannot have the port, and no command line shows a secret", async () => {
     const flags = ["--supernode", server.supernode, "--port", new URL(server.endpoint).port, "--gateways", "2"];
     const second = await runCommand(BINARY, ["s3", ...flags], { env: { HOME: dir.path } });
