@@ -79,6 +79,12 @@ export const SERVED_LATER: readonly Action[] = ["ListenBucketNotification", "Tag
 
 export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
 
+/**
+ * What the policy of a user can say besides S3 actions. `Manage` is all of MinIO's `admin:` actions together. The other two are
+ * allowed unless a statement denies them.
+ */
+export type UserAction = "Manage" | "ManageOwnServiceAccounts" | "AssumeRole";
+
 export const ACTIONS: readonly Action[] = [...OF_OBJECTS, ...OF_BUCKETS];
 
 /** The action for a request that names a version, or lists them. */
@@ -94,7 +100,11 @@ export const OF_VERSION: Readonly<Partial<Record<Action, Action>>> = {
   PutObjectTagging: "PutObjectVersionTagging",
 };
 
-export function isOfObjects(action: Action): boolean {
+export function isRead(action: Action | UserAction): boolean {
+  return action.startsWith("Get") || action.startsWith("List");
+}
+
+export function isOfObjects(action: Action | UserAction): boolean {
   return OF_OBJECTS.some((one) => one === action);
 }
 
@@ -108,6 +118,7 @@ export const UNSERVED_ACTIONS: readonly string[] = `
   PutAccelerateConfiguration PutBucketLogging PutBucketRequestPayment PutReplicationConfiguration
   GetObjectTorrent GetObjectVersionTorrent GetObjectVersionForReplication
   ObjectOwnerOverrideToBucketOwner ReplicateDelete ReplicateObject ReplicateTags RestoreObject
-  ListTagsForResource UntagResource ForceDeleteBucket HeadBucket ListenNotification`
+  ListTagsForResource UntagResource ForceDeleteBucket HeadBucket ListenNotification
+  PutObjectFanOut ResetBucketReplicationState`
   .trim()
   .split(/\s+/);

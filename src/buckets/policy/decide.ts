@@ -1,5 +1,5 @@
 /** What a policy says about a request, by Amazon's rules: a Deny that applies wins, and else an Allow that applies. Pure. */
-import type { Action } from "./actions.ts";
+import { type Action, isRead, type UserAction } from "./actions.ts";
 import { EXISTING_TAG, namesTag, SEE_EXISTING_TAGS } from "./condition-keys.ts";
 import type { Condition } from "./conditions.ts";
 import { EVERY_KEY, EVERYBODY, type Statement } from "./parse.ts";
@@ -14,7 +14,7 @@ export interface Caller {
 export interface Question {
   /** Undefined: the request is not signed. */
   readonly caller: Caller | undefined;
-  readonly action: Action;
+  readonly action: Action | UserAction;
   /** `bucket` or `bucket/key`. */
   readonly resource: string;
   /**
@@ -26,28 +26,43 @@ export interface Question {
 
 /** Undefined: no statement applies. */
 export function decide(statements: readonly Statement[], question: Question): Statement["effect"] | undefined {
-  let effect: Statement["effect"] | undefined;
+  return decidingStatement(statements, question)?.effect;
+}
+
+/** The first Deny that applies, or else the first Allow that applies. */
+export function decidingStatement(statements: readonly Statement[], question: Question): Statement | undefined {
+  let allowing: Statement | undefined;
   for (const statement of statements) {
-    if (statement.effect === effect || !applies(statement, question)) continue;
-    if (statement.effect === "Deny") return "Deny";
-    effect = "Allow";
+    if (statement.effect === allowing?.effect || !applies(statement, question)) continue;
+    if (statement.effect === "Deny") return statement;
+    allowing = statement;
   }
-  return effect;
+  return allowing;
 }
 
 function applies(statement: Statement, question: Question): boolean {
-  const { caller, action, resource } = question;
-  const { effect, actions, principals, isNotPrincipal, resources, isNotResource, conditions } = statement;
-  if (!actions.has(action)) return false;
+  if (!statement.actions.has(question.action) || !bindsCaller(statement, question.caller)) return false;
+  if (!coversResource(statement, question)) return false;
+  // Hot path: this runs for every statement of every request, so it avoids closures.
+  for (const condition of statement.conditions) if (!isMet(condition, statement.effect, question)) return false;
+  return true;
+}
+
+export function bindsCaller({ principals, isNotPrincipal }: Statement, caller: Caller | undefined): boolean {
   const isNamed =
     caller !== undefined && (principals.has(EVERY_KEY) || principals.has(caller.name) || principals.has(caller.accessKey));
-  if ((isNamed || principals.has(EVERYBODY)) === isNotPrincipal) return false;
-  // Hot path: this runs for every statement of every request, so it avoids closures.
+  return (isNamed || principals.has(EVERYBODY)) !== isNotPrincipal;
+}
+
+export function coversResource(statement: Statement, { caller, action, resource }: Omit<Question, "valuesOf">): boolean {
+  const { effect, resources, isNotResource, matchesBucketAsFolder } = statement;
   let isInside = false;
   for (const pattern of resources) isInside ||= matches(pattern, resource, caller?.name);
-  if (isInside === isNotResource) return false;
-  for (const condition of conditions) if (!isMet(condition, effect, question)) return false;
-  return true;
+  // MinIO's wider match may take any right away, but the only rights that it adds are those to read.
+  const isWide = matchesBucketAsFolder && !isInside && resource !== "" && !resource.includes("/");
+  if (isWide && (isRead(action) || (effect === "Deny") !== isNotResource))
+    for (const pattern of resources) isInside ||= matches(pattern, `${resource}/`, caller?.name);
+  return isInside !== isNotResource;
 }
 
 /** Where a key can be read in several ways, an Allow needs all readings to hold, and a Deny needs only one. */
@@ -66,7 +81,7 @@ function readingsOf(key: string, values: readonly string[], { caller, action }: 
   // Tags whose names differ only in case match the same key.
   const each = values.map((value) => [value]);
   // Amazon ignores stored tags for puts and deletes. So they grant nothing there, but a Deny can still protect a tagged object.
-  return key.startsWith(EXISTING_TAG) && !SEE_EXISTING_TAGS.includes(action) ? [...each, []] : each;
+  return key.startsWith(EXISTING_TAG) && !SEE_EXISTING_TAGS.some((one) => one === action) ? [...each, []] : each;
 }
 
 /** Whether the statement can allow anonymous requests. */

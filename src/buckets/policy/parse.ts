@@ -1,7 +1,7 @@
 /** Reads policies in Amazon's JSON. What is read here is enforced by decide.ts; everything else is refused. Pure. */
 import * as v from "valibot";
 import { BucketError } from "../bucket-error.ts";
-import { ACTIONS, type Action, isOfObjects, OF_VERSION, POLICY_CHANGES, SERVED_LATER, UNSERVED_ACTIONS } from "./actions.ts";
+import { ACTIONS, type Action, isOfObjects, OF_VERSION, POLICY_CHANGES, SERVED_LATER, UNSERVED_ACTIONS, type UserAction } from "./actions.ts";
 import { ACCOUNT } from "./arn.ts";
 import { EXISTING_TAG } from "./condition-keys.ts";
 import { type Condition, parseCondition } from "./conditions.ts";
@@ -22,10 +22,12 @@ export interface Statement {
   readonly principals: ReadonlySet<string>;
   /** If true, the statement applies to everybody except `principals`. */
   readonly isNotPrincipal: boolean;
-  readonly actions: ReadonlySet<Action>;
+  readonly actions: ReadonlySet<Action | UserAction>;
   /** Patterns that are matched against `bucket` or `bucket/key`. */
   readonly resources: readonly Pattern[];
   readonly isNotResource: boolean;
+  /** MinIO's meaning, for the policies of users: `BUCKET/*` also matches the bucket. decide.ts says for which actions. */
+  readonly matchesBucketAsFolder?: true;
   readonly conditions: readonly Condition[];
   /** The statement as it was written in the policy. */
   readonly source: StatementSource;
@@ -74,7 +76,7 @@ const Document = v.strictObject({
   ),
 });
 
-type StatementSource = v.InferOutput<typeof StatementSource>;
+export type StatementSource = v.InferOutput<typeof StatementSource>;
 
 /**
  * `bucket`: the one whose policy it is. Undefined: it is the policy of a session, which has no principals and may name any
@@ -82,6 +84,12 @@ type StatementSource = v.InferOutput<typeof StatementSource>;
  * @throws BucketError MalformedPolicy
  */
 export function parsePolicy(text: string, bucket: string | undefined): Policy {
+  const { version, id, sources } = parseDocument(text);
+  return { version, id, statements: sources.map((source) => parseStatement(source, bucket, version === VERSION)) };
+}
+
+/** Checks the shape of a policy, but not the meaning of its statements. @throws BucketError MalformedPolicy */
+export function parseDocument(text: string): Omit<Policy, "statements"> & { readonly sources: readonly StatementSource[] } {
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw malformed(`A policy has at most ${POLICY_BYTES_MAX} bytes.`);
   const json = parseJson(text.replace(/^\ufeff/, ""));
   if (v.is(v.strictObject({ Policy: v.string() }), json))
@@ -96,7 +104,7 @@ export function parsePolicy(text: string, bucket: string | undefined): Policy {
     throw malformed(`${v.getDotPath(issue) ?? "The policy"}: ${why}.`);
   }
   const { Version: version, ID, Id: id = ID, Statement: sources } = result.output;
-  return { version, id, statements: sources.map((source) => parseStatement(source, bucket, version === VERSION)) };
+  return { version, id, sources };
 }
 
 /** JSON.parse keeps only the last of two fields with one name. In a Deny, that would drop a part of it. */
@@ -128,7 +136,7 @@ export function formatPolicy({ version = "2008-10-17", id, statements }: Policy)
   return JSON.stringify({ Version: version, Id: id, Statement: statements.map(({ source }) => source) });
 }
 
-function parseStatement(source: StatementSource, bucket: string | undefined, hasVariables: boolean): Statement {
+export function parseStatement(source: StatementSource, bucket: string | undefined, hasVariables: boolean): Statement {
   // Data catalogs put permissions for other services, such as KMS, into the same session policy. Those are ignored.
   const isOurs = (name: string): boolean => bucket !== undefined || !/^(?:arn:aws:)?(?!s3:|arn:)[a-z\d-]+:/i.test(name);
   const actions = actionsOf(listOf(either("Action", source.Action, source.NotAction)).filter(isOurs), source);
@@ -142,9 +150,7 @@ function parseStatement(source: StatementSource, bucket: string | undefined, has
       `No action of a statement applies to its resources. Objects are ${ARN}${bucket}/*, and the bucket is ${ARN}${bucket}.`,
     );
   const isForOthers = bucket === undefined && actions.size === 0;
-  const conditions = Object.entries(isForOthers ? {} : (source.Condition ?? {})).flatMap(([operator, keys]) =>
-    Object.entries(keys).map(([key, values]) => parseCondition(operator, key, listOf(values).map(String), hasVariables)),
-  );
+  const conditions = isForOthers ? [] : conditionsOf(source, hasVariables);
   return {
     effect: source.Effect,
     ...principalsOf(source, bucket),
@@ -154,6 +160,12 @@ function parseStatement(source: StatementSource, bucket: string | undefined, has
     conditions,
     source,
   };
+}
+
+export function conditionsOf({ Condition = {} }: StatementSource, hasVariables: boolean): readonly Condition[] {
+  return Object.entries(Condition).flatMap(([operator, keys]) =>
+    Object.entries(keys).map(([key, values]) => parseCondition(operator, key, listOf(values).map(String), hasVariables)),
+  );
 }
 
 function principalsOf(source: StatementSource, bucket: string | undefined): Pick<Statement, "principals" | "isNotPrincipal"> {
@@ -207,16 +219,16 @@ function parseResource(arn: string, bucket: string | undefined, hasVariables: bo
   return parsePattern(name, { hasWildcards: true, hasVariables });
 }
 
-function either<Value>(name: string, plain: Value | undefined, negated: Value | undefined): Value {
+export function either<Value>(name: string, plain: Value | undefined, negated: Value | undefined): Value {
   const value = plain ?? negated;
   if (value !== undefined && (plain === undefined || negated === undefined)) return value;
   throw malformed(`A statement needs either ${name} or Not${name}.`);
 }
 
-function listOf<Value>(value: Value | Value[]): readonly Value[] {
+export function listOf<Value>(value: Value | Value[]): readonly Value[] {
   return Array.isArray(value) ? value : [value];
 }
 
-function malformed(why: string): BucketError {
+export function malformed(why: string): BucketError {
   return new BucketError("MalformedPolicy", why);
 }

@@ -65,3 +65,15 @@ function widthAt(text: string, at: number): number {
 export function isFixed(pattern: Pattern): boolean {
   return pattern.every((part) => typeof part === "string");
 }
+
+/** Whether the pattern matches every text that begins with `prefix`. */
+export function matchesAllBelow(pattern: Pattern, prefix: string, userName?: string): boolean {
+  return pattern.at(-1) === ANY_TEXT && matches(pattern, prefix, userName);
+}
+
+/** False only if the pattern matches no text that begins with `prefix`, whoever the caller is. */
+export function mayMatchBelow(pattern: Pattern, prefix: string): boolean {
+  const end = pattern.findIndex((part) => typeof part !== "string");
+  const fixed = (end === -1 ? pattern : pattern.slice(0, end)).join("");
+  return fixed.startsWith(prefix) || (end !== -1 && prefix.startsWith(fixed));
+}

@@ -1,0 +1,101 @@
+/**
+ * Reads the policies of users, groups, service accounts and their sessions. These are written for MinIO, which has actions of its
+ * own and gives some of Amazon's a wider meaning. docs/guides/policies.md lists the differences. Pure.
+ */
+import type { Action, UserAction } from "./actions.ts";
+import {
+  conditionsOf,
+  EVERYBODY,
+  either,
+  listOf,
+  malformed,
+  type Policy,
+  parseDocument,
+  parseStatement,
+  type Statement,
+  type StatementSource,
+} from "./parse.ts";
+import { matches, type Pattern, parsePattern } from "./pattern.ts";
+
+const OF_OTHER_SERVICE = /^(?:admin|kms|sts):[\w*?]+$/i;
+const OF_S3 = /^(?:s3:|\*$)/i;
+const KMS_RESOURCE = /^arn:(?:aws|minio):kms:/;
+const ANYTHING = wildcard("*");
+
+/** An Allow of the first action also allows the second. `DeleteObject` is not here, because that would destroy versions. */
+const ALSO_ALLOWED: readonly (readonly [Action, Action])[] = [
+  ["GetObject", "GetObjectVersion"],
+  ["ListBucket", "ListBucketVersions"],
+];
+
+/** A Deny of any of these names takes the action away. Managing is also taken away by every other `admin:` name. */
+const DENIED_BY: readonly (readonly [UserAction, readonly string[]])[] = [
+  ["Manage", ["admin:*"]],
+  ["ManageOwnServiceAccounts", ["admin:createserviceaccount", "admin:updateserviceaccount", "admin:removeserviceaccount"]],
+  ["AssumeRole", ["sts:assumerole"]],
+];
+
+/** @throws BucketError MalformedPolicy */
+export function parseUserPolicy(text: string): Policy {
+  const { version, id, sources } = parseDocument(text);
+  // MinIO expands variables in a policy without a version, too.
+  return { version, id, statements: sources.flatMap((source) => statementsOf(source, version !== "2008-10-17")) };
+}
+
+/** One statement for the S3 actions of the source, and one for its other actions, where it has any. */
+function statementsOf(source: StatementSource, hasVariables: boolean): readonly Statement[] {
+  const { Effect: effect, Principal, NotPrincipal } = source;
+  const names = listOf(either("Action", source.Action, source.NotAction));
+  const unknown = names.find((name) => !OF_S3.test(name) && !OF_OTHER_SERVICE.test(name));
+  if (unknown !== undefined) throw malformed(`Policy has invalid action: ${unknown}.`);
+  const named = Principal === undefined || Principal === "*" ? [] : listOf(Principal.AWS);
+  if (NotPrincipal !== undefined || (effect === "Deny" && named.some((name) => name !== EVERYBODY)))
+    throw malformed("The policy of a user applies to everybody who has it. Leave out the Principal.");
+
+  const isAboutS3 = source.Action === undefined || names.some((name) => OF_S3.test(name));
+  const ofS3 = isAboutS3 ? s3Statement(source, hasVariables) : undefined;
+  // `*` and NotAction reach beyond S3 only if the statement is not limited to some buckets.
+  const isEverywhere = ofS3 === undefined || ofS3.resources.some((pattern) => matches(pattern, "")) !== ofS3.isNotResource;
+  const actions = userActionsOf(source, names, isEverywhere);
+  const others: Statement = {
+    effect,
+    principals: new Set([EVERYBODY]),
+    isNotPrincipal: false,
+    actions,
+    resources: [ANYTHING],
+    isNotResource: false,
+    conditions: actions.size === 0 ? [] : conditionsOf(source, hasVariables),
+    source,
+  };
+  return [ofS3 ?? [], actions.size === 0 ? [] : others].flat();
+}
+
+function s3Statement(source: StatementSource, hasVariables: boolean): Statement {
+  const ofS3 = (arns: string | string[] | undefined): string[] | undefined => {
+    const kept = arns === undefined ? undefined : listOf(arns).filter((arn) => !KMS_RESOURCE.test(arn));
+    const unknown = kept?.find((arn) => arn !== "*" && !arn.startsWith("arn:aws:s3:::"));
+    if (unknown === undefined) return kept;
+    throw malformed(`Policy has invalid resource: ${unknown} does not begin with arn:aws:s3:::.`);
+  };
+  const plain = { ...source, Principal: undefined, Resource: ofS3(source.Resource), NotResource: ofS3(source.NotResource) };
+  const statement = parseStatement(plain, undefined, hasVariables);
+  const actions = new Set(statement.actions);
+  if (source.Effect === "Allow" && source.Action !== undefined)
+    for (const [action, also] of ALSO_ALLOWED) if (actions.has(action)) actions.add(also);
+  return { ...statement, actions, matchesBucketAsFolder: true, source };
+}
+
+function userActionsOf({ Effect, Action }: StatementSource, spelled: readonly string[], isEverywhere: boolean): Set<UserAction> {
+  const names = spelled.map((name) => name.toLowerCase());
+  if (Effect === "Allow") return new Set(Action !== undefined && names.includes("admin:*") ? ["Manage"] : []);
+  const patterns = names.filter((name) => name !== "*" || isEverywhere).map(wildcard);
+  const isNamed = (name: string): boolean => patterns.some((pattern) => matches(pattern, name));
+  const isDenied = (name: string): boolean => (Action === undefined ? isEverywhere && !isNamed(name) : isNamed(name));
+  const denied = new Set(DENIED_BY.flatMap(([action, all]) => (all.some(isDenied) ? action : [])));
+  if (Action !== undefined && names.some((name) => name.startsWith("admin:"))) denied.add("Manage");
+  return denied;
+}
+
+function wildcard(text: string): Pattern {
+  return parsePattern(text, { hasWildcards: true, hasVariables: false });
+}

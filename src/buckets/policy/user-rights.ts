@@ -1,0 +1,88 @@
+/** What the policies of a user say about a request. The bucket's policy and public access are not considered here. Pure. */
+import { type Action, isOfObjects } from "./actions.ts";
+import { type Caller, coversResource, decidingStatement, type Question } from "./decide.ts";
+import type { Statement } from "./parse.ts";
+import { matchesAllBelow, mayMatchBelow } from "./pattern.ts";
+
+export interface AttachedPolicy {
+  /** Names the policy at the beginning of a sentence, as in `The policy "photos" of the group "staff"`. */
+  readonly title: string;
+  readonly statements: readonly Statement[];
+}
+
+export interface UserRights {
+  /** The policies of the user and its groups. One of them must allow a request. */
+  readonly granting: readonly AttachedPolicy[];
+  /** The policies of the service account and of the session, if they have any. Each of them must allow a request. */
+  readonly limiting: readonly AttachedPolicy[];
+}
+
+export interface Ruling {
+  readonly isAllowed: boolean;
+  /** The title of the policy that decided. */
+  readonly title: string;
+  /** Undefined: a limiting policy has no statement that allows the request. */
+  readonly statement?: Statement | undefined;
+}
+
+/**
+ * Undefined: the policies neither allow nor forbid the request, so the bucket may still grant it. `alsoAllowedBy`: another action
+ * whose Allow is enough, unless the action itself is denied.
+ */
+export function ruleOn({ granting, limiting }: UserRights, question: Question, alsoAllowedBy?: Action): Ruling | undefined {
+  const find = ({ statements }: AttachedPolicy): Statement | undefined =>
+    decidingStatement(statements, question) ??
+    (alsoAllowedBy && decidingStatement(statements, { ...question, action: alsoAllowedBy }));
+  let ruling: Ruling | undefined;
+  for (const policy of granting) {
+    const statement = find(policy);
+    if (statement?.effect === "Deny") return { isAllowed: false, title: policy.title, statement };
+    if (statement !== undefined) ruling ??= { isAllowed: true, title: policy.title, statement };
+  }
+  for (const policy of limiting) {
+    const statement = find(policy);
+    if (statement?.effect !== "Allow") return { isAllowed: false, title: policy.title, statement };
+  }
+  return ruling;
+}
+
+/** Whether a Deny of any of the policies applies. */
+export function isDenied({ granting, limiting }: UserRights, question: Question): boolean {
+  return [...granting, ...limiting].some(({ statements }) => decidingStatement(statements, question)?.effect === "Deny");
+}
+
+/** An action on a bucket, on one object, or, without a key, on all objects of the bucket. */
+export interface Grant {
+  readonly action: Action;
+  readonly bucket: string;
+  readonly key?: string | undefined;
+}
+
+/** Whether the policies allow all of this under every condition. Only such a right can be passed on without widening it. */
+export function holdsAlways({ granting, limiting }: UserRights, caller: Caller, grant: Grant): boolean {
+  const allows = ({ statements }: AttachedPolicy): boolean =>
+    statements.some((one) => one.effect === "Allow" && one.conditions.length === 0 && reachesAll(one, caller, grant));
+  const mayDeny = ({ statements }: AttachedPolicy): boolean =>
+    statements.some((one) => one.effect === "Deny" && mayReach(one, caller, grant));
+  return granting.some(allows) && limiting.every(allows) && ![...granting, ...limiting].some(mayDeny);
+}
+
+function reachesAll(statement: Statement, caller: Caller, grant: Grant): boolean {
+  return reaches(statement, caller, grant, true);
+}
+
+/** False only if the statement applies to nothing of the grant, whatever its conditions say. */
+export function mayReach(statement: Statement, caller: Caller, grant: Grant): boolean {
+  return reaches(statement, caller, grant, false);
+}
+
+function reaches(statement: Statement, caller: Caller, { action, bucket, key }: Grant, needsAll: boolean): boolean {
+  if (!statement.actions.has(action)) return false;
+  if (!isOfObjects(action)) return coversResource(statement, { caller, action, resource: bucket });
+  if (key !== undefined) return coversResource(statement, { caller, action, resource: `${bucket}/${key}` });
+  const { resources, isNotResource } = statement;
+  const namesAll = resources.some((pattern) => matchesAllBelow(pattern, `${bucket}/`, caller.name));
+  const mayNameSome = resources.some((pattern) => mayMatchBelow(pattern, `${bucket}/`));
+  if (isNotResource) return needsAll ? !mayNameSome : !namesAll;
+  return needsAll ? namesAll : mayNameSome;
+}
