@@ -7,6 +7,7 @@ import { codeOf } from "../../base/errors.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/client.ts";
+import { OPEN_USERS_AUTHOR } from "../../cluster/accounts.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import type { Runtime } from "../../ports.ts";
 import { BucketError } from "../bucket-error.ts";
@@ -57,6 +58,7 @@ export async function lapsedPolicies(client: Client, runtime: Ports): Promise<re
     const keys = all
       .filter(({ untilMs }) => untilMs === 0 || nowMs <= untilMs)
       .map(({ name, accessKey, policies }) => (isSecure ? { name, accessKey, policies } : { name: accessKey, accessKey }));
+    if (!isSecure) keys.push(OPEN_USERS_AUTHOR);
     return granting.flatMap(([bucket, { author }]) => {
       if (keys.some((key) => isAuthor(author, key, "policies" in key && key.policies === true))) return [];
       const name = author.name === author.accessKey ? [] : ["--name", author.name];

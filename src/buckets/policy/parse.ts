@@ -128,7 +128,7 @@ function parseJson(text: string): unknown {
 }
 
 /** Whether a decision needs the tags of the stored object. */
-export function needsExistingTags({ statements }: Policy): boolean {
+export function needsExistingTags({ statements }: Pick<Policy, "statements">): boolean {
   return statements.some(({ conditions }) => conditions.some(({ key }) => key.startsWith(EXISTING_TAG)));
 }
 

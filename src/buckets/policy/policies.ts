@@ -14,6 +14,7 @@ import { retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
+import { isUserAuthor, USERS_ACCOUNT } from "../../cluster/accounts.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -34,6 +35,8 @@ const PARSED_MAX = 2_000;
 export interface StoredPolicy extends Policy {
   readonly text: string;
   readonly author: Caller;
+  /** The ID of the user that stored the policy. The author is then the account with which gateways act for users. */
+  readonly userId: string | undefined;
   /** The policy's anonymous access applies only while the bucket's public grants have this ID. */
   readonly grantsId: string | undefined;
   readonly denies: readonly Statement[];
@@ -42,6 +45,15 @@ export interface StoredPolicy extends Policy {
   /** Whether a decision needs the tags of the stored object. */
   readonly needsTags: boolean;
   readonly stored: FileVersion;
+}
+
+/** A user that changes a policy. */
+interface ChangingUser {
+  readonly id: string;
+  /** How versions name the user. */
+  readonly by: string;
+  /** Throws if the user may not replace this policy. */
+  check(replaced: StoredPolicy | undefined): void;
 }
 
 /**
@@ -145,11 +157,15 @@ export class Policies {
       throw new QdfsError("CORRUPT", `this version of qdfs cannot enforce the policy of ${bucket}: ${error.message}`);
     }
     const { statements } = policy;
+    const { accessKey = "" } = stored.metadata;
+    // In a secure cluster, DataNodes let only the users' account name a user, so no other key can claim to be that account.
+    const userId = isUserAuthor(stored.by) ? stored.metadata.userId : undefined;
     const parsed: StoredPolicy = {
       ...policy,
       text,
       stored,
-      author: { name: stored.by, accessKey: stored.metadata.accessKey ?? "" },
+      author: { name: userId === undefined ? stored.by : USERS_ACCOUNT, accessKey },
+      userId,
       grantsId: stored.metadata.grantsId,
       denies: statements.filter(({ effect }) => effect === "Deny"),
       forKeys: statements.filter((statement) => !allowsAnonymous(statement)),
@@ -170,29 +186,32 @@ export class Policies {
    * Replaces all that `shownPolicy` shows, and resolves when all gateways know. `sent`: undefined removes the policy.
    * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it. QdfsError ACCESS_DENIED, WRONG_STATE
    */
-  async replace(bucket: string, sent: (Policy & { readonly text: string }) | undefined, author: Caller): Promise<void> {
+  async replace(bucket: string, sent: (Policy & { readonly text: string }) | undefined, author: Caller, user?: ChangingUser): Promise<void> {
     const all = sent?.statements ?? [];
     const statements = all.filter((statement) => !isPublicRead(bucket, statement));
     const publicRead = statements.length < all.length;
     const hasDeny = statements.some(({ effect }) => effect === "Deny") || undefined;
     const byPolicy = statements.some(allowsAnonymous);
     const text = sent && statements.length > 0 ? (publicRead ? formatPolicy({ ...sent, statements }) : sent.text) : undefined;
+    const changedBy = user?.by ?? author.accessKey;
     const newId = this.#runtime.random.hex(16);
     const { publicAccessBlock } = (await this.#buckets.readSettings(bucket)) ?? (await this.#buckets.require(bucket));
     if (publicAccessBlock?.blockPublicPolicy && all.some(isPublic))
       throw new BucketError("AccessDenied", "The public access block of the bucket forbids a public policy.");
     if (text !== undefined) await this.#client.requireFeature("bucketPolicies", "a bucket can have a policy");
     await retry({ limit: TRIES_MAX, on: lostRace }, async () => {
-      const before = (await this.#read(bucket))?.version;
+      const found = await this.#read(bucket);
+      const before = found?.version;
+      user?.check(found && this.#parse(bucket, found.bytes, found.version));
       // `hasDeny` makes older gateways refuse the bucket. Set it before a Deny is stored, and clear it only after the Deny is
       // gone.
       const prepared = (old: BucketSettings) => ({
         hasDeny: hasDeny ?? old.hasDeny,
         ...(byPolicy && withGrants(old, { byPolicy }, newId)),
       });
-      const { publicGrants } = await this.#buckets.change(bucket, prepared, author.accessKey);
-      const metadata = { accessKey: author.accessKey, ...(byPolicy && publicGrants && { grantsId: publicGrants.id }) };
-      const by = author.name;
+      const { publicGrants } = await this.#buckets.change(bucket, prepared, changedBy);
+      const metadata = { accessKey: author.accessKey, ...(user && { userId: user.id }), ...(byPolicy && publicGrants && { grantsId: publicGrants.id }) };
+      const by = user?.by ?? author.name;
       if (text !== undefined)
         await this.#client.put(policyName(`/${bucket}`), Buffer.from(text), { ...unchanged(before), metadata, by });
       else if (before !== undefined) await this.#client.remove(policyName(`/${bucket}`), { ifVersion: storedId(before), by });
@@ -200,7 +219,7 @@ export class Policies {
     await this.#buckets.change(
       bucket,
       (old) => ({ publicRead, hasDeny, ...withGrants(old, { byPolicy }, newId) }),
-      author.accessKey,
+      changedBy,
     );
     this.#known.forget(bucket);
     await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);

@@ -11,11 +11,14 @@ import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";
 import type { Client } from "../../client/client.ts";
+import { isUsersAccount } from "../../cluster/accounts.ts";
 import type { Cancel, Clock, Timers } from "../../ports.ts";
 import type { GatewayPort, SigningKey } from "../../wire/messages.ts";
 import type { Secret } from "../secrets.ts";
 
 export interface KnownKey extends Caller {
+  /** This field tells a key from a KnownUser, and keeps the compiler from accepting a user in the place of a key. */
+  readonly kind?: undefined;
   readonly secret: Secret;
   /** The name of the account that owns the key. Undefined in an open cluster. */
   readonly owner?: string;
@@ -47,7 +50,9 @@ const UNREACHABLE_MS = 10_000;
 export class AccessKeys {
   readonly #read: (timeoutMs: number) => Promise<Keys>;
   readonly #clock: Clock;
-  #keys: Keys;
+  #keys: Keys = new Map();
+  #owners: ReadonlySet<string | undefined> = new Set();
+  #usersAccount: KnownKey | undefined;
   #alias: KeyAlias | undefined;
   #untilMs = 0;
   #refreshing: Promise<void> | undefined;
@@ -56,7 +61,12 @@ export class AccessKeys {
   constructor(read: (timeoutMs: number) => Promise<Keys>, keys: Keys, clock: Clock) {
     this.#read = read;
     this.#clock = clock;
-    this.#keys = keys;
+    this.#adopt(keys);
+  }
+
+  /** The key with which the gateway acts for users. `get` does not find it, so that nobody can sign with it. */
+  get usersAccount(): KnownKey | undefined {
+    return this.#usersAccount;
   }
 
   get(accessKey: string): KnownKey | undefined {
@@ -77,7 +87,12 @@ export class AccessKeys {
 
   /** The accounts that have a key. */
   owners(): ReadonlySet<string | undefined> {
-    return new Set([...this.#keys.values()].map(({ owner }) => owner));
+    return this.#owners;
+  }
+
+  /** Whether `name` is a known access key, or the name of an account that has one. */
+  hasKeyNamed(name: string): boolean {
+    return this.get(name) !== undefined || this.#owners.has(name);
   }
 
   /** Reads the keys again if they are older than a second. */
@@ -102,10 +117,17 @@ export class AccessKeys {
     return () => cancel();
   }
 
+  #adopt(keys: Keys): void {
+    const all = [...keys.values()];
+    this.#usersAccount = all.find(({ name, accessKey }) => isUsersAccount(name, accessKey));
+    this.#keys = new Map([...keys].filter(([, key]) => key !== this.#usersAccount));
+    this.#owners = new Set(all.map(({ owner }) => owner));
+  }
+
   async #readAgain(): Promise<void> {
     let knownMs = UNREACHABLE_MS;
     try {
-      this.#keys = await this.#read(KNOWN_MS);
+      this.#adopt(await this.#read(KNOWN_MS));
       knownMs = KNOWN_MS;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;

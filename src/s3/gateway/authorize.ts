@@ -2,33 +2,54 @@
  * Decides whether a request may be carried out, and with whose rights. The DataNodes check those rights again, by role and
  * prefixes.
  *
- * 1. A session may do only what its policy allows, and a Deny of the bucket's policy stops everybody.
- * 2. A key that has the right itself uses its own.
+ * 1. A session or a service account may do only what its policy allows, and a Deny of any policy that applies stops the request.
+ * 2. A key that has the right itself uses its own. A user may do what its policies or those of its groups allow.
  * 3. What `qdfs bucket set --public read` or an ACL opens is read with the rights of the gateway.
  * 4. What the bucket's policy allows is done with the rights of its author, so it never grants more than they have.
+ *
+ * The gateway acts for all users with one account, which may do everything. So the DataNodes cannot refuse a user, and every
+ * decision about a user must end here, as a grant or as a refusal.
  */
-import { codeOf } from "../../base/errors.ts";
-import { type Action, POLICY_CHANGES } from "../../buckets/policy/actions.ts";
-import { decide, isPublic, type Question } from "../../buckets/policy/decide.ts";
+import { assert, codeOf } from "../../base/errors.ts";
+import type { Buckets } from "../../buckets/buckets.ts";
+import { type Action, isRead, POLICY_CHANGES } from "../../buckets/policy/actions.ts";
+import { decide, decidingStatement, isPublic, type Question } from "../../buckets/policy/decide.ts";
+import type { Statement } from "../../buckets/policy/parse.ts";
 import { type StoredPolicy, statementsInForce } from "../../buckets/policy/policies.ts";
+import { type Grant, isDenied, ruleOn } from "../../buckets/policy/user-rights.ts";
 import { aclsInForce, type BucketSettings } from "../../buckets/settings.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { S3Error } from "../s3-error.ts";
 import { hasExpired, type KnownKey } from "./access-keys.ts";
 import { isPublicObject } from "./canned-acl.ts";
-import { type ConditionContext, conditionValues } from "./condition-values.ts";
+import { type CallerContext, type ConditionContext, conditionValues } from "./condition-values.ts";
 import { versionIfAny } from "./find-version.ts";
 import { GUARDED_HEADERS, type OperationRequest, permissionFor, type RequiredPermission, requiredPermissions } from "./needs.ts";
 import type { ClusterAccess, Owners } from "./owners.ts";
+import { limitedUser, requireMayGrant } from "./no-widening.ts";
+import { userRightsOf } from "./sessions.ts";
 import { nameOf, type Target, targetOf } from "./target.ts";
+import type { KnownUser } from "./user-directory.ts";
 
 /** A key that may change the policy is always allowed these actions, or a policy could lock everybody out permanently. */
 const NEVER_DENIED: readonly Action[] = ["GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"];
 const LISTINGS: readonly Action[] = ["ListBucket", "ListBucketVersions", "ListBucketMultipartUploads"];
+const LISTING_KEYS: readonly string[] = ["s3:prefix", "s3:delimiter", "s3:max-keys"];
 
 const GATEWAY = "gateway";
 /** The identity whose permissions a request uses: an access key, or the gateway itself. */
 type Grantor = KnownKey | typeof GATEWAY;
+
+export interface Decision {
+  /** Undefined: the permission is refused. */
+  readonly grantor: Grantor | undefined;
+  /** What has decided, as the subject of a sentence. */
+  readonly title: string;
+  /** Undefined: the decision does not rest on one statement. */
+  readonly statement?: Statement | undefined;
+}
+
+const BUCKET_POLICY = "The policy of the bucket";
 
 export class Authorizer {
   readonly #owners: Owners;
@@ -58,11 +79,44 @@ export class Authorizer {
     for (const need of needs) grantors.push(await this.#grantorOf(need));
     const reachesAll = (one: Grantor | undefined) => one !== GATEWAY && one && needs.every((need) => hasRight(one, need));
     const chosen = grantors.includes(undefined) ? undefined : (grantors.find(reachesAll) ?? grantors[0]);
-    if (chosen !== undefined) return chosen === GATEWAY ? this.#owners.nobody : this.#owners.storeFor(chosen.accessKey);
-    const { signer } = this.#conditionContext;
-    if (signer === undefined) throw notSigned();
+    if (chosen !== undefined) return chosen === GATEWAY ? this.#owners.nobody : this.#owners.storeFor(chosen);
+    const caller = this.#conditionContext.signer?.caller;
+    if (caller === undefined) throw notSigned();
+    assert(caller.kind !== "user", "every permission of a user is either granted or refused");
     this.#isLeftToDataNodes = true;
-    return this.#owners.storeFor(signer.key.accessKey);
+    return this.#owners.storeFor(caller);
+  }
+
+  get context(): CallerContext {
+    return this.#conditionContext;
+  }
+
+  /** The buckets that the caller may see. A user without `ListAllMyBuckets` sees those that its policies name, as in MinIO. */
+  async visibleBuckets(): Promise<Awaited<ReturnType<Buckets["list"]>>> {
+    const { caller, session } = this.#conditionContext.signer ?? {};
+    const need = { action: "ListAllMyBuckets", bucket: "", key: "" } as const;
+    if (caller?.kind !== "user" || (await this.allows(need))) return await (await this.permit()).buckets.list();
+    const rights = userRightsOf(caller, session);
+    const account = this.#owners.usersAccount;
+    const isNamed = (bucket: string): boolean =>
+      (["ListBucket", "GetBucketLocation"] as const).some((action) => {
+        const question = this.#questionFor({ action, bucket, key: "" }, undefined);
+        // A user that may list only some prefixes sees the bucket, too.
+        const valuesOf = (name: string) => (LISTING_KEYS.includes(name) ? undefined : question.valuesOf(name));
+        return ruleOn(rights, { ...question, valuesOf })?.isAllowed;
+      });
+    const mayList = account !== undefined && rights.granting.length > 0 && !isDenied(rights, this.#questionFor(need, undefined));
+    const visible = mayList ? (await this.#owners.storeFor(account).buckets.list()).filter(({ name }) => isNamed(name)) : [];
+    if (visible.length === 0) await this.require(need);
+    return visible;
+  }
+
+  /** Checks that a user has the rights that a public ACL would open to everybody. @throws S3Error AccessDenied */
+  async requireMayPublish(grants: readonly Grant[]): Promise<void> {
+    const user = limitedUser(this.#conditionContext);
+    if (user === undefined) return;
+    requireMayGrant(this.#conditionContext, grants);
+    for (const { action, bucket, key = "" } of grants) await this.require({ action, bucket, key });
   }
 
   /** An authorizer for a sub-request of this request, such as one delete of a batch. */
@@ -72,7 +126,7 @@ export class Authorizer {
 
   /** Checks a permission that turns out to be required only while the request runs. @throws S3Error AccessDenied */
   async require(need: RequiredPermission): Promise<void> {
-    if ((await this.#grantorOf(need)) === undefined && !this.#isLeftToDataNodes) throw denied("The policy of the bucket", need);
+    if ((await this.#grantorOf(need)) === undefined && !this.#isLeftToDataNodes) throw denied(BUCKET_POLICY, need);
   }
 
   /** Whether the caller has this right. Use it for parts of an answer that are left out rather than refused. */
@@ -128,14 +182,49 @@ export class Authorizer {
       throw new S3Error("SlowDown", "The object has just been replaced. Please try again.");
   }
 
-  /** The identity that grants the permission, or undefined if none does. @throws S3Error AccessDenied: it is explicitly denied */
+  /**
+   * The identity that grants the permission. Undefined: none does, and the caller is not a user.
+   * @throws S3Error AccessDenied: it is explicitly denied, or the caller is a user and nothing allows it
+   */
   async #grantorOf(need: RequiredPermission): Promise<Grantor | undefined> {
+    const caller = this.#conditionContext.signer?.caller;
+    if (caller?.kind !== "user") return await this.#grantorForKey(caller, need);
+    const { grantor, title } = await this.decideForUser(caller, need);
+    if (grantor === undefined) throw denied(title, need);
+    return grantor;
+  }
+
+  /** Decides about one permission of `user`, which must be the caller of this authorizer. */
+  async decideForUser(user: KnownUser, need: RequiredPermission): Promise<Decision> {
+    const { action, bucket } = need;
+    const { signer, operation, nowMs } = this.#conditionContext;
+    const account = this.#owners.usersAccount;
+    if (account === undefined || !hasRight(account, need) || hasExpired(account, nowMs))
+      return { grantor: undefined, title: "The account with which gateways act for users" };
+    const isChange = changesPolicy(action);
+    // A policy stored by a temporary session would outlive that session.
+    if (isChange && signer?.session !== undefined) return { grantor: undefined, title: "A temporary session" };
+    const policy = bucket === "" ? undefined : await this.#policyOf(bucket);
+    const needsTags = need.key !== "" && (policy?.needsTags || user.needsTags || signer?.session?.needsTags);
+    const question = this.#questionFor(need, needsTags ? await this.#loadVersionOnce(need) : undefined);
+
+    const comesWithObject = action === "PutObjectTagging" && operation.action === "PutObject";
+    const ruling = ruleOn(userRightsOf(user, signer?.session), question, comesWithObject ? "PutObject" : undefined);
+    if (ruling?.isAllowed === false) return { ...ruling, grantor: undefined };
+    const deny = policy && decidingStatement(policy.denies, question);
+    if (deny !== undefined) return { grantor: undefined, title: BUCKET_POLICY, statement: deny };
+    const granted = ruling ?? (bucket === "" || isChange ? undefined : await this.#grantOfBucket(need, question, policy));
+    if (granted === undefined) return { grantor: undefined, title: `The default for the user ${user.name}, which is to deny,` };
+    // The request runs as the users' account even if the bucket grants it, so that versions and the audit log name the user.
+    return { grantor: account, title: granted.title, statement: granted.statement };
+  }
+
+  /** `key`: undefined for a request that is not signed. */
+  async #grantorForKey(key: KnownKey | undefined, need: RequiredPermission): Promise<Grantor | undefined> {
     const { action, bucket } = need;
     const { signer } = this.#conditionContext;
-    const { nobody } = this.#owners;
-    const key = signer?.key;
     const own = key !== undefined && hasRight(key, need) ? key : undefined;
-    if (POLICY_CHANGES.some((change) => change === action)) this.requirePolicyRight(bucket);
+    if (changesPolicy(action)) this.#requirePolicyRight(key, bucket);
     const isSpared = own !== undefined && key?.rights?.policies !== false && NEVER_DENIED.includes(action);
     const policy = bucket === "" || isSpared ? undefined : await this.#policyOf(bucket);
     if (own !== undefined && policy === undefined && signer?.session?.policy === undefined) return own;
@@ -143,36 +232,52 @@ export class Authorizer {
     const session = signer?.session?.policy;
     const version =
       need.key !== "" && (policy?.needsTags || signer?.session?.needsTags) ? await this.#loadVersionOnce(need) : undefined;
-    const question: Question = {
-      caller: key,
-      action,
-      resource: need.key === "" ? bucket : `${bucket}/${need.key}`,
-      valuesOf: (name) => conditionValues(name, this.#conditionContext, need, version),
-    };
+    const question = this.#questionFor(need, version);
     if (session !== undefined && decide(session.statements, question) !== "Allow")
       throw denied("The policy of the session", need);
-    if (policy !== undefined && decide(policy.denies, question) === "Deny") throw denied("The policy of the bucket", need);
+    if (policy !== undefined && decide(policy.denies, question) === "Deny") throw denied(BUCKET_POLICY, need);
     if (own !== undefined || bucket === "") return own;
     if (key !== undefined && hasExpired(key, this.#conditionContext.nowMs)) return undefined;
+    return (await this.#grantOfBucket(need, question, policy))?.grantor;
+  }
 
-    const settings = await nobody.buckets.settings(bucket);
-    const isRestricted = key === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;
-    if (settings !== undefined && (await this.#isOpen(need, settings, isRestricted))) return GATEWAY;
+  #questionFor(need: RequiredPermission, version: FileVersion | undefined): Question {
+    return {
+      caller: this.#conditionContext.signer?.caller,
+      action: need.action,
+      resource: need.key === "" ? need.bucket : `${need.bucket}/${need.key}`,
+      valuesOf: (name) => conditionValues(name, this.#conditionContext, need, version),
+    };
+  }
+
+  /** What public access or an Allow of the bucket's policy grants. Undefined: neither grants the permission. */
+  async #grantOfBucket(need: RequiredPermission, question: Question, policy?: StoredPolicy): Promise<Decision | undefined> {
+    const settings = await this.#owners.nobody.buckets.settings(need.bucket);
+    const isRestricted = question.caller === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;
+    if (settings !== undefined && (await this.#isOpen(need, settings, isRestricted)))
+      return { grantor: GATEWAY, title: "The public access of the bucket or the object" };
     const author = policy && this.#owners.authorOf(policy);
     if (policy === undefined || author === undefined || !hasRight(author, need)) return undefined;
     const statements = statementsInForce(policy, settings, true);
     if (isRestricted && statements.some(isPublic)) return undefined;
-    return decide(statements, question) === "Allow" ? author : undefined;
+    const statement = decidingStatement(statements, question);
+    return statement?.effect === "Allow" ? { grantor: author, title: BUCKET_POLICY, statement } : undefined;
   }
 
-  /** @throws S3Error AccessDenied */
-  requirePolicyRight(bucket: string): void {
-    const { signer } = this.#conditionContext;
-    if (signer === undefined) throw notSigned();
+  /** Checks that the caller may remove the policy of a bucket. @throws S3Error AccessDenied */
+  async requirePolicyRight(bucket: string): Promise<void> {
+    const caller = this.#conditionContext.signer?.caller;
+    if (caller?.kind === "user") await this.require({ action: "DeleteBucketPolicy", bucket, key: "" });
+    else this.#requirePolicyRight(caller, bucket);
+  }
+
+  #requirePolicyRight(key: KnownKey | undefined, bucket: string): void {
+    if (key === undefined) throw notSigned();
     // A policy stored by a temporary session would outlive that session.
-    if (signer.session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot change who has access.");
-    const { rights, name } = signer.key;
-    if (rights === undefined || (rights.policies && hasRight(signer.key, { action: "PutBucketPolicy", bucket }))) return;
+    if (this.#conditionContext.signer?.session !== undefined)
+      throw new S3Error("AccessDenied", "Temporary credentials cannot change who has access.");
+    const { rights, name } = key;
+    if (rights === undefined || (rights.policies && hasRight(key, { action: "PutBucketPolicy", bucket }))) return;
     const how = "An administrator makes a key that may: qdfs key create --role writer --policies";
     throw new S3Error("AccessDenied", `${name} may not change the policy of this bucket. ${how}`);
   }
@@ -183,7 +288,7 @@ export class Authorizer {
       return await this.#owners.nobody.policies.of(bucket);
     } catch (error) {
       if (codeOf(error) !== "ACCESS_DENIED") throw error;
-      const name = this.#conditionContext.signer?.key.name;
+      const name = this.#conditionContext.signer?.caller.name;
       throw name === undefined
         ? notSigned()
         : new S3Error("AccessDenied", `${name} has no access to ${JSON.stringify(`/${bucket}`)}`);
@@ -216,7 +321,11 @@ function authorizedVersionKey(target: Target): string {
 function hasRight({ rights }: KnownKey, { action, bucket }: Pick<RequiredPermission, "action" | "bucket">): boolean {
   if (rights === undefined || bucket === "") return true;
   const covers = rights.prefixes.includes("/") || rights.prefixes.includes(`/${bucket}`);
-  return covers && (rights.role === "writer" || action.startsWith("Get") || action.startsWith("List"));
+  return covers && (rights.role === "writer" || isRead(action));
+}
+
+function changesPolicy(action: Action): boolean {
+  return POLICY_CHANGES.some((change) => change === action);
 }
 
 function denied(policy: string, { action }: RequiredPermission): S3Error {

@@ -1,14 +1,16 @@
 /** Shows and changes who has access to a bucket: its policy, its public access block and its ownership controls. */
 import { isUtf8 } from "node:buffer";
 import { assert } from "../../base/errors.ts";
-import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, parsePolicy } from "../../buckets/policy/parse.ts";
-import { shownPolicy } from "../../buckets/policy/policies.ts";
+import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
+import { type StoredPolicy, shownPolicy } from "../../buckets/policy/policies.ts";
 import { type BucketSettings, OWNERSHIPS } from "../../buckets/settings.ts";
 import { gathered } from "../piece-reader.ts";
 import { S3Error } from "../s3-error.ts";
+import { noSuchKey } from "../secrets.ts";
 import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
+import { grantsOf, limitedUser, requireMayGrant, requireMayRemove } from "./no-widening.ts";
 
 /** @throws S3Error NoSuchBucketPolicy */
 async function policyInForce({ buckets, policies, owners, request: { bucket } }: Call) {
@@ -26,24 +28,51 @@ export async function getPolicyStatus(call: Call): Promise<S3Response> {
   return { body: xml("PolicyStatus", { IsPublic: (await policyInForce(call)).isPublic }) };
 }
 
-export async function putBucketPolicy({ policies, owners, signer, request: { bucket }, payload }: Call): Promise<S3Response> {
-  assert(signer !== undefined, "only a key may change a policy");
+export async function putBucketPolicy(call: Call): Promise<S3Response> {
+  const { owners, callers, authorizer, payload } = call;
+  const { bucket } = call.request;
   const bytes = await gathered(payload().body, POLICY_BYTES_MAX);
   if (!isUtf8(bytes)) throw new S3Error("MalformedPolicy", "The policy is not UTF-8.");
   const text = new TextDecoder().decode(bytes);
   const policy = parsePolicy(text, bucket);
   // A mistyped name in a Deny would deny nothing.
   const principals = policy.statements.flatMap((statement) => [...statement.principals]);
-  const unknown = principals.find((name) => name !== EVERYBODY && name !== EVERY_KEY && !owners.hasKeyNamed(name));
-  if (unknown !== undefined) throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}.`);
-  await policies.replace(bucket, { ...policy, text }, signer.key.aliasOf ?? signer.key);
+  const others = principals.filter((name) => name !== EVERYBODY && name !== EVERY_KEY && !owners.hasKeyNamed(name));
+  const users = others.length === 0 ? undefined : (await callers.users()).users.users;
+  const unknown = others.find((name) => !users?.has(name));
+  if (unknown !== undefined)
+    throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}, and no user of that name.`);
+  requireMayGrant(authorizer.context, grantsOf(bucket, policy));
+  return await replacePolicy(call, { ...policy, text });
+}
+
+export function deleteBucketPolicy(call: Call): Promise<S3Response> {
+  return replacePolicy(call, undefined);
+}
+
+async function replacePolicy(call: Call, policy: (Policy & { readonly text: string }) | undefined): Promise<S3Response> {
+  const { policies, owners, signer, authorizer, request, by } = call;
+  assert(signer !== undefined, "only a signed request may change a policy");
+  const { caller } = signer;
+  if (caller.kind !== "user") await policies.replace(request.bucket, policy, caller.aliasOf ?? caller);
+  else if (owners.usersAccount === undefined) throw noSuchKey(caller.name);
+  else {
+    const check = (replaced: StoredPolicy | undefined) => requireMayRemove(authorizer.context, replaced);
+    await policies.replace(request.bucket, policy, owners.usersAccount, { id: caller.user.id, by, check });
+  }
   return { status: 204 };
 }
 
-export async function deleteBucketPolicy({ policies, signer, request }: Call): Promise<S3Response> {
-  assert(signer !== undefined, "only a key may change a policy");
-  await policies.replace(request.bucket, undefined, signer.key);
-  return { status: 204 };
+/**
+ * The public access block and the ownership can keep ACLs and a public policy from applying. So a user that changes them must
+ * have the rights that it may thereby open. @throws S3Error AccessDenied
+ */
+async function requireMayUnblock({ authorizer, policies, request: { bucket } }: Call): Promise<void> {
+  if (limitedUser(authorizer.context) === undefined) return;
+  const policy = await policies.of(bucket);
+  const byAcls = (["GetObject", "GetObjectVersion", "ListBucket"] as const).map((action) => ({ action, bucket }));
+  requireMayGrant(authorizer.context, [...byAcls, ...grantsOf(bucket, policy)]);
+  requireMayRemove(authorizer.context, policy);
 }
 
 export async function getPublicAccessBlock({ buckets, request }: Call): Promise<S3Response> {
@@ -58,7 +87,9 @@ export async function getPublicAccessBlock({ buckets, request }: Call): Promise<
   return { body: xml("PublicAccessBlockConfiguration", elements) };
 }
 
-export async function putPublicAccessBlock({ buckets, request, by, document }: Call): Promise<S3Response> {
+export async function putPublicAccessBlock(call: Call): Promise<S3Response> {
+  const { buckets, request, by, document } = call;
+  await requireMayUnblock(call);
   const sent = await document();
   const is = (name: string): boolean => isTrue(name, sent.textOf(name));
   const publicAccessBlock = {
@@ -71,7 +102,9 @@ export async function putPublicAccessBlock({ buckets, request, by, document }: C
   return {};
 }
 
-export async function deletePublicAccessBlock({ buckets, request, by }: Call): Promise<S3Response> {
+export async function deletePublicAccessBlock(call: Call): Promise<S3Response> {
+  const { buckets, request, by } = call;
+  await requireMayUnblock(call);
   await buckets.changeEverywhere(request.bucket, () => ({ publicAccessBlock: undefined }), by);
   return { status: 204 };
 }
@@ -82,9 +115,11 @@ export async function getOwnership({ buckets, request }: Call): Promise<S3Respon
   return { body: xml("OwnershipControls", { Rule: { ObjectOwnership: ownership } }) };
 }
 
-export async function putOwnership({ buckets, request, by, document }: Call): Promise<S3Response> {
+export async function putOwnership(call: Call): Promise<S3Response> {
+  const { buckets, request, by, document } = call;
   const ownership = oneOf("ObjectOwnership", (await document()).first("Rule")?.textOf("ObjectOwnership"), OWNERSHIPS);
   if (ownership === undefined) throw new S3Error("MalformedXML", "Ownership controls need a Rule with an ObjectOwnership.");
+  if (ownership !== "BucketOwnerEnforced") await requireMayUnblock(call);
   const changed = ({ publicGrants }: BucketSettings) => {
     if (ownership !== "BucketOwnerEnforced" || !publicGrants?.isListed) return { ownership };
     throw new S3Error("InvalidBucketAclWithObjectOwnership", "A bucket with a public ACL cannot turn ACLs off.");
@@ -93,7 +128,9 @@ export async function putOwnership({ buckets, request, by, document }: Call): Pr
   return {};
 }
 
-export async function deleteOwnership({ buckets, request, by }: Call): Promise<S3Response> {
+export async function deleteOwnership(call: Call): Promise<S3Response> {
+  const { buckets, request, by } = call;
+  await requireMayUnblock(call);
   await buckets.changeEverywhere(request.bucket, () => ({ ownership: undefined }), by);
   return { status: 204 };
 }

@@ -10,6 +10,7 @@ import { xml } from "../xml.ts";
 import type { Call, Handler, S3Response } from "./call.ts";
 import { isPublicAcl } from "./canned-acl.ts";
 import { limitIn, nameInToken, tokenOf } from "./listing.ts";
+import { requireMayGrant, requireMayRemove } from "./no-widening.ts";
 import { bucketTagsIn } from "./tags.ts";
 import { header } from "./target.ts";
 
@@ -24,6 +25,7 @@ export async function createBucket(call: Call): Promise<S3Response> {
   const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));
   const tags = (await call.document(new XmlNode(""))).first("Tags");
   if (tags?.first("Tag") !== undefined) await call.authorizer.require({ action: "TagResource", bucket, key: "" });
+  if (isListed) requireMayGrant(call.authorizer.context, [{ action: "ListBucket", bucket }]);
   const publicGrants = isListed ? { id: call.random.hex(16), isListed } : undefined;
   await buckets.create(bucket, by, hasLock, { ownership, publicGrants, tags: tags && bucketTagsIn(tags) });
   return { headers: { location: `/${bucket}` } };
@@ -42,18 +44,21 @@ export async function getLocation(call: Call): Promise<S3Response> {
 
 export async function deleteBucket({ buckets, policies, authorizer, request: { bucket }, by }: Call): Promise<S3Response> {
   // Deleting a bucket also deletes its policy, which requires the permission to change policies.
-  if ((await policies.of(bucket)) !== undefined) authorizer.requirePolicyRight(bucket);
+  const policy = await policies.of(bucket);
+  if (policy !== undefined) await authorizer.requirePolicyRight(bucket);
+  requireMayRemove(authorizer.context, policy);
   await buckets.remove(bucket, by);
   return { status: 204 };
 }
 
 export async function listBuckets(call: Call): Promise<S3Response> {
+  const visible = await call.authorizer.visibleBuckets();
   const { query } = call.request;
   const prefix = query.get("prefix");
   const limit = query.has("max-buckets") ? limitIn(call, "max-buckets", BUCKETS_LISTED_MAX) : Number.POSITIVE_INFINITY;
   if (limit === 0) throw invalidValue("max-buckets", "0");
   const after = nameInToken(call) ?? "";
-  const all = (query.get("bucket-region") ?? call.region) === call.region ? await call.buckets.list() : [];
+  const all = (query.get("bucket-region") ?? call.region) === call.region ? visible : [];
   const found = all
     .filter(({ name }) => name.startsWith(prefix ?? "") && compareUtf8(name, after) > 0)
     .sort((a, b) => compareUtf8(a.name, b.name));

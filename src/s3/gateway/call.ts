@@ -10,6 +10,7 @@ import type { S3Request } from "../request.ts";
 import { invalidValue } from "../s3-error.ts";
 import { isTrue } from "../values.ts";
 import type { Authorizer } from "./authorize.ts";
+import type { Callers } from "./callers.ts";
 import type { Listeners } from "./listeners.ts";
 import type { ClusterAccess, Owners } from "./owners.ts";
 import type { Signer } from "./sessions.ts";
@@ -28,9 +29,10 @@ export interface Call extends ClusterAccess {
   currentAuthorizer(): Promise<Authorizer>;
   readonly listeners: Listeners;
   readonly owners: Owners;
+  readonly callers: Callers;
   readonly runtime: Pick<Runtime, "clock" | "timers">;
   readonly random: Random;
-  /** The access key that signed the request, or that began its session. */
+  /** The access key that signed the request, or that began its session. For a user, it is `user:NAME`. */
   readonly by: string;
   readonly nowMs: number;
   /** The gateway's address as the client sees it: `http://HOST[:PORT]`. */

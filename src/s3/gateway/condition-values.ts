@@ -10,7 +10,7 @@ import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { LOCK } from "../../cluster/locks.ts";
 import { TAGGING, type Tags, tagsIn, tagsOf } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
-import type { S3Request } from "../request.ts";
+import { parseRequest, type S3Request } from "../request.ts";
 import { parseTime } from "../values.ts";
 import { cannedAclIn } from "./canned-acl.ts";
 import { inheritsTags, type OperationRequest, type RequiredPermission, usedHeader, usedParameter } from "./needs.ts";
@@ -24,14 +24,30 @@ export interface Arrival extends Origin {
   readonly httpHeaders: S3Request["headers"];
 }
 
-export interface ConditionContext extends Arrival, OperationRequest {
+/** Who asks, from where and when. */
+export interface CallerContext extends Arrival {
   /** Undefined: the request is not signed. */
   readonly signer: Signer | undefined;
   readonly nowMs: number;
+}
+
+export interface ConditionContext extends CallerContext, OperationRequest {
   /** The body of a request that sets tags, a lock or an ACL. */
   readonly document: XmlNode | undefined;
   /** The tags that a copy inherits, encoded as in `x-amz-tagging`. Undefined until the source has been read. */
   readonly inheritedTags?: string;
+}
+
+/**
+ * The context for a decision without an S3 request. It stands for the plainest request that needs this permission. For a listing,
+ * `prefix` is the value of `s3:prefix`.
+ */
+export function contextFor(caller: CallerContext, need: RequiredPermission, prefix = ""): ConditionContext {
+  const { action, bucket, key, versionId } = need;
+  const query = new Map(Object.entries({ prefix, ...(versionId !== undefined && { versionId }) }));
+  const request = { ...parseRequest("GET", "/", []), bucket, key, query };
+  const operation = { name: action, action, query: new Set(query.keys()), headers: new Set<string>() };
+  return { ...caller, request, operation, document: undefined };
 }
 
 type Reader = (circumstances: ConditionContext, need: RequiredPermission) => string | readonly string[] | undefined;
@@ -53,19 +69,19 @@ const parameter =
 const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "aws:currenttime": ({ nowMs }) => new Date(nowMs).toISOString(),
   "aws:epochtime": ({ nowMs }) => String(Math.floor(nowMs / 1_000)),
-  "aws:principalarn": ({ signer }) => signer && userArn(signer.key.name),
+  "aws:principalarn": ({ signer }) => signer && userArn(signer.caller.name),
   "aws:principalisawsservice": ({ signer }) => signer && "false",
   "aws:principaltype": ({ signer }) => (signer === undefined ? "Anonymous" : signer.session ? "AssumedRole" : "User"),
   "aws:referer": ({ httpHeaders }) => httpHeaders.get("referer"),
   "aws:securetransport": ({ isSecure }) => String(isSecure),
   "aws:sourceip": ({ address }) => address,
   "aws:useragent": ({ httpHeaders }) => httpHeaders.get("user-agent"),
-  "aws:userid": ({ signer }) => signer?.key.name,
-  "aws:username": ({ signer }) => signer?.key.name,
+  "aws:userid": ({ signer }) => signer?.caller.name,
+  "aws:username": ({ signer }) => signer?.caller.name,
   "s3:authtype": ({ signer }) => signer?.authType,
   // A URL or form of version 2 does not say when it was signed, so it counts as older than any limit.
   "s3:signatureage": ({ signer, nowMs }) =>
-    signer === undefined || signer.authType === "REST-HEADER" ? undefined : String(Math.max(0, nowMs - (signer.signedAtMs ?? 0))),
+    signer?.authType === undefined || signer.authType === "REST-HEADER" ? undefined : String(Math.max(0, nowMs - (signer.signedAtMs ?? 0))),
   "s3:signatureversion": ({ signer }) => signer?.algorithm,
   "s3:tlsversion": ({ tlsVersion }) => tlsVersion,
   "s3:x-amz-content-sha256": ({ request }) => request.headers.get("x-amz-content-sha256"),

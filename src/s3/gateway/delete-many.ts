@@ -26,6 +26,8 @@ export async function deleteObjects(call: Call): Promise<S3Response> {
   // Each object is authorized separately. Without a bucket policy, no anonymous delete can be allowed.
   const hasPolicy = (await call.owners.nobody.policies.of(request.bucket)) !== undefined;
   if (signer === undefined && !hasPolicy) throw notSigned();
+  if (signer?.caller.kind === "user" && signer.caller.policies.granting.length === 0 && !hasPolicy)
+    await call.authorizer.require({ action: "DeleteObject", bucket: request.bucket, key: "" });
   if (!hasPolicy) await buckets.require(request.bucket);
   const sent = await call.document();
   const objects = sent.all("Object");

@@ -5,6 +5,7 @@ import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
+import { userAuthor } from "../../cluster/accounts.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Algorithm } from "../checksums.ts";
 import { readXml, type XmlNode } from "../parse-xml.ts";
@@ -12,8 +13,7 @@ import { payloadOf } from "../payload.ts";
 import { gathered } from "../piece-reader.ts";
 import { formAnswer, parsePostForm } from "../post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../request.ts";
-import { asS3Error, errorXml, type S3Error } from "../s3-error.ts";
-import { noSuchKey, type Secrets, type Signed } from "../secrets.ts";
+import { asS3Error, errorXml, S3Error } from "../s3-error.ts";
 import { verifySignature } from "../signature.ts";
 import { currentTraceparent } from "../tracing.ts";
 import { stsXml } from "../xml.ts";
@@ -22,6 +22,7 @@ import type { AccessKeys } from "./access-keys.ts";
 import { NO_DOCUMENT } from "./acl.ts";
 import { Authorizer, notSigned } from "./authorize.ts";
 import type { Call, S3Response } from "./call.ts";
+import { Callers } from "./callers.ts";
 import type { Arrival } from "./condition-values.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
@@ -29,7 +30,9 @@ import { type ListenerNews, Listeners } from "./listeners.ts";
 import { operationOf } from "./operations.ts";
 import { type ClusterAccess, Owners } from "./owners.ts";
 import { isPageRead, servePage } from "./pages.ts";
-import { Sessions, type Signer, stsResult } from "./sessions.ts";
+import { USER_RECHECK_MS } from "./known-users.ts";
+import { mayAssumeRole } from "./managing.ts";
+import { type Signer, stsResult } from "./sessions.ts";
 import type { Siblings } from "./siblings.ts";
 import { type Origin, originOf } from "./source.ts";
 
@@ -79,16 +82,16 @@ const FAULT_STATUS = 500;
 const NOT_IMPLEMENTED = 501;
 
 export class Gateway {
+  readonly callers: Callers;
   readonly #parts: GatewayParts;
   readonly #owners: Owners;
-  readonly #sessions: Sessions;
   readonly #listeners: Listeners;
   readonly #limit = new LineLimit(10, 1_000);
 
   constructor(parts: GatewayParts) {
     this.#parts = parts;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
-    this.#sessions = new Sessions(parts.keys);
+    this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
   }
 
@@ -115,7 +118,7 @@ export class Gateway {
       // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
-      answer = await (isSts ? this.#answerSts(request, body, requestId) : this.#carryOut(request, body, peer)).catch(refuse);
+      answer = await (isSts ? this.#answerSts(request, body, peer, requestId) : this.#carryOut(request, body, peer)).catch(refuse);
       // The client's next request may reach another gateway, which must not answer it from its cache.
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
     } catch (error) {
@@ -151,24 +154,23 @@ export class Gateway {
   }
 
   async #carryOut(request: S3Request, source: AsyncIterable<Uint8Array>, peer: Omit<Origin, "isSecure">): Promise<S3Response> {
-    const { runtime, keys, region, requiredRegion, webhooks, isSecure = false, isTrustedProxy = () => false } = this.#parts;
+    const { runtime, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
+    const { callers } = this;
     const owners = this.#owners;
     if (request.method === "OPTIONS") return await preflight(owners.nobody.buckets, request, this.#parts.corsOrigins);
     const nowMs = runtime.clock.wallMs();
-    await keys.refresh();
-    const secrets = this.#secrets(nowMs);
-    const signed = verifySignature(request, secrets, nowMs, requiredRegion);
-    const arrival = { ...originOf(request, { ...peer, isSecure }, isTrustedProxy), httpHeaders: request.headers };
+    const { signed, signer } = await callers.authenticate(nowMs, (secrets) => verifySignature(request, secrets, nowMs, requiredRegion));
+    const arrival = this.arrivalOf(request, peer);
     const identifyAgain = async (): Promise<Identified> => {
-      await keys.refresh();
-      const laterMs = runtime.clock.wallMs();
-      return { nowMs: laterMs, signer: this.#signerOf(signed, laterMs) };
+      const again = await callers.signerOf(signed, USER_RECHECK_MS);
+      return { nowMs: runtime.clock.wallMs(), signer: again };
     };
     const common = {
       nowMs,
       region,
       webhooks,
       owners,
+      callers,
       listeners: this.#listeners,
       identifyAgain,
       runtime,
@@ -176,7 +178,6 @@ export class Gateway {
       origin: endpointOf(request, isSecure),
     };
     if (signed !== undefined || !isForm(request)) {
-      const signer = this.#signerOf(signed, nowMs);
       const whole = withHeadersOfUrl(request);
       const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
       const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, arrival);
@@ -184,35 +185,30 @@ export class Gateway {
       const settings = await owners.nobody.buckets.settings(request.bucket).catch(asUnsigned);
       return await servePage(whole, settings ?? {}, common.origin, run);
     }
-    const form = await parsePostForm(request, source, secrets, nowMs, requiredRegion);
-    const put = { signer: this.#signerOf(form.signed, nowMs), request: form.request, payload: () => form.payload, isForm: true };
+    const form = await parsePostForm(request, source, await callers.secrets(nowMs), nowMs, requiredRegion);
+    const put = { signer: await callers.signerOf(form.signed), request: form.request, payload: () => form.payload, isForm: true };
     const { headers } = await carryOut({ ...common, ...put }, arrival);
     const { status, location, body } = formAnswer(form, headers?.etag ?? "", common.origin);
     return { status, headers: { ...headers, location }, body };
   }
 
-  #secrets(nowMs: number): Secrets {
-    return (accessKey, token) => this.#sessions.identify(accessKey, token, nowMs)?.secret;
-  }
-
-  #signerOf(signed: Signed | undefined, nowMs: number): Signer | undefined {
-    if (signed === undefined) return undefined;
-    const { accessKey, token, algorithm, authType, signedAtMs } = signed;
-    const identity = this.#sessions.identify(accessKey, token, nowMs);
-    if (identity === undefined) throw noSuchKey(accessKey);
-    return { ...identity, algorithm, authType, signedAtMs };
+  /** Where a request comes from, as policy conditions see it. */
+  arrivalOf(request: S3Request, peer: Omit<Origin, "isSecure">): Arrival {
+    const { isSecure = false, isTrustedProxy = () => false } = this.#parts;
+    return { ...originOf(request, { ...peer, isSecure }, isTrustedProxy), httpHeaders: request.headers };
   }
 
   /** Handles an STS request. As in MinIO, STS shares the S3 endpoint, but its errors have their own XML format. */
-  async #answerSts(request: S3Request, source: AsyncIterable<Uint8Array>, RequestId: string): Promise<S3Response> {
-    const { runtime, keys, requiredRegion } = this.#parts;
+  async #answerSts(request: S3Request, source: AsyncIterable<Uint8Array>, peer: Omit<Origin, "isSecure">, RequestId: string): Promise<S3Response> {
+    const { runtime, requiredRegion } = this.#parts;
     const nowMs = runtime.clock.wallMs();
     try {
-      await keys.refresh();
       const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
-      const signer = this.#signerOf(verifySignature(request, this.#secrets(nowMs), nowMs, requiredRegion, body), nowMs);
+      const { signer } = await this.callers.authenticate(nowMs, (secrets) => verifySignature(request, secrets, nowMs, requiredRegion, body));
       if (signer === undefined) throw notSigned();
       const asked = new Map([...request.query, ...new URLSearchParams(body)]);
+      if (asked.get("Action") === "AssumeRole" && !mayAssumeRole({ ...this.arrivalOf(request, peer), signer, nowMs }))
+        throw new S3Error("AccessDenied", `A policy of ${signer.caller.name} denies sts:AssumeRole.`);
       const { action, result } = stsResult(signer, asked, nowMs, runtime.random);
       return { body: stsXml(`${action}Response`, { [`${action}Result`]: result, ResponseMetadata: { RequestId } }) };
     } catch (thrown) {
@@ -254,6 +250,15 @@ type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthoriz
 /** Operations whose body is parsed before authorization, because policy conditions can refer to its content. */
 const JUDGED_BY_BODY = ["PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl", "PutBucketAcl"];
 
+/** Operations whose handlers ask the authorizer about each object or bucket separately. */
+const AUTHORIZED_BY_HANDLER = ["DeleteObjects", "ListBuckets"];
+
+/** How versions name the caller. */
+function authorOf(signer: Signer | undefined): string {
+  if (signer === undefined) return "anybody";
+  return signer.caller.kind === "user" ? userAuthor(signer.caller.name) : signer.caller.accessKey;
+}
+
 /** Carries out a request whose signer is known: finds its operation, has it authorized, and calls its handler. */
 async function carryOut(received: Received, arrival: Arrival): Promise<S3Response> {
   const { request, signer, nowMs, owners } = received;
@@ -271,9 +276,9 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   };
   const judged = JUDGED_BY_BODY.includes(name) ? await document(name.endsWith("Acl") ? NO_DOCUMENT : undefined) : undefined;
   const authorizer = new Authorizer(owners, { ...arrival, request, operation, signer, nowMs, document: judged });
-  // DeleteObjects authorizes each of its objects separately, in its handler.
-  const own = (): ClusterAccess => (signer === undefined ? owners.nobody : owners.storeFor(signer.key.accessKey));
-  const store = name === "DeleteObjects" ? own() : await authorizer.permit();
+  const caller = signer?.caller;
+  const own = (): ClusterAccess => (caller === undefined || caller.kind === "user" ? owners.nobody : owners.storeFor(caller));
+  const store = AUTHORIZED_BY_HANDLER.includes(name) ? own() : await authorizer.permit();
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
   const currentAuthorizer = async () =>
     new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });
@@ -283,7 +288,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
     authorizer,
     currentAuthorizer,
     document,
-    by: signer?.key.accessKey ?? "anybody",
+    by: authorOf(signer),
   });
   const visible = await authorizer.visibleHeaders(answer.headers);
   const encryption = showsEncryption || headers.has(ENCRYPTION) ? encryptionHeaders(store) : undefined;

@@ -9,6 +9,7 @@ import { asS3Error, invalidValue, refused, S3Error } from "../s3-error.ts";
 import { eventNameOf, type ObjectChange, recordOf, storedVersionOf } from "../webhooks/notification.ts";
 import { EVENTS, isAboutEvent, isAboutKey } from "../webhooks/rules.ts";
 import type { Call, S3Response } from "./call.ts";
+import { USER_RECHECK_MS } from "./known-users.ts";
 import type { Listener, Read } from "./listeners.ts";
 import { permissionFor } from "./needs.ts";
 
@@ -88,8 +89,12 @@ async function* lines(
 ): AsyncGenerator<Uint8Array, undefined> {
   try {
     yield Buffer.from(keepAlive.text);
-    for await (const happened of listener.merged(changes, keepAlive.afterMs)) {
+    // The stream of a user must end before its removal is answered, so its rights are also checked between the pings.
+    const checksPerPing = call.signer?.caller.kind === "user" ? Math.ceil(keepAlive.afterMs / USER_RECHECK_MS) : 1;
+    let checks = 0;
+    for await (const happened of listener.merged(changes, keepAlive.afterMs / checksPerPing)) {
       await requireRights(call);
+      if (happened === undefined && ++checks % checksPerPing !== 0) continue;
       if (happened === undefined) await call.buckets.require(call.request.bucket);
       const line = happened === undefined ? keepAlive.text : await lineOf(call, filter, happened);
       if (line !== undefined) yield Buffer.from(line);

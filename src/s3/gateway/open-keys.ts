@@ -2,6 +2,7 @@
 import { assert } from "../../base/errors.ts";
 import { type AccessKey, changeOpenKeys, drawKey, isSameKey, type OpenKey, readOpenKeys } from "../../buckets/open-keys.ts";
 import type { Client } from "../../client/client.ts";
+import { OPEN_USERS_AUTHOR } from "../../cluster/accounts.ts";
 import type { Runtime } from "../../ports.ts";
 import { AccessKeys, type KnownKey } from "./access-keys.ts";
 
@@ -41,6 +42,8 @@ function withKey(keys: readonly OpenKey[], given: AccessKey, use: KeyUse): reado
   return keys.some((key) => isSameKey(key, given)) ? keys : [...others, { ...given, isAdded: use === "added" }];
 }
 
+/** An open cluster has no accounts, so a key without a secret stands in for the account of the users. */
 function known(keys: readonly AccessKey[]): ReadonlyMap<string, KnownKey> {
-  return new Map(keys.map(({ accessKey, secretKey }) => [accessKey, { accessKey, name: accessKey, secret: secretKey }]));
+  const stored = keys.map(({ accessKey, secretKey }): KnownKey => ({ accessKey, name: accessKey, secret: secretKey }));
+  return new Map([...stored, { ...OPEN_USERS_AUTHOR, secret: new Map() }].map((key) => [key.accessKey, key]));
 }

@@ -33,9 +33,14 @@ export class Owners {
     this.#keys = keys;
   }
 
-  /** `accessKey`: the key that signed the request. @throws S3Error InvalidAccessKeyId: it has since been removed */
-  storeFor(accessKey: string): ClusterAccess {
-    const key = this.#keys.get(accessKey);
+  /** The key with which the gateway acts for users. Undefined: this secure cluster has none. */
+  get usersAccount(): KnownKey | undefined {
+    return this.#keys.usersAccount;
+  }
+
+  /** Access with all rights of a key. @throws S3Error InvalidAccessKeyId: it has since been removed */
+  storeFor({ accessKey }: KnownKey): ClusterAccess {
+    const key = this.#find(accessKey);
     if (key === undefined) throw noSuchKey(accessKey);
     const { owner } = key;
     if (owner === undefined) return this.nobody;
@@ -50,14 +55,18 @@ export class Owners {
 
   /** The key that stored a policy. Undefined: it has been revoked, or has expired. */
   authorOf({ author }: StoredPolicy): KnownKey | undefined {
-    const key = this.#keys.get(author.accessKey);
+    const key = this.#find(author.accessKey);
     if (key === undefined || hasExpired(key, this.#runtime.clock.wallMs())) return undefined;
     return isAuthor(author, key, key.rights?.policies === true) ? key : undefined;
   }
 
   /** Whether `name` is a known access key, or the name of an account that has one. */
   hasKeyNamed(name: string): boolean {
-    return this.#keys.get(name) !== undefined || this.#keys.owners().has(name);
+    return this.#keys.hasKeyNamed(name);
+  }
+
+  #find(accessKey: string): KnownKey | undefined {
+    return accessKey === this.usersAccount?.accessKey ? this.usersAccount : this.#keys.get(accessKey);
   }
 
   /** Drops the cached settings and policies of all buckets, because another gateway has changed some. */

@@ -1,7 +1,8 @@
 /**
  * Temporary credentials from STS `AssumeRole`. Nothing is stored: the token holds the parent key, the expiry and the session
  * policy. The session's access key and secret are derived from the token and the parent key's secret. So every gateway can verify
- * them, a modified token yields different credentials, and revoking the parent key revokes its sessions.
+ * them, a modified token yields different credentials, and revoking the parent key revokes its sessions. The parent
+ * key can also be that of a user or a service account.
  */
 
 import { createHmac } from "node:crypto";
@@ -11,11 +12,14 @@ import { BoundedCache } from "../../base/bounded-cache.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { ACCOUNT, userArn } from "../../buckets/policy/arn.ts";
 import { needsExistingTags, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
+import { parseUserPolicy } from "../../buckets/policy/user-dialect.ts";
+import type { UserRights } from "../../buckets/policy/user-rights.ts";
 import type { Random } from "../../ports.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
 import type { Secret, Signed } from "../secrets.ts";
 import type { XmlElements } from "../xml.ts";
 import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
+import type { KnownUser, UserDirectory } from "./user-directory.ts";
 
 export const SESSION_SEC = { min: 900, usual: 3_600, max: 7 * 24 * 3_600 } as const;
 /** Size limit of a minified session policy. It is part of the token, which must fit into the 16 KiB of request headers. */
@@ -29,6 +33,8 @@ const WITHOUT_EFFECT =
 
 const Token = v.object({
   key: v.string(),
+  /** For a user or a service account, its `sessionBinding` when the session began. */
+  user: v.optional(v.string()),
   day: v.string(),
   untilMs: v.number(),
   nonce: v.string(),
@@ -44,16 +50,16 @@ export interface Session {
   readonly needsTags: boolean;
 }
 
-/** The key or session that a request's credentials belong to. */
+/** The key, user or session that a request's credentials belong to. */
 export interface Identity {
-  /** For a session, the key that began it. */
-  readonly key: KnownKey;
+  /** For a session, the key or user that began it. */
+  readonly caller: KnownKey | KnownUser;
   readonly secret: Secret;
   readonly session?: Session;
 }
 
-/** Who has signed a request, and how. */
-export type Signer = Identity & Pick<Signed, "algorithm" | "authType" | "signedAtMs">;
+/** Who has signed a request, and how. A caller that has proved itself without an S3 signature has only its identity. */
+export type Signer = Identity & Partial<Pick<Signed, "algorithm" | "authType" | "signedAtMs">>;
 
 export class Sessions {
   readonly #keys: AccessKeys;
@@ -65,25 +71,43 @@ export class Sessions {
   }
 
   /** Undefined: there is no such access key. @throws S3Error InvalidToken, ExpiredToken */
-  identify(accessKey: string, token: string | undefined, nowMs: number): Identity | undefined {
-    const own = this.#keys.get(accessKey);
-    if (own !== undefined || token === undefined) return own && { key: own, secret: own.secret };
+  identify(accessKey: string, token: string | undefined, nowMs: number, users: UserDirectory): Identity | undefined {
+    const own = this.#keys.get(accessKey) ?? this.#userWith(accessKey, users, nowMs);
+    if (own !== undefined || token === undefined) return own && { caller: own, secret: own.secret };
     const said = parseToken(token);
     if (said === undefined) return undefined;
     if (nowMs > said.untilMs) throw new S3Error("ExpiredToken", "The provided token has expired.");
-    const key = this.#keys.get(said.key);
+    const user = said.user === undefined ? undefined : this.#userWith(said.key, users, nowMs);
+    const key = said.user === undefined ? this.#keys.get(said.key) : user?.sessionBinding === said.user ? user : undefined;
     const derived = key && credentialsOf(key, said.day, token);
     if (key === undefined || derived === undefined || !isSameSecret(accessKey, derived.accessKey))
       throw new S3Error("InvalidToken", "The token is not that of this access key, or the key that began the session has ended.");
     let session = this.#known.get(token);
     if (session === undefined) {
-      const policy = said.policy === undefined ? undefined : parsePolicy(said.policy, undefined);
+      const policy = said.policy === undefined ? undefined : parseSessionPolicy(said.policy, key);
       const needsTags = policy !== undefined && needsExistingTags(policy);
       session = { name: said.name ?? said.nonce, untilMs: said.untilMs, policy, needsTags };
       this.#known.set(token, session);
     }
-    return { key, secret: derived.secretKey, session };
+    return { caller: key, secret: derived.secretKey, session };
   }
+
+  /** A user that shares a name with an S3 key is refused, because it would get what bucket policies grant to that key. */
+  #userWith(accessKey: string, users: UserDirectory, nowMs: number): KnownUser | undefined {
+    const user = users.get(accessKey, nowMs);
+    return user === undefined || this.#keys.hasKeyNamed(user.name) || this.#keys.get(accessKey) ? undefined : user;
+  }
+}
+
+/** All policies that apply to a user or to one of its sessions. */
+export function userRightsOf({ policies }: KnownUser, session: Session | undefined): UserRights {
+  if (session?.policy === undefined) return policies;
+  const own = { title: "The policy of the session", statements: session.policy.statements };
+  return { granting: policies.granting, limiting: [...policies.limiting, own] };
+}
+
+function parseSessionPolicy(text: string, { kind }: Identity["caller"]): Policy {
+  return kind === "user" ? parseUserPolicy(text) : parsePolicy(text, undefined);
 }
 
 /**
@@ -96,21 +120,22 @@ export function stsResult(
   nowMs: number,
   random: Random,
 ): { readonly action: string; readonly result: XmlElements } {
-  const { key, session } = identity;
+  const { caller: key, session } = identity;
   const action = asked.get("Action");
   if (action !== "AssumeRole" && action !== "GetCallerIdentity")
     throw refused(`the action ${action} of STS`, " It has only AssumeRole and GetCallerIdentity.");
-  if (hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
+  if (key.kind !== "user" && hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
   if (action === "AssumeRole") return { action, result: assumeRole(identity, asked, nowMs, random) };
   const { Arn, id } = session === undefined ? { Arn: userArn(key.name), id: key.name } : assumedRole(key, session.name);
   return { action, result: { Arn, UserId: id, Account: ACCOUNT } };
 }
 
-function assumedRole(key: KnownKey, sessionName: string): Record<"Arn" | "id", string> {
+function assumedRole(key: Identity["caller"], sessionName: string): Record<"Arn" | "id", string> {
   return { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${key.name}/${sessionName}`, id: `${key.name}:${sessionName}` };
 }
 
-function assumeRole({ key, session }: Identity, asked: ReadonlyMap<string, string>, nowMs: number, random: Random): XmlElements {
+function assumeRole(identity: Identity, asked: ReadonlyMap<string, string>, nowMs: number, random: Random): XmlElements {
+  const { caller: key, session } = identity;
   if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
   const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(asked);
   const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
@@ -118,14 +143,16 @@ function assumeRole({ key, session }: Identity, asked: ReadonlyMap<string, strin
   if (!/^\d+$/.test(duration)) throw invalidValue("DurationSeconds", duration);
   if (Number(duration) < SESSION_SEC.min || Number(duration) > SESSION_SEC.max)
     throw new S3Error("InvalidArgument", `DurationSeconds is from ${SESSION_SEC.min} to ${SESSION_SEC.max}.`);
-  if (sent !== "") parsePolicy(sent, undefined);
+  if (sent !== "") parseSessionPolicy(sent, key);
   const policy = sent === "" ? undefined : JSON.stringify(JSON.parse(sent.replace(/^\ufeff/, "")));
   if (Buffer.byteLength(policy ?? "") > SESSION_POLICY_BYTES_MAX)
     throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
   const untilMs = Math.floor(nowMs / 1_000 + Number(duration)) * 1_000;
   const day = new Date(nowMs).toISOString().slice(0, 10).replaceAll("-", "");
   const name = asked.get("RoleSessionName")?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;
-  const said: v.InferOutput<typeof Token> = { key: key.accessKey, day, untilMs, nonce: random.hex(16), name, policy };
+  const parent =
+    key.kind === "user" ? { key: key.serviceAccount?.accessKey ?? key.name, user: key.sessionBinding } : { key: key.accessKey };
+  const said: v.InferOutput<typeof Token> = { ...parent, day, untilMs, nonce: random.hex(16), name, policy };
   const token = Buffer.from(JSON.stringify(said)).toString("base64url");
   const derived = credentialsOf(key, day, token);
   if (derived === undefined) throw new S3Error("ServiceUnavailable", "This gateway has no signing key for today.");
@@ -153,7 +180,7 @@ function parseToken(token: string): v.InferOutput<typeof Token> | undefined {
  * Derives a session's credentials; undefined if the gateway has no signing key for that day. The HMAC input contains a line
  * break, which no region name does, so the result cannot collide with a signing key.
  */
-function credentialsOf({ secret }: KnownKey, day: string, token: string): Record<"accessKey" | "secretKey", string> | undefined {
+function credentialsOf({ secret }: Identity["caller"], day: string, token: string): Record<"accessKey" | "secretKey", string> | undefined {
   const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
   if (dayKey === undefined) return undefined;
   const digits = createHmac("sha512", dayKey).update(`qdfs session\n${token}`).digest("hex");

@@ -1,0 +1,43 @@
+/** Who may manage users, and who may manage their own service accounts. */
+import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
+import type { UserAction } from "../../buckets/policy/actions.ts";
+import type { Question } from "../../buckets/policy/decide.ts";
+import { isDenied, ruleOn } from "../../buckets/policy/user-rights.ts";
+import { hasExpired } from "./access-keys.ts";
+import { type CallerContext, conditionValues, contextFor } from "./condition-values.ts";
+
+/**
+ * Managers are the users who are allowed `admin:*`, every key of an open cluster, and the key of `qdfs up` in a secure one.
+ * Service accounts and sessions manage nobody, so that they cannot create credentials that outlast or exceed their own.
+ */
+export function isManager(context: CallerContext): boolean {
+  const { signer, nowMs } = context;
+  if (signer === undefined || signer.session !== undefined) return false;
+  const { caller } = signer;
+  if (caller.kind === "user")
+    return caller.serviceAccount === undefined && ruleOn(caller.policies, questionFor("Manage", context))?.isAllowed === true;
+  if (caller.owner === undefined) return true;
+  const { rights } = caller;
+  const hasAllRights = rights?.role === "writer" && rights.policies === true && rights.prefixes.includes("/");
+  return caller.owner === ROOT_ACCOUNT && hasAllRights && !hasExpired(caller, nowMs);
+}
+
+/** Whether the caller is a user that signs with its own secret, and no policy denies it the actions on service accounts. */
+export function mayManageOwnServiceAccounts(context: CallerContext): boolean {
+  const { caller, session } = context.signer ?? {};
+  if (caller?.kind !== "user" || caller.serviceAccount !== undefined || session !== undefined) return false;
+  return !isDenied(caller.policies, questionFor("ManageOwnServiceAccounts", context));
+}
+
+/** Everybody may call AssumeRole, except for users to whom a policy denies it. */
+export function mayAssumeRole(context: CallerContext): boolean {
+  const caller = context.signer?.caller;
+  return caller?.kind !== "user" || !isDenied(caller.policies, questionFor("AssumeRole", context));
+}
+
+/** Conditions see only the keys about the caller and its connection, as for a listing of buckets. */
+function questionFor(action: UserAction, context: CallerContext): Question {
+  const need = { action: "ListAllMyBuckets", bucket: "", key: "" } as const;
+  const valuesOf = (key: string) => conditionValues(key, contextFor(context, need), need, undefined);
+  return { caller: context.signer?.caller, action, resource: "", valuesOf };
+}

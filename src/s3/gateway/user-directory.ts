@@ -1,0 +1,125 @@
+/** One state of the stored users, indexed for requests. A policy is parsed when it is first needed, because that is slow. Pure. */
+import { BoundedCache } from "../../base/bounded-cache.ts";
+import { BucketError } from "../../buckets/bucket-error.ts";
+import type { Caller } from "../../buckets/policy/decide.ts";
+import { needsExistingTags, type Statement } from "../../buckets/policy/parse.ts";
+import { parseUserPolicy } from "../../buckets/policy/user-dialect.ts";
+import type { AttachedPolicy, UserRights } from "../../buckets/policy/user-rights.ts";
+import type { Group, ServiceAccount, User, Users } from "../../buckets/users/model.ts";
+import { policyNamed } from "../../buckets/users/named-policies.ts";
+
+/**
+ * A user, or one of its service accounts. `name` and `accessKey` are both the name of the user, because bucket policies count a
+ * service account as its user. Unlike a KnownKey, a user has no rights of its own in the cluster, and no function that acts with
+ * a caller's own rights accepts this type.
+ */
+export interface KnownUser extends Caller {
+  readonly kind: "user";
+  readonly secret: string;
+  readonly user: User;
+  /** Undefined: the user signs with its own secret. */
+  readonly serviceAccount: ServiceAccount | undefined;
+  readonly policies: UserRights;
+  /** Whether a decision needs the tags of the stored object. */
+  readonly needsTags: boolean;
+  /** Sessions carry this text, and end when it changes. */
+  readonly sessionBinding: string;
+}
+
+/** Parsed policies that are kept. Each has up to 20 KiB of text. */
+const PARSED_MAX = 2_000;
+const DENY_EVERYTHING = JSON.stringify({ Statement: { Effect: "Deny", Action: "*", Resource: "*" } });
+
+/** By text, so that a change of the users does not make the gateway parse their policies again. */
+const parsed = new BoundedCache<string, readonly Statement[]>(PARSED_MAX);
+
+export class UserDirectory {
+  readonly users: Users;
+  readonly #known = new Map<string, KnownUser>();
+  readonly #named = new Map<string, Attached>();
+  #groupsByMember: Map<string, Group[]> | undefined;
+
+  constructor(users: Users) {
+    this.users = users;
+  }
+
+  /** Undefined: no user or service account has this access key, or it is disabled or has expired. */
+  get(accessKey: string, nowMs: number): KnownUser | undefined {
+    const known = this.#known.get(accessKey) ?? this.#load(accessKey);
+    const expiresAtMs = known?.serviceAccount?.expiresAtMs ?? 0;
+    return expiresAtMs !== 0 && nowMs >= expiresAtMs ? undefined : known;
+  }
+
+  #load(accessKey: string): KnownUser | undefined {
+    const serviceAccount = this.users.serviceAccounts.get(accessKey);
+    const user = this.users.users.get(serviceAccount?.user ?? accessKey);
+    if (user === undefined || !user.isEnabled) return undefined;
+    if (serviceAccount !== undefined && (!serviceAccount.isEnabled || serviceAccount.userId !== user.id)) return undefined;
+    const granting = [
+      ...user.policies.map((name) => this.#policy(name, `the user ${user.name}`)),
+      ...this.#groupsOf(user).flatMap((group) => this.#policiesOf(group)),
+    ];
+    const text = serviceAccount?.policy;
+    const limiting = text === undefined ? [] : [titled(statementsOf(text), `The policy of the service account ${accessKey}`)];
+    const known: KnownUser = {
+      kind: "user",
+      name: user.name,
+      accessKey: user.name,
+      secret: (serviceAccount ?? user).secretKey,
+      user,
+      serviceAccount,
+      policies: { granting, limiting },
+      needsTags: [...granting, ...limiting].some(needsExistingTags),
+      sessionBinding: [user.id, user.sessionEpoch, serviceAccount?.updatedAtMs].join(":"),
+    };
+    this.#known.set(accessKey, known);
+    return known;
+  }
+
+  /** A disabled group grants nothing. It keeps its Deny statements, so that disabling it widens nobody's rights. */
+  #policiesOf({ name, isEnabled, policies }: Group): readonly AttachedPolicy[] {
+    const all = policies.map((policy) => this.#policy(policy, `the group ${name}`));
+    if (isEnabled) return all;
+    return all.map(({ title, statements }) => ({ title, statements: statements.filter(({ effect }) => effect === "Deny") }));
+  }
+
+  #policy(name: string, holder: string): AttachedPolicy {
+    if (!this.#named.has(name)) this.#named.set(name, statementsOf(policyNamed(this.users, name)?.text));
+    return titled(this.#named.get(name), `The policy ${name} of ${holder}`);
+  }
+
+  #groupsOf({ name }: User): readonly Group[] {
+    if (this.#groupsByMember === undefined) {
+      this.#groupsByMember = new Map();
+      for (const group of this.users.groups.values()) {
+        for (const member of group.members) {
+          if (!this.#groupsByMember.has(member)) this.#groupsByMember.set(member, []);
+          this.#groupsByMember.get(member)?.push(group);
+        }
+      }
+    }
+    return this.#groupsByMember.get(name) ?? [];
+  }
+}
+
+/** The statements of a policy. Undefined: the policy is missing, or this version cannot parse it. */
+type Attached = readonly Statement[] | undefined;
+
+function statementsOf(text: string | undefined): Attached {
+  if (text === undefined) return undefined;
+  try {
+    const statements = parsed.get(text) ?? parseUserPolicy(text).statements;
+    parsed.set(text, statements);
+    return statements;
+  } catch (error) {
+    if (error instanceof BucketError) return undefined;
+    throw error;
+  }
+}
+
+/** A policy that cannot be read may contain a Deny, so it denies everything. */
+function titled(statements: Attached, title: string): AttachedPolicy {
+  if (statements !== undefined) return { title, statements };
+  const all = parseUserPolicy(DENY_EVERYTHING).statements;
+  return { title: `${title}, which this version of qdfs cannot enforce,`, statements: all };
+}
