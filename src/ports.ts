@@ -209,6 +209,8 @@ export interface AuditEvent {
   readonly source?: Path | undefined;
   /** The version that was created. */
   readonly version?: number | undefined;
+  /** The author that the client names. It is logged only if the caller may act for users (cluster/user-authors.ts). */
+  readonly by?: string | undefined;
   /** "done", or an error code. */
   readonly outcome: string;
   /** It changed nothing. There are many of these, so equal ones are counted, and most logs leave them out. */

@@ -11,6 +11,7 @@
  */
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { isoTime } from "../base/units.ts";
+import { authorFor } from "../cluster/user-authors.ts";
 import { PATH_BYTES_MAX } from "../limits.ts";
 import type { AuditEvent, AuditFiles, Caller, Cancel, Runtime } from "../ports.ts";
 import type { AuditPage, AuditRequest, Seal } from "../wire/messages.ts";
@@ -92,7 +93,7 @@ export class AuditLog {
       return;
     }
     const { address: from, grant } = caller;
-    const who = grant?.name ?? "";
+    const who = grant === undefined ? "" : authorFor(grant, event.by);
     const fields = { who, from, what, path, source: event.source?.slice(0, PATH_BYTES_MAX), version, outcome };
     if (!isRead && (outcome === "done" || outcome === "OUTCOME_UNKNOWN")) this.#write(lineOf(this.#now(), fields));
     else this.#failures.add(`${who} ${from} ${what} ${outcome} ${path}`, fields, () => this.#now());

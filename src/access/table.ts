@@ -9,6 +9,7 @@ import type { AccessRole, Path } from "../base/ids.ts";
 import { ACCESS_KEYS, fileOf, isAtOrBelow, isPolicy, isWebhook, USERS } from "../base/register-name.ts";
 import { shellCommand } from "../base/shell.ts";
 import { USERS_ACCOUNT } from "../cluster/accounts.ts";
+import { authorFor } from "../cluster/user-authors.ts";
 import type { Caller, Clock, Grant } from "../ports.ts";
 import type { Claim, Mutate, RequestBody } from "../wire/messages.ts";
 import { fitsTicket, isShardName } from "../wire/stripe.ts";
@@ -207,7 +208,8 @@ function policyRefusal({ mutate }: RequestBody, grant: Grant): string | undefine
   if (!mutate || !isPolicy(mutate.path)) return undefined;
   if (grant.role !== "admin" && !grant.policies) return `${identityOf(grant)}, and may not change policies`;
   const change = changeIn(mutate);
-  const isPermitted = change === "remove" || (change === "put" && mutate.put?.version.by === grant.name);
+  const by = mutate.put?.version.by;
+  const isPermitted = change === "remove" || (change === "put" && by === authorFor(grant, by));
   return isPermitted ? undefined : `${grant.name} may only remove a policy, or put one under that name`;
 }
 

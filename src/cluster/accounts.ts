@@ -116,3 +116,6 @@ export function formatInsecure(insecure: Insecure | null | undefined): readonly 
     ];
   return clients.length === 0 ? [state] : [state, `clients came without a token in the last 10 minutes: ${andList(clients)}`];
 }
+
+/** The account of the S3 key of a secure `qdfs up`. */
+export const ROOT_ACCOUNT = "s3-of-up";

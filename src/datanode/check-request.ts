@@ -1,6 +1,7 @@
 /** Checks the requests of clients. Invalid ones are refused before anything is done. */
 
 import { claimIn } from "../access/table.ts";
+import { authorFor, claimedAuthor } from "../cluster/user-authors.ts";
 import { textBytes } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { QdfsError } from "../base/errors.ts";
@@ -163,11 +164,11 @@ export function checkFollow({ generation, life, supernode }: Omit<FollowRequest,
 
 /**
  * The change with its author. In a secure cluster, the author is the authenticated caller. Only other DataNodes are trusted to
- * name a different author.
+ * name a different author, and gateways to name the user for whom they act.
  */
 export function authored(mutate: Mutate, { grant }: Caller): Mutate {
   if (grant === undefined || grant.role === "datanode") return mutate;
-  const by = grant.name;
+  const by = authorFor(grant, claimedAuthor(mutate));
   const { put, remove, restore, copy } = mutate;
   if (put) return { ...mutate, put: { ...put, version: { ...put.version, by } } };
   if (remove) return { ...mutate, remove: { ...remove, by } };

@@ -7,7 +7,7 @@ import { codeOf } from "../../base/errors.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/client.ts";
-import { OPEN_USERS_AUTHOR } from "../../cluster/accounts.ts";
+import { OPEN_USERS_AUTHOR } from "../../cluster/user-authors.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import type { Runtime } from "../../ports.ts";
 import { BucketError } from "../bucket-error.ts";

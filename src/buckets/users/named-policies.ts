@@ -1,6 +1,6 @@
 /** The policies that can be attached to users and groups: the built-in ones, and which documents are accepted. Pure. */
 import { BucketError } from "../bucket-error.ts";
-import { parsePolicy } from "../policy/parse.ts";
+import { parseUserPolicy } from "../policy/user-dialect.ts";
 import type { NamedPolicy, Users } from "./model.ts";
 import { UsersError } from "./users-error.ts";
 
@@ -13,9 +13,13 @@ function allowEverywhere(...actions: readonly string[]): object {
   return { Effect: "Allow", Action: actions, Resource: ["arn:aws:s3:::*"] };
 }
 
+/** Like all narrower `admin:` actions, these allow nothing in qdfs. The policy exists so that scripts can attach it. */
+const DIAGNOSTICS = "BandwidthMonitor ConsoleLog OBDInfo Profiling Prometheus ServerInfo ServerTrace TopLocksInfo";
+
 /** These have the names and the meaning that they have in MinIO. */
 export const BUILT_IN_POLICIES: ReadonlyMap<string, NamedPolicy> = new Map([
-  builtIn("consoleAdmin", { Effect: "Allow", Action: ["admin:*"] }, allowEverywhere("s3:*")),
+  builtIn("consoleAdmin", { Effect: "Allow", Action: ["admin:*"] }, { Effect: "Allow", Action: ["kms:*"] }, allowEverywhere("s3:*")),
+  builtIn("diagnostics", allowEverywhere(...DIAGNOSTICS.split(" ").map((name) => `admin:${name}`))),
   builtIn("readonly", allowEverywhere("s3:GetBucketLocation", "s3:GetObject")),
   builtIn("readwrite", allowEverywhere("s3:*")),
   builtIn("writeonly", allowEverywhere("s3:PutObject")),
@@ -34,7 +38,7 @@ export function allPolicies({ policies }: Users): readonly NamedPolicy[] {
 /** Checks that gateways can enforce this document as the policy of a user. @throws UsersError MalformedPolicy */
 export function checkPolicy(text: string): void {
   try {
-    parsePolicy(text, undefined);
+    parseUserPolicy(text);
   } catch (error) {
     throw error instanceof BucketError ? new UsersError("MalformedPolicy", error.message) : error;
   }

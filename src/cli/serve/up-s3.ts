@@ -1,5 +1,6 @@
 /** The S3 endpoint of `qdfs up`. In a secure cluster, it needs a token for the gateway and an access key for everything. */
 
+import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
 import { tokenIn } from "../../access/token.ts";
 import { andList } from "../../base/text.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
@@ -15,8 +16,6 @@ import type { GroupOptions } from "./gateway-group.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 
 const ALL = { prefixes: ["/"], untilMs: 0 } as const;
-/** In a secure cluster, the account of the access key. */
-const ACCOUNT = "s3-of-up";
 
 export interface UpS3Options extends Partial<Omit<S3Options, "port" | "addresses" | "runtime">> {
   readonly buckets?: readonly WantedBucket[];
@@ -73,18 +72,18 @@ async function putAccount(client: Client, runtime: Runtime, gatewayToken: string
     import("../../client/connect.ts"),
   ]);
   const keys = new S3Keys(client, runtime);
-  const former = (await keys.list()).find(({ name }) => name === ACCOUNT);
+  const former = (await keys.list()).find(({ name }) => name === ROOT_ACCOUNT);
   if (former?.policies && former.accessKey !== key.accessKey) {
     const gateway = await connect({ addresses: [gatewayToken], runtime });
-    const asAccount = gateway.onBehalfOf(ACCOUNT);
+    const asAccount = gateway.onBehalfOf(ROOT_ACCOUNT);
     try {
       const isFormer = (author: Caller) => isAuthor(author, former, true);
-      noteInherited(await handOverPolicies(asAccount, runtime, isFormer, { name: ACCOUNT, accessKey: key.accessKey }), notice);
+      noteInherited(await handOverPolicies(asAccount, runtime, isFormer, { name: ROOT_ACCOUNT, accessKey: key.accessKey }), notice);
     } finally {
       await Promise.all([asAccount.close(), gateway.close()]);
     }
   }
-  const stored = await keys.put({ ...ALL, name: ACCOUNT, role: "writer", policies: true }, key);
+  const stored = await keys.put({ ...ALL, name: ROOT_ACCOUNT, role: "writer", policies: true }, key);
   // If a cluster has files at its first secure start, it has been running without authentication.
   if (former === undefined && (await client.names("/", { limit: 1 })).entries.length > 0) {
     notice(OPEN_KEYS_ENDED);

@@ -1,3 +1,4 @@
+import { onlyUser } from "../../cluster/user-authors.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
@@ -21,7 +22,7 @@ export async function amend(
   path: Path,
   { version, random }: VersionId,
   { headers = {}, attributes, closed }: Partial<Pick<Amend, "headers" | "attributes" | "closed">>,
-  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false }: LockOptions,
+  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false, by }: LockOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
@@ -30,7 +31,7 @@ export async function amend(
   const amendIn = (register: Path, number: number) =>
     mutate(ports, {
       path: register,
-      change: { amend: { version: number, random, headers: checkedHeaders(headers), attributes, bypass, closed } },
+      change: { amend: { version: number, random, headers: checkedHeaders(headers), attributes, bypass, closed, by: onlyUser(by) } },
       ack: 0,
       budgetMs,
     });

@@ -1,4 +1,5 @@
 /** Every version of a file that is kept: in the file's head, or in the archive (datanode/coordinator/archive.ts). */
+import { onlyUser } from "../../cluster/user-authors.ts";
 import { isArchivedVersion } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
@@ -79,12 +80,12 @@ export async function removeVersion(
   ports: MutatePorts & LevelPorts,
   path: Path,
   { version, random }: VersionId,
-  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false }: LockOptions,
+  { timeoutMs: budgetMs = ports.holder.budgetMs, bypass = false, by }: LockOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
   await requireFeature(ports, "versioning", "single versions can be deleted");
-  const done = await mutate(ports, { path, change: { discard: { version, random, bypass } }, ack: 0, budgetMs });
+  const done = await mutate(ports, { path, change: { discard: { version, random, bypass, by: onlyUser(by) } }, ack: 0, budgetMs });
   return { path, version, random, elapsedMs: clock.monotonicMs() - startedMs, node: nodeName(done.coordinator) };
 }
 

@@ -89,7 +89,6 @@ export async function getPublicAccessBlock({ buckets, request }: Call): Promise<
 
 export async function putPublicAccessBlock(call: Call): Promise<S3Response> {
   const { buckets, request, by, document } = call;
-  await requireMayUnblock(call);
   const sent = await document();
   const is = (name: string): boolean => isTrue(name, sent.textOf(name));
   const publicAccessBlock = {
@@ -98,6 +97,7 @@ export async function putPublicAccessBlock(call: Call): Promise<S3Response> {
     blockPublicPolicy: is("BlockPublicPolicy"),
     restrictPublicBuckets: is("RestrictPublicBuckets"),
   };
+  if (Object.values(publicAccessBlock).includes(false)) await requireMayUnblock(call);
   await buckets.changeEverywhere(request.bucket, () => ({ publicAccessBlock }), by);
   return {};
 }

@@ -5,7 +5,7 @@ import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
-import { userAuthor } from "../../cluster/accounts.ts";
+import { userAuthor } from "../../cluster/user-authors.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Algorithm } from "../checksums.ts";
 import { readXml, type XmlNode } from "../parse-xml.ts";
