@@ -1,7 +1,6 @@
 /** Checks the requests of clients. Invalid ones are refused before anything is done. */
 
 import { claimIn } from "../access/table.ts";
-import { authorFor, claimedAuthor } from "../cluster/user-authors.ts";
 import { textBytes } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { QdfsError } from "../base/errors.ts";
@@ -11,6 +10,7 @@ import { hasFeature, levelFor, type StoreFeature } from "../cluster/features.ts"
 import { GENERATION_MAX } from "../cluster/generation.ts";
 import { isReplica, partitionOf } from "../cluster/map.ts";
 import { olderServerError } from "../cluster/store-level.ts";
+import { authorFor, claimedAuthor } from "../cluster/user-authors.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,

@@ -8,7 +8,11 @@ import { mergeExpositions, metric } from "../base/exposition.ts";
 import { isSameSecret } from "../base/same-secret.ts";
 import type { Client } from "../client/client.ts";
 import type { Clock } from "../ports.ts";
-import { type AccessKeys, hasExpired } from "./gateway/access-keys.ts";
+import { hasExpired } from "./gateway/access-keys.ts";
+import type { Callers } from "./gateway/callers.ts";
+import type { Arrival } from "./gateway/condition-values.ts";
+import { isManager } from "./gateway/managing.ts";
+import { S3Error } from "./s3-error.ts";
 
 /** With public metrics anybody may ask, so the servers are asked at most once in this time. */
 const CACHED_MS = 1_000;
@@ -27,7 +31,7 @@ export interface MetricsAccess {
 
 interface Parts extends MetricsAccess {
   readonly client: Pick<Client, "serverMetrics">;
-  readonly keys: AccessKeys;
+  readonly callers: Callers;
   readonly clock: Clock;
   /** The metrics of the gateways on this port. Undefined: they cannot be collected now. */
   readonly own: () => Promise<string | undefined>;
@@ -60,20 +64,20 @@ export class ClusterMetrics {
   }
 
   /** Undefined: the request is not for metrics. A signed request never is, so S3 clients can use a bucket called minio. */
-  answer(method: string, target: string, authorization = ""): Promise<TextAnswer> | undefined {
+  answer(method: string, target: string, arrival: () => Arrival, authorization = ""): Promise<TextAnswer> | undefined {
     if (!target.startsWith("/minio/") || !["GET", "HEAD"].includes(method) || authorization.startsWith("AWS")) return undefined;
     const [typed = "", query = ""] = target.split("?", 2);
     const path = typed.replace(/\/$/, "");
     if (query.includes("Signature=")) return undefined;
     const bearer = /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1];
-    if (path === OF_GATEWAY || OF_CLUSTER.includes(path)) return this.#answer(path, bearer);
+    if (path === OF_GATEWAY || OF_CLUSTER.includes(path)) return this.#answer(path, bearer, arrival);
     // Without a bearer token, this may be a read from a public bucket called minio.
     return bearer !== undefined && OTHERS.test(path) ? Promise.resolve(NOT_SERVED) : undefined;
   }
 
-  async #answer(path: string, bearer: string | undefined): Promise<TextAnswer> {
+  async #answer(path: string, bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {
     const { isPublic } = this.#parts;
-    if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer)))) return REFUSED;
+    if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer, arrival)))) return REFUSED;
     return path === OF_GATEWAY ? await this.ofGateway() : { status: 200, text: (await this.#ofCluster()).trimEnd() };
   }
 
@@ -83,19 +87,27 @@ export class ClusterMetrics {
     return text === undefined ? UNAVAILABLE : { status: 200, text: text.trimEnd() };
   }
 
-  async #accepts(bearer: string): Promise<boolean> {
-    const { token, keys, clock } = this.#parts;
+  async #accepts(bearer: string, arrival: () => Arrival): Promise<boolean> {
+    const { token, callers, clock } = this.#parts;
     if (token !== undefined && isSameSecret(bearer, token)) return true;
     // MinIO's client makes a JSON Web Token, and signs it with the secret key (HS512).
     const [header, claims = "", signature = "", ...more] = bearer.split(".");
     const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Claims), Buffer.from(claims, "base64url").toString());
     if (!parsed.success || more.length > 0 || parsed.output.exp * 1_000 < clock.wallMs()) return false;
-    await keys.refresh();
-    const key = keys.get(parsed.output.sub);
-    if (typeof key?.secret !== "string" || hasExpired(key, clock.wallMs())) return false;
-    // The metrics describe the whole cluster, so a key that is limited to some directories does not open them.
-    if (key.owner !== undefined && !key.rights?.prefixes.includes("/")) return false;
-    return isSameSecret(signature, createHmac("sha512", key.secret).update(`${header}.${claims}`).digest("base64url"));
+    try {
+      const signer = await callers.identify(parsed.output.sub);
+      const { caller, secret } = signer;
+      if (typeof secret !== "string") return false;
+      if (!isSameSecret(signature, createHmac("sha512", secret).update(`${header}.${claims}`).digest("base64url"))) return false;
+      // The metrics describe the whole cluster, so neither an ordinary user nor a key for some directories opens them.
+      if (caller.kind === "user") return isManager({ ...arrival(), signer, nowMs: clock.wallMs() });
+      return (
+        !hasExpired(caller, clock.wallMs()) && (caller.owner === undefined || caller.rights?.prefixes.includes("/") === true)
+      );
+    } catch (error) {
+      if (error instanceof S3Error) return false;
+      throw error;
+    }
   }
 
   async #ofCluster(): Promise<string> {

@@ -28,6 +28,7 @@ import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
 import { listenOn } from "./listen-on.ts";
+import { parseRequest } from "./request.ts";
 import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
 import { currentTraceparent } from "./tracing.ts";
@@ -142,7 +143,13 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       return meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + (loop?.metrics() ?? "") + processMetrics(runtime.tracer);
     };
     const ofPort = async () => (siblings === undefined ? ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics());
-    const clusterMetrics = new ClusterMetrics({ ...options.metricsAccess, client, keys, clock: runtime.clock, own: ofPort });
+    const clusterMetrics = new ClusterMetrics({
+      ...options.metricsAccess,
+      client,
+      callers: gateway.callers,
+      clock: runtime.clock,
+      own: ofPort,
+    });
     const responses = new OpenResponses();
     const answer = (request: IncomingMessage, response: ServerResponse, begin: () => void) => {
       const { method = "", url = "", headers, socket } = request;
@@ -150,9 +157,11 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       const { remoteAddress = "", remotePort = 0 } = socket;
       const isForOwnMetrics =
         url === METRICS_TARGET && headers.authorization === undefined && (isLoopback(remoteAddress) || remoteAddress === host);
+      const arrival = () => gateway.arrivalOf(parseRequest("GET", "/", request.rawHeaders), { address: remoteAddress });
       const checked = isForOwnMetrics
         ? clusterMetrics.ofGateway()
-        : (health.answer(method, url, headers.authorization) ?? clusterMetrics.answer(method, url, headers.authorization));
+        : (health.answer(method, url, headers.authorization) ??
+          clusterMetrics.answer(method, url, arrival, headers.authorization));
       if (checked !== undefined) {
         void checked.then(({ status, text }) => {
           const length = Buffer.byteLength(text) + 1;

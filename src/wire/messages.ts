@@ -435,6 +435,8 @@ export interface Amend {
   readonly attributes?: Attributes | null;
   /** clears `Version.unclosed` (P49) */
   readonly closed?: boolean;
+  /** the S3 user for whom a gateway acts, as `user:NAME`. Only the audit log records it */
+  readonly by?: string;
 }
 
 /** The file system attributes of a file. The fields have the same meaning as in Version. */
@@ -494,6 +496,8 @@ export interface Discard {
   readonly random: string;
   /** delete it even if it is locked in governance mode */
   readonly bypass?: boolean;
+  /** as in Amend */
+  readonly by?: string;
 }
 
 export interface Settle {

@@ -1,7 +1,16 @@
 /** Reads policies in Amazon's JSON. What is read here is enforced by decide.ts; everything else is refused. Pure. */
 import * as v from "valibot";
 import { BucketError } from "../bucket-error.ts";
-import { ACTIONS, type Action, isOfObjects, OF_VERSION, POLICY_CHANGES, SERVED_LATER, UNSERVED_ACTIONS, type UserAction } from "./actions.ts";
+import {
+  ACTIONS,
+  type Action,
+  isOfObjects,
+  OF_VERSION,
+  POLICY_CHANGES,
+  SERVED_LATER,
+  UNSERVED_ACTIONS,
+  type UserAction,
+} from "./actions.ts";
 import { ACCOUNT } from "./arn.ts";
 import { EXISTING_TAG } from "./condition-keys.ts";
 import { type Condition, parseCondition } from "./conditions.ts";

@@ -15,8 +15,8 @@ import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { USERS_ACCOUNT } from "../../cluster/accounts.ts";
-import { isUserAuthor } from "../../cluster/user-authors.ts";
 import { hasFeature } from "../../cluster/features.ts";
+import { isUserAuthor } from "../../cluster/user-authors.ts";
 import { SETTINGS_KNOWN_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { BucketError } from "../bucket-error.ts";
@@ -187,7 +187,12 @@ export class Policies {
    * Replaces all that `shownPolicy` shows, and resolves when all gateways know. `sent`: undefined removes the policy.
    * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it. QdfsError ACCESS_DENIED, WRONG_STATE
    */
-  async replace(bucket: string, sent: (Policy & { readonly text: string }) | undefined, author: Caller, user?: ChangingUser): Promise<void> {
+  async replace(
+    bucket: string,
+    sent: (Policy & { readonly text: string }) | undefined,
+    author: Caller,
+    user?: ChangingUser,
+  ): Promise<void> {
     const all = sent?.statements ?? [];
     const statements = all.filter((statement) => !isPublicRead(bucket, statement));
     const publicRead = statements.length < all.length;
@@ -211,17 +216,17 @@ export class Policies {
         ...(byPolicy && withGrants(old, { byPolicy }, newId)),
       });
       const { publicGrants } = await this.#buckets.change(bucket, prepared, changedBy);
-      const metadata = { accessKey: author.accessKey, ...(user && { userId: user.id }), ...(byPolicy && publicGrants && { grantsId: publicGrants.id }) };
+      const metadata = {
+        accessKey: author.accessKey,
+        ...(user && { userId: user.id }),
+        ...(byPolicy && publicGrants && { grantsId: publicGrants.id }),
+      };
       const by = user?.by ?? author.name;
       if (text !== undefined)
         await this.#client.put(policyName(`/${bucket}`), Buffer.from(text), { ...unchanged(before), metadata, by });
       else if (before !== undefined) await this.#client.remove(policyName(`/${bucket}`), { ifVersion: storedId(before), by });
     });
-    await this.#buckets.change(
-      bucket,
-      (old) => ({ publicRead, hasDeny, ...withGrants(old, { byPolicy }, newId) }),
-      changedBy,
-    );
+    await this.#buckets.change(bucket, (old) => ({ publicRead, hasDeny, ...withGrants(old, { byPolicy }, newId) }), changedBy);
     this.#known.forget(bucket);
     await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
   }

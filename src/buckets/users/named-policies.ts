@@ -18,7 +18,12 @@ const DIAGNOSTICS = "BandwidthMonitor ConsoleLog OBDInfo Profiling Prometheus Se
 
 /** These have the names and the meaning that they have in MinIO. */
 export const BUILT_IN_POLICIES: ReadonlyMap<string, NamedPolicy> = new Map([
-  builtIn("consoleAdmin", { Effect: "Allow", Action: ["admin:*"] }, { Effect: "Allow", Action: ["kms:*"] }, allowEverywhere("s3:*")),
+  builtIn(
+    "consoleAdmin",
+    { Effect: "Allow", Action: ["admin:*"] },
+    { Effect: "Allow", Action: ["kms:*"] },
+    allowEverywhere("s3:*"),
+  ),
   builtIn("diagnostics", allowEverywhere(...DIAGNOSTICS.split(" ").map((name) => `admin:${name}`))),
   builtIn("readonly", allowEverywhere("s3:GetBucketLocation", "s3:GetObject")),
   builtIn("readwrite", allowEverywhere("s3:*")),

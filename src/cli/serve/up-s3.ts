@@ -1,12 +1,12 @@
 /** The S3 endpoint of `qdfs up`. In a secure cluster, it needs a token for the gateway and an access key for everything. */
 
-import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
 import { tokenIn } from "../../access/token.ts";
 import { andList } from "../../base/text.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
 import { type AccessKey, OPEN_KEYS_ENDED, readOpenKeys } from "../../buckets/open-keys.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";
 import type { Client } from "../../client/connect.ts";
+import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
 import { author } from "../../local/author.ts";
 import type { Runtime } from "../../ports.ts";
 import type { S3Options, S3Server } from "../../s3/serve.ts";
@@ -78,7 +78,10 @@ async function putAccount(client: Client, runtime: Runtime, gatewayToken: string
     const asAccount = gateway.onBehalfOf(ROOT_ACCOUNT);
     try {
       const isFormer = (author: Caller) => isAuthor(author, former, true);
-      noteInherited(await handOverPolicies(asAccount, runtime, isFormer, { name: ROOT_ACCOUNT, accessKey: key.accessKey }), notice);
+      noteInherited(
+        await handOverPolicies(asAccount, runtime, isFormer, { name: ROOT_ACCOUNT, accessKey: key.accessKey }),
+        notice,
+      );
     } finally {
       await Promise.all([asAccount.close(), gateway.close()]);
     }

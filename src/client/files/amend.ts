@@ -1,8 +1,8 @@
-import { onlyUser } from "../../cluster/user-authors.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
 import { again, retry } from "../../base/retry.ts";
+import { onlyUser } from "../../cluster/user-authors.ts";
 import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import { isArchived } from "../../register/archived.ts";
 import type { Amend } from "../../wire/messages.ts";
@@ -31,7 +31,9 @@ export async function amend(
   const amendIn = (register: Path, number: number) =>
     mutate(ports, {
       path: register,
-      change: { amend: { version: number, random, headers: checkedHeaders(headers), attributes, bypass, closed, by: onlyUser(by) } },
+      change: {
+        amend: { version: number, random, headers: checkedHeaders(headers), attributes, bypass, closed, by: onlyUser(by) },
+      },
       ack: 0,
       budgetMs,
     });

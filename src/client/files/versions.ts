@@ -1,9 +1,10 @@
 /** Every version of a file that is kept: in the file's head, or in the archive (datanode/coordinator/archive.ts). */
-import { onlyUser } from "../../cluster/user-authors.ts";
+
 import { isArchivedVersion } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { archivedName } from "../../base/register-name.ts";
+import { onlyUser } from "../../cluster/user-authors.ts";
 import { FILES_IN_FLIGHT } from "../../limits.ts";
 import { archivedBelow, archivedCount, fromArchive, isArchived } from "../../register/archived.ts";
 import { isLive, keptVersion } from "../../register/head.ts";
@@ -85,7 +86,12 @@ export async function removeVersion(
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
   await requireFeature(ports, "versioning", "single versions can be deleted");
-  const done = await mutate(ports, { path, change: { discard: { version, random, bypass, by: onlyUser(by) } }, ack: 0, budgetMs });
+  const done = await mutate(ports, {
+    path,
+    change: { discard: { version, random, bypass, by: onlyUser(by) } },
+    ack: 0,
+    budgetMs,
+  });
   return { path, version, random, elapsedMs: clock.monotonicMs() - startedMs, node: nodeName(done.coordinator) };
 }
 

@@ -68,8 +68,7 @@ export async function putObjectAcl(call: Call): Promise<S3Response> {
   await requiredVersion(call, targetOf(call));
   const { bucket, key } = call.request;
   const settings = await call.buckets.require(bucket);
-  if (isPublicAcl(acl, settings))
-    await call.authorizer.requireMayPublish(READS.map((action) => ({ action, bucket, key })));
+  if (isPublicAcl(acl, settings)) await call.authorizer.requireMayPublish(READS.map((action) => ({ action, bucket, key })));
   const headers = await aclHeaders(call, settings, acl);
   return { headers: await amendObject(call, { [PUBLIC_ACL]: "", ...headers }) };
 }

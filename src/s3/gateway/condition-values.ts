@@ -81,7 +81,9 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "s3:authtype": ({ signer }) => signer?.authType,
   // A URL or form of version 2 does not say when it was signed, so it counts as older than any limit.
   "s3:signatureage": ({ signer, nowMs }) =>
-    signer?.authType === undefined || signer.authType === "REST-HEADER" ? undefined : String(Math.max(0, nowMs - (signer.signedAtMs ?? 0))),
+    signer?.authType === undefined || signer.authType === "REST-HEADER"
+      ? undefined
+      : String(Math.max(0, nowMs - (signer.signedAtMs ?? 0))),
   "s3:signatureversion": ({ signer }) => signer?.algorithm,
   "s3:tlsversion": ({ tlsVersion }) => tlsVersion,
   "s3:x-amz-content-sha256": ({ request }) => request.headers.get("x-amz-content-sha256"),

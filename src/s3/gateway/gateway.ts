@@ -26,12 +26,12 @@ import { Callers } from "./callers.ts";
 import type { Arrival } from "./condition-values.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
+import { USER_RECHECK_MS } from "./known-users.ts";
 import { type ListenerNews, Listeners } from "./listeners.ts";
+import { mayAssumeRole } from "./managing.ts";
 import { operationOf } from "./operations.ts";
 import { type ClusterAccess, Owners } from "./owners.ts";
 import { isPageRead, servePage } from "./pages.ts";
-import { USER_RECHECK_MS } from "./known-users.ts";
-import { mayAssumeRole } from "./managing.ts";
 import { type Signer, stsResult } from "./sessions.ts";
 import type { Siblings } from "./siblings.ts";
 import { type Origin, originOf } from "./source.ts";
@@ -118,7 +118,9 @@ export class Gateway {
       // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
-      answer = await (isSts ? this.#answerSts(request, body, peer, requestId) : this.#carryOut(request, body, peer)).catch(refuse);
+      answer = await (isSts ? this.#answerSts(request, body, peer, requestId) : this.#carryOut(request, body, peer)).catch(
+        refuse,
+      );
       // The client's next request may reach another gateway, which must not answer it from its cache.
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
     } catch (error) {
@@ -159,7 +161,9 @@ export class Gateway {
     const owners = this.#owners;
     if (request.method === "OPTIONS") return await preflight(owners.nobody.buckets, request, this.#parts.corsOrigins);
     const nowMs = runtime.clock.wallMs();
-    const { signed, signer } = await callers.authenticate(nowMs, (secrets) => verifySignature(request, secrets, nowMs, requiredRegion));
+    const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
+      verifySignature(request, secrets, nowMs, requiredRegion),
+    );
     const arrival = this.arrivalOf(request, peer);
     const identifyAgain = async (): Promise<Identified> => {
       const again = await callers.signerOf(signed, USER_RECHECK_MS);
@@ -199,12 +203,19 @@ export class Gateway {
   }
 
   /** Handles an STS request. As in MinIO, STS shares the S3 endpoint, but its errors have their own XML format. */
-  async #answerSts(request: S3Request, source: AsyncIterable<Uint8Array>, peer: Omit<Origin, "isSecure">, RequestId: string): Promise<S3Response> {
+  async #answerSts(
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    peer: Omit<Origin, "isSecure">,
+    RequestId: string,
+  ): Promise<S3Response> {
     const { runtime, requiredRegion } = this.#parts;
     const nowMs = runtime.clock.wallMs();
     try {
       const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
-      const { signer } = await this.callers.authenticate(nowMs, (secrets) => verifySignature(request, secrets, nowMs, requiredRegion, body));
+      const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
+        verifySignature(request, secrets, nowMs, requiredRegion, body),
+      );
       if (signer === undefined) throw notSigned();
       const asked = new Map([...request.query, ...new URLSearchParams(body)]);
       if (asked.get("Action") === "AssumeRole" && !mayAssumeRole({ ...this.arrivalOf(request, peer), signer, nowMs }))

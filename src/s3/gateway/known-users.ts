@@ -76,7 +76,11 @@ export class KnownUsers {
       if (users.serial < this.#serial)
         return `they are older than those that it has seen. If a snapshot was restored, restart the gateway`;
       this.#serial = users.serial;
-      this.#copy = { snapshot, readAtMs, directory: users === known?.snapshot.users ? known.directory : new UserDirectory(users) };
+      this.#copy = {
+        snapshot,
+        readAtMs,
+        directory: users === known?.snapshot.users ? known.directory : new UserDirectory(users),
+      };
       return undefined;
     } catch (error) {
       const code = codeOf(error);

@@ -180,7 +180,11 @@ function parseToken(token: string): v.InferOutput<typeof Token> | undefined {
  * Derives a session's credentials; undefined if the gateway has no signing key for that day. The HMAC input contains a line
  * break, which no region name does, so the result cannot collide with a signing key.
  */
-function credentialsOf({ secret }: Identity["caller"], day: string, token: string): Record<"accessKey" | "secretKey", string> | undefined {
+function credentialsOf(
+  { secret }: Identity["caller"],
+  day: string,
+  token: string,
+): Record<"accessKey" | "secretKey", string> | undefined {
   const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
   if (dayKey === undefined) return undefined;
   const digits = createHmac("sha512", dayKey).update(`qdfs session\n${token}`).digest("hex");

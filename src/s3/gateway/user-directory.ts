@@ -1,4 +1,4 @@
-/** One state of the stored users, indexed for requests. A policy is parsed when it is first needed, because that is slow. Pure. */
+/** One state of the stored users, indexed for requests. Parsing is slow, so a policy is parsed when it is first needed. */
 import { BoundedCache } from "../../base/bounded-cache.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";

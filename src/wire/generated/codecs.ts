@@ -733,7 +733,7 @@ function writeMoveStep(w: DirectWriter, m: Message): void {
   if (m.leases != null) for (const value of m.leases) { w.uint32(26).fork(); writeLease(w, value); w.ldelim(); }
 }
 function readAmend(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, random: "", headers: {}, bypass: false, attributes: null, closed: false };
+  const m: Message = { version: 0, random: "", headers: {}, bypass: false, attributes: null, closed: false, by: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -743,6 +743,7 @@ function readAmend(r: StrictReader, outer: number): Message {
       case 32: m.bypass = r.bool(); break;
       case 42: m.attributes = m.attributes == null && !r.merges ? readAttributes(r, r.enter()) : r.merged(tag, m.attributes, readAttributes); break;
       case 48: m.closed = r.bool(); break;
+      case 58: m.by = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -756,6 +757,7 @@ function writeAmend(w: DirectWriter, m: Message): void {
   if (m.bypass != null) w.uint32(32).bool(m.bypass);
   if (m.attributes != null) { w.uint32(42).fork(); writeAttributes(w, m.attributes); w.ldelim(); }
   if (m.closed != null) w.uint32(48).bool(m.closed);
+  if (m.by != null) w.uint32(58).string(m.by);
 }
 function readAttributes(r: StrictReader, outer: number): Message {
   const m: Message = { modifiedAtMs: 0, modifiedNs: 0, mode: 0 };
@@ -886,13 +888,14 @@ function writeEvicted(w: DirectWriter, m: Message): void {
   if (m.serial != null) w.uint32(16).uint64(m.serial);
 }
 function readDiscard(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, random: "", bypass: false };
+  const m: Message = { version: 0, random: "", bypass: false, by: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.version = r.uint64(); break;
       case 18: m.random = r.string(); break;
       case 24: m.bypass = r.bool(); break;
+      case 34: m.by = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -903,6 +906,7 @@ function writeDiscard(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(8).uint64(m.version);
   if (m.random != null) w.uint32(18).string(m.random);
   if (m.bypass != null) w.uint32(24).bool(m.bypass);
+  if (m.by != null) w.uint32(34).string(m.by);
 }
 function readSettle(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", budgetMs: 0, anew: false };
