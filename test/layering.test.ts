@@ -87,7 +87,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   buckets: [...PURE, "buckets/settings", "client"],
   client: [...PURE, "doctor"],
   // The entry point of the npm package adds user management to the client.
-  library: ["base", "client", "buckets", "runtime"],
+  library: ["base", "client", "buckets", "s3", "runtime"],
   mount: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "client", ...BUCKETS],
   "mount/fuse": ["base", "limits.ts", "ports.ts", "mount", "runtime"],
   s3: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "access", "client"],

@@ -5,9 +5,11 @@
 import { loadHashes } from "../base/xxhash.ts";
 import { UserAdministration } from "../buckets/users/administration.ts";
 import { realRuntime } from "../runtime/runtime.ts";
+import { explainAccess } from "../s3/gateway/explain.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./connect.ts";
 import { Client } from "./library-client.ts";
 import type { ConnectOptions } from "./types.ts";
+import type { AccessQuestion } from "./user-types.ts";
 
 export { type ErrorCode, QdfsError } from "../base/errors.ts";
 export type * from "./admin-types.ts";
@@ -25,5 +27,7 @@ export const DEFAULT_ADDRESS: string = LOCAL_ADDRESS;
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   await loadHashes();
   const client = await connectClient(options);
-  return new Client(client, new UserAdministration(client, realRuntime("quiet")));
+  const runtime = realRuntime("quiet");
+  const can = (question: AccessQuestion) => explainAccess(client, runtime, question);
+  return new Client(client, Object.assign(new UserAdministration(client, runtime), { can }));
 }

@@ -115,6 +115,8 @@ export interface UnadoptedUsers extends UserListing {
  */
 export interface UserManagement {
   list(): Promise<UserListing>;
+  /** Says whether gateways allow a user or a service account one S3 action, and why. */
+  can(question: AccessQuestion): Promise<AccessDecision>;
   add(name: string, options?: NewUserOptions): Promise<UserCredentials>;
   /** Removes a service account, or a user together with its service accounts. */
   remove(accessKey: string): Promise<void>;
@@ -144,4 +146,25 @@ export interface UserManagement {
   adopt(code: string, options?: { readonly without?: readonly string[] | undefined }): Promise<UserImportResult>;
   /** Deletes stored users that wait for adoption, or that cannot be read. */
   discardUnadopted(): Promise<void>;
+}
+
+export interface AccessQuestion {
+  /** The name of a user, or the access key of a service account. */
+  readonly accessKey: string;
+  /** An action as policies name it, such as `s3:GetObject`. The prefix `s3:` is optional. */
+  readonly action: string;
+  /** `BUCKET/KEY` or `BUCKET`. For a listing, the key is the prefix. `ListAllMyBuckets` has no resource. */
+  readonly resource?: string | undefined;
+  /** The client's IP address, for conditions. Default: 0.0.0.0. */
+  readonly sourceIp?: string | undefined;
+  /** Whether the request uses TLS, for conditions. Default: false. */
+  readonly tls?: boolean | undefined;
+}
+
+export interface AccessDecision {
+  readonly isAllowed: boolean;
+  /** A sentence that names the policy that decides. */
+  readonly reason: string;
+  /** The statement that decides, as it is written in that policy. It is absent if the decision does not rest on one. */
+  readonly statement?: Readonly<Record<string, unknown>>;
 }

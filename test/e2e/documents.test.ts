@@ -297,6 +297,7 @@ test.if(LONG)("the commands of docs/guides/users.md work", async () => {
   expect(await guide.type("add")).toMatch(/AWS_ACCESS_KEY_ID=anna AWS_SECRET_ACCESS_KEY=\w{40}.*anna +enabled +photos-rw/s);
   expect(await guide.type("groups")).toMatch(/staff +enabled +readonly +anna/);
   expect(await guide.type("keys")).toMatch(/anna-gallery +anna +enabled +yes +\d{4}-/);
+  expect(await guide.type("can")).toContain("yes: The policy photos-rw of the user anna allows s3:GetObject.");
   await guide.type("revoke");
   expect(await guide.type("export")).toContain("this would import 0 users");
   expect(await guide.run("stat -c %a users.json; qdfs user ls --keys --json")).toMatch(/^600\s*$/);

@@ -27,6 +27,8 @@ export interface LapsedPolicy {
   readonly what: string;
   /** The command that puts the policy in force again. */
   readonly fix: string;
+  /** A user stored the policy. Its author, a former account of the users, cannot be added again. */
+  readonly isOfUser?: boolean;
 }
 
 /** Sorted by bucket. Policies that this version cannot parse are left out. */
@@ -59,8 +61,13 @@ export async function lapsedPolicies(client: Client, runtime: Ports): Promise<re
       .filter(({ untilMs }) => untilMs === 0 || nowMs <= untilMs)
       .map(({ name, accessKey, policies }) => (isSecure ? { name, accessKey, policies } : { name: accessKey, accessKey }));
     if (!isSecure) keys.push(OPEN_USERS_AUTHOR);
-    return granting.flatMap(([bucket, { author }]) => {
+    return granting.flatMap(([bucket, { author, userId }]) => {
       if (keys.some((key) => isAuthor(author, key, "policies" in key && key.policies === true))) return [];
+      if (userId !== undefined) {
+        const why = "a user stored it before the cluster got its current keys";
+        const fix = shellCommand`aws s3api put-bucket-policy --bucket ${bucket} --policy file://policy.json`;
+        return { bucket, what: `the policy of the bucket ${bucket} allows nothing, because ${why}`, fix, isOfUser: true };
+      }
       const name = author.name === author.accessKey ? [] : ["--name", author.name];
       return {
         bucket,
@@ -74,7 +81,8 @@ export async function lapsedPolicies(client: Client, runtime: Ports): Promise<re
   }
 }
 
-export function formatLapsed({ what, fix }: LapsedPolicy): string {
+export function formatLapsed({ what, fix, isOfUser }: LapsedPolicy): string {
+  if (isOfUser) return `${what}. Store the policy again: ${fix}`;
   return `${what}. Store the policy again with another key, or add that key with a secret in QDFS_S3_SECRET_KEY: ${fix}`;
 }
 

@@ -21,7 +21,7 @@ export async function readUsers(client: Client, runtime: UsersRuntime): Promise<
   return users;
 }
 
-export class UserAdministration implements Api.UserManagement {
+export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   readonly #client: Client;
   readonly #runtime: UsersRuntime;
   readonly #by: string | undefined;

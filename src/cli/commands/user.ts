@@ -7,6 +7,7 @@ import type { CommandGroup } from "../entry/verb.ts";
 import type { Output } from "../output/output.ts";
 import { printCredentials, printGroups, printPolicies, printServiceAccounts, printUsers } from "../output/user-rows.ts";
 import { fileOrStdin, UserCommand, UserSecretCommand } from "../user-command.ts";
+import { UserCanCommand } from "./user-can.ts";
 import { PERMISSION_SUBCOMMANDS } from "./user-permissions.ts";
 import { TRANSFER_SUBCOMMANDS } from "./user-transfer.ts";
 
@@ -236,6 +237,7 @@ export const USER_COMMANDS: CommandGroup = {
     { name: "user secret", summary: "replace a secret key", command: UserSecretKeyCommand },
     { name: "user key", summary: "create or change a service account", command: UserKeyCommand },
     ...PERMISSION_SUBCOMMANDS,
+    { name: "user can", summary: "explain whether a user may do something", command: UserCanCommand },
     ...TRANSFER_SUBCOMMANDS,
   ],
 };

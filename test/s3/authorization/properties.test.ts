@@ -16,6 +16,10 @@ import { SAMPLES, World } from "./world.ts";
 
 setDefaultTimeout(600_000);
 
+const EVERYTHING = [{ Effect: "Allow", Action: "s3:*", Resource: "*" }];
+/** A user may be allowed to change the bucket's policy, which must stay as it is during a round. */
+const NO_POLICY_CHANGES = [{ Effect: "Deny", Action: NEVER_GRANTED.map((action) => `s3:${action}`), Resource: "*" }];
+
 /**
  * The kinds of callers. `signIn` gets a random policy for the caller itself, and returns credentials. `allows` gets what that
  * policy and the bucket's policy say about one right. A Deny of the bucket's policy stops every kind.
@@ -35,7 +39,41 @@ const CALLERS = {
     signIn: (world, policy) => world.session(world.keys.guest, policy),
     allows: ({ ofCaller, ofBucket, resource }) => ofCaller === "Allow" && (ofBucket === "Allow" || resource === "*"),
   },
+  "a user": { isUser: true, signIn: (world, policy) => world.user(policy, NO_POLICY_CHANGES), allows: byUserOrBucket },
+  "a member of a group": {
+    isUser: true,
+    signIn: (world, policy) => world.user(NO_POLICY_CHANGES, policy),
+    allows: byUserOrBucket,
+  },
+  "a service account with a policy": {
+    isUser: true,
+    signIn: async (world, policy) => world.serviceAccount(await world.user(EVERYTHING, NO_POLICY_CHANGES), policy),
+    allows: ({ ofCaller }) => ofCaller === "Allow",
+  },
+  "a session of a service account of a user without policies": {
+    isUser: true,
+    signIn: async (world, policy) => world.session(await world.serviceAccount(await world.user()), policy),
+    allows: ({ ofCaller, ofBucket }) => ofCaller === "Allow" && ofBucket === "Allow",
+  },
 };
+
+function byUserOrBucket({ ofCaller, ofBucket }) {
+  return ofCaller !== "Deny" && (ofCaller === "Allow" || ofBucket === "Allow");
+}
+
+/** What the policy of a user says. An Allow to read or list covers versions, and one to put covers the object's own tags. */
+function evaluateForUser(statements, asked, operation) {
+  const also = { GetObjectVersion: "GetObject", ListBucketVersions: "ListBucket" }[asked.action];
+  const isOwnTag = asked.action === "PutObjectTagging" && OPERATIONS[operation].route.match(/^PUT [^?]+$|uploads$/);
+  const other = isOwnTag ? "PutObject" : also;
+  return evaluate(statements, asked) ?? (other && evaluate(statements, { ...asked, action: other }));
+}
+
+/** Whether the request can open a bucket to others, for which a user needs further rights (users.test.ts). */
+function mayOpen(operation, inputs) {
+  const isPublic = inputs.some(({ headers }) => headers?.["x-amz-acl"] === "public-read");
+  return /^(?:Put|Delete)BucketOwnership/.test(operation) || (isPublic && /Acl$|^CreateBucket$/.test(operation));
+}
 
 const NAMES = Object.keys(OPERATIONS);
 /** Operations with optional inputs get more rounds, because they have more combinations. */
@@ -150,9 +188,12 @@ async function explore(seed, { rounds, callersPerRound }) {
       : draw(fc.shuffledSubarray(Object.keys(CALLERS), { minLength: callersPerRound, maxLength: callersPerRound }));
     for (const kind of kinds) {
       const caller = CALLERS[kind];
+      // A user without the right to list all buckets sees some of them (users.test.ts).
+      if (caller.isUser && name === "ListBuckets") continue;
       const key = await caller.signIn(world, ofCaller);
       const has = (asked) => {
-        const effects = { ofBucket: evaluate(ofBucket, asked), ofCaller: evaluate(ofCaller, asked), resource: asked.resource };
+        const own = caller.isUser ? evaluateForUser(ofCaller, asked, name) : evaluate(ofCaller, asked);
+        const effects = { ofBucket: evaluate(ofBucket, asked), ofCaller: own, resource: asked.resource };
         return !NEVER_GRANTED.includes(asked.action) && effects.ofBucket !== "Deny" && caller.allows(effects);
       };
       const attempt = async (inputs, inUrl) => {
@@ -173,7 +214,8 @@ async function explore(seed, { rounds, callersPerRound }) {
       const { verdict, report, lacking } = await attempt(used);
       verdicts.add(`${name} ${verdict}`);
       if (verdict === "granted" && lacking) report(`2: it is granted without ${lacking.action}`);
-      if (verdict !== "granted" && !lacking) report(`2: it is ${verdict}, although the caller has all rights`);
+      if (verdict !== "granted" && !lacking && !(caller.isUser && mayOpen(name, used)))
+        report(`2: it is ${verdict}, although the caller has all rights`);
       for (const input of verdict === "refused" ? unused : []) {
         const again = await attempt([...used, input], draw(fc.boolean()));
         if (again.verdict === "granted") again.report("1: an input that the operation does not use turns a refusal into a grant");

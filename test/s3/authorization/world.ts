@@ -1,7 +1,8 @@
-/** A secure cluster with a gateway that is called directly, and whose one-second waits for other gateways take no time. */
+/** A cluster with a gateway that is called directly, and whose one-second waits for other gateways take no time. */
 import { sign } from "aws4";
 import { bucketName } from "../../../src/base/register-name.ts";
 import { S3Keys } from "../../../src/buckets/s3-keys.ts";
+import * as changes from "../../../src/buckets/users/changes.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { connect } from "../../../src/client/connect.ts";
@@ -9,6 +10,7 @@ import { SETTINGS_KNOWN_MS } from "../../../src/limits.ts";
 import { realRuntime } from "../../../src/runtime/runtime.ts";
 import { keysOfAccounts } from "../../../src/s3/gateway/access-keys.ts";
 import { Gateway } from "../../../src/s3/gateway/gateway.ts";
+import { openKeys } from "../../../src/s3/gateway/open-keys.ts";
 import { parseXml } from "../../../src/s3/parse-xml.ts";
 import { xml } from "../../../src/s3/xml.ts";
 import { ServedS3 } from "../served.ts";
@@ -54,28 +56,31 @@ export class World {
   #client;
   #skippedMs = 0;
   #objects = 0;
+  #users = 0;
 
-  static async start() {
+  /** An open cluster has only the key `root`. */
+  static async start({ isSecure = true } = {}) {
     const [world, real] = [new World(), realRuntime("quiet")];
     let admin = "";
     const serve = (token) => {
       admin = token;
       return serveUpS3(real, token, 0);
     };
-    world.served = await ServedS3.start({}, serve, { isEncrypted: true });
+    world.served = await ServedS3.start({}, isSecure ? serve : undefined, { isEncrypted: true });
     const { client, gateway } = world.served;
     world.keys.root = gateway;
-    for (const [name, prefixes] of Object.entries({ writer: ["/"], guest: ["/elsewhere"] }))
+    for (const [name, prefixes] of Object.entries(isSecure ? { writer: ["/"], guest: ["/elsewhere"] } : {}))
       world.keys[name] = await new S3Keys(client, real).create({ name, role: "writer", prefixes, untilMs: 0 });
-    const { token } = await newToken(client, [admin], { name: "direct", role: "gateway", prefixes: ["/"], untilMs: 0 });
-    world.#client = await connect({ addresses: [token], cacheDir: null });
+    const account = { name: "direct", role: "gateway", prefixes: ["/"], untilMs: 0 };
+    const token = isSecure ? (await newToken(client, [admin], account)).token : undefined;
+    world.#client = isSecure ? await connect({ addresses: [token], cacheDir: null }) : client;
     const clock = { wallMs: () => real.clock.wallMs(), monotonicMs: () => real.clock.monotonicMs() + world.#skippedMs };
     const after = (ms, work) => {
       if (ms === SETTINGS_KNOWN_MS) world.#expireCaches();
       return real.timers.after(ms === SETTINGS_KNOWN_MS ? 0 : ms, work);
     };
     const runtime = { ...real, clock, timers: Object.assign(Object.create(real.timers), { after }) };
-    const keys = await keysOfAccounts(world.#client, real.clock);
+    const keys = isSecure ? await keysOfAccounts(world.#client, real.clock) : (await openKeys(client, real, undefined)).keys;
     world.#gateway = new Gateway({ client: world.#client, runtime, keys, region: "us-east-1", webhooks: new Set() });
     return world;
   }
@@ -85,14 +90,14 @@ export class World {
   }
 
   /** `key`: undefined sends the request without a signature. `peer`: further fields of the connection. */
-  async send(key, { method, path, query = {}, headers = {}, body = "", service = "s3", presignedAt, peer }) {
+  async answer(key, { method, path, query = {}, headers = {}, body = "", service = "s3", presignedAt, peer }) {
     const signing = presignedAt && { "X-Amz-Date": presignedAt.toISOString().replace(/[-:]|\.\d+/g, "") };
     const search = String(new URLSearchParams({ ...query, ...signing }));
     const plain = { path: search === "" ? path : `${path}?${search}`, headers: { Host: "s3.test", ...headers } };
     const credentials = key && { accessKeyId: key.accessKey, secretAccessKey: key.secretKey, sessionToken: key.token };
     const options = { ...plain, service, region: "us-east-1", method, body, signQuery: presignedAt !== undefined };
     const sent = key === undefined ? plain : sign(options, credentials);
-    const answer = await this.#gateway.answer({
+    return await this.#gateway.answer({
       method,
       target: sent.path,
       address: "127.0.0.1",
@@ -102,6 +107,10 @@ export class World {
       })(),
       ...peer,
     });
+  }
+
+  async send(key, request) {
+    const answer = await this.answer(key, request);
     const text = await textOf(answer);
     return { status: answer.status, headers: answer.headers, text, code: /<Code>(\w+)/.exec(text)?.[1] };
   }
@@ -156,6 +165,41 @@ export class World {
     return (await this.served.client.uploads.begin(`/${bucket}/${key}`, { contentType: "", metadata: {}, headers: {} }, "")).id;
   }
 
+  get callers() {
+    return this.#gateway.callers;
+  }
+
+  changeUsers(...steps) {
+    return this.callers.register.change(changes.inOrder(...steps), { isS3Key: () => false });
+  }
+
+  /** A new user. `own` and `ofGroup` are the statements of its policy and of the policy of its group. */
+  async user(own = undefined, ofGroup = undefined) {
+    const key = this.#newKey();
+    const [user, group] = [key.accessKey, `group-of-${key.accessKey}`];
+    const attach = (holder, name, statements) =>
+      statements ? [changes.putPolicy(name, documentOf(statements)), changes.attachPolicies(holder, [name])] : [];
+    await this.changeUsers(
+      changes.addUser(user, key.secretKey),
+      changes.addToGroup(group, [user]),
+      ...attach({ user }, `of-${user}`, own),
+      ...attach({ group }, `of-${group}`, ofGroup),
+    );
+    return key;
+  }
+
+  async serviceAccount(user, statements = undefined) {
+    const key = this.#newKey();
+    const settings = { secretKey: key.secretKey, policy: statements && documentOf(statements) };
+    await this.changeUsers(changes.addServiceAccount(user.accessKey, key.accessKey, settings));
+    return key;
+  }
+
+  #newKey() {
+    this.#users += 1;
+    return { accessKey: `user-${this.#users}`, secretKey: `secret-of-${this.#users}` };
+  }
+
   sts(key, parameters) {
     const headers = { "content-type": "application/x-www-form-urlencoded" };
     return this.must(key, { method: "POST", path: "/", service: "sts", headers, body: String(new URLSearchParams(parameters)) });
@@ -173,9 +217,13 @@ export class World {
   }
 
   async close() {
-    await this.#client.close();
+    if (this.#client !== this.served.client) await this.#client.close();
     await this.served[Symbol.asyncDispose]();
   }
+}
+
+function documentOf(Statement) {
+  return JSON.stringify({ Version: "2012-10-17", Statement });
 }
 
 /** A stream without a length, such as one of events, may never end. It is closed unread. */

@@ -5,39 +5,15 @@
  * QDFS_MINIO_SEEDS=FIRST-LAST runs other seeds, and QDFS_BIN another executable.
  */
 import { expect, test } from "bun:test";
-import { join } from "node:path";
 import { several } from "../../../src/base/parallel.ts";
-import { freeAddress } from "../../../src/tools/bench/daemon.ts";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { LONG } from "../../long.ts";
-import { installClients } from "../clients/install.ts";
 import { KNOWN } from "./differences.ts";
 import { type Access, type Facts, Peer, type Step } from "./peer.ts";
 import { Requests } from "./requests.ts";
+import { startMinio } from "./server.ts";
 
 const [FIRST_SEED, LAST_SEED = FIRST_SEED] = (process.env.QDFS_MINIO_SEEDS ?? "1-24").split("-").map(Number);
 const ROUNDS = 60;
-
-async function startMinio(directory: string) {
-  const program = join(await installClients(import.meta.dir), "minio");
-  const address = await freeAddress();
-  const access = { endpoint: `http://${address}`, accessKey: "reference", secretKey: crypto.randomUUID() };
-  const quiet = { MINIO_BROWSER: "off", MINIO_UPDATE: "off", MINIO_CALLHOME_ENABLE: "off" };
-  const env = { HOME: directory, MINIO_ROOT_USER: access.accessKey, MINIO_ROOT_PASSWORD: access.secretKey, ...quiet };
-  const stderr = process.env.QDFS_DEBUG ? "inherit" : "ignore";
-  const child = Bun.spawn([program, "server", "--address", address, join(directory, "drive")], { env, stdout: "ignore", stderr });
-  endWithThisProcess(child);
-  for (;;) {
-    if (child.exitCode !== null) throw new Error(`MinIO did not start: exit ${child.exitCode}`);
-    if ((await fetch(`${access.endpoint}/minio/health/cluster`).catch(() => undefined))?.ok) break;
-    await Bun.sleep(100);
-  }
-  const stop = async () => {
-    child.kill("SIGKILL");
-    await child.exited;
-  };
-  return { ...access, [Symbol.asyncDispose]: stop };
-}
 
 /** One server has carried out a change that the other has refused, so the rest of the sequence would compare nothing. */
 class Diverged extends Error {}

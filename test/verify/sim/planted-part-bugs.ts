@@ -6,6 +6,7 @@ import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
 import { RANGE_PART_BUGS } from "./planted-range-bugs.ts";
 import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
+import { USER_PART_BUGS } from "./planted-user-bugs.ts";
 import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
 
 export const PART_BUGS: readonly PartBug[] = [
@@ -532,6 +533,7 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/cluster.test.ts",
   },
   ...LISTING_BUGS,
+  ...USER_PART_BUGS,
   ...LOCK_PART_BUGS,
   ...VOTING_PART_BUGS,
   ...STRIPE_PART_BUGS,

@@ -1,0 +1,69 @@
+/** Explains what a gateway decides about a user, for `qdfs user can`. It asks the gateway's own authorizer. */
+import { isIP } from "node:net";
+import { QdfsError } from "../../base/errors.ts";
+import { ACTIONS, isOfObjects } from "../../buckets/policy/actions.ts";
+import { S3Keys } from "../../buckets/s3-keys.ts";
+import { readUsers } from "../../buckets/users/administration.ts";
+import type { Client } from "../../client/client.ts";
+import type { AccessDecision, AccessQuestion } from "../../client/user-types.ts";
+import { OPEN_USERS_AUTHOR } from "../../cluster/user-authors.ts";
+import type { Runtime } from "../../ports.ts";
+import { AccessKeys, type KnownKey } from "./access-keys.ts";
+import { Authorizer } from "./authorize.ts";
+import { contextFor } from "./condition-values.ts";
+import type { RequiredPermission } from "./needs.ts";
+import { Owners } from "./owners.ts";
+import { UserDirectory } from "./user-directory.ts";
+
+/** @throws QdfsError BAD_USAGE, NOT_FOUND; ACCESS_DENIED: the client is not an admin */
+export async function explainAccess(client: Client, runtime: Runtime, question: AccessQuestion): Promise<AccessDecision> {
+  const { accessKey, sourceIp = "0.0.0.0", tls = false } = question;
+  if (isIP(sourceIp) === 0) throw new QdfsError("BAD_USAGE", `${JSON.stringify(sourceIp)} is not an IP address`);
+  const { need, prefix } = permissionOf(question);
+  const users = await readUsers(client, runtime);
+  if (!users.users.has(accessKey) && !users.serviceAccounts.has(accessKey))
+    throw new QdfsError("NOT_FOUND", `there is no user or service account called ${JSON.stringify(accessKey)}`);
+  const nowMs = runtime.clock.wallMs();
+  const caller = new UserDirectory(users).get(accessKey, nowMs);
+  if (caller === undefined) return { isAllowed: false, reason: `${accessKey} or its user is disabled, or it has expired.` };
+  const keys = await keysOf(client, runtime);
+  if (keys.hasKeyNamed(caller.name) || keys.get(accessKey) !== undefined)
+    return { isAllowed: false, reason: `Gateways refuse ${accessKey}, because an S3 key has the same name.` };
+
+  const signer = { caller, secret: caller.secret, algorithm: "AWS4-HMAC-SHA256", authType: "REST-HEADER" } as const;
+  const arrival = { address: sourceIp, isSecure: tls, tlsVersion: tls ? "1.3" : undefined, httpHeaders: new Map() };
+  const authorizer = new Authorizer(new Owners(client, runtime, keys), contextFor({ ...arrival, signer, nowMs }, need, prefix));
+  const { grantor, title, statement } = await authorizer.decideForUser(caller, need);
+  const verb = grantor !== undefined ? "allows" : statement === undefined ? "does not allow" : "denies";
+  const reason = `${title} ${verb} s3:${need.action}.`;
+  return { isAllowed: grantor !== undefined, reason, ...(statement && { statement: statement.source }) };
+}
+
+/** For a listing, what follows the bucket is the prefix. */
+function permissionOf({ action: spelled, resource = "" }: AccessQuestion): { need: RequiredPermission; prefix: string } {
+  const action = ACTIONS.find((one) => one.toLowerCase() === spelled.toLowerCase().replace(/^s3:/, ""));
+  if (action === undefined) throw usage(`${JSON.stringify(spelled)} is not an S3 action such as GetObject or ListBucket`);
+  const [, bucket = "", rest = ""] = /^\/?([^/]*)\/?(.*)$/s.exec(resource) ?? [];
+  if (action === "ListAllMyBuckets") {
+    if (resource !== "") throw usage(`${action} applies to no bucket`);
+  } else if (bucket === "" || (isOfObjects(action) && rest === ""))
+    throw usage(`${action} needs ${isOfObjects(action) ? "BUCKET/KEY" : "a BUCKET"}`);
+  if (isOfObjects(action)) return { need: { action, bucket, key: rest }, prefix: "" };
+  if (rest !== "" && !action.startsWith("ListBucket")) throw usage(`${action} applies to a bucket, not to an object`);
+  return { need: { action, bucket, key: "" }, prefix: rest };
+}
+
+/** The S3 keys as a gateway knows them, but without their secrets. The decision needs them as authors of bucket policies. */
+async function keysOf(client: Client, runtime: Runtime): Promise<AccessKeys> {
+  const s3Keys = new S3Keys(client, runtime);
+  const [isSecure, listed] = await Promise.all([s3Keys.canLimit(), s3Keys.list()]);
+  const all: Omit<KnownKey, "secret">[] = isSecure
+    ? listed.map(({ name, accessKey, ...rights }) => ({ name, accessKey, owner: name, rights }))
+    : [...listed.map(({ accessKey }) => ({ name: accessKey, accessKey })), OPEN_USERS_AUTHOR];
+  const keys = new Map(all.map((key) => [key.accessKey, { ...key, secret: new Map() }]));
+  return new AccessKeys(async () => keys, keys, runtime.clock);
+}
+
+function usage(message: string): QdfsError {
+  return new QdfsError("BAD_USAGE", message);
+}

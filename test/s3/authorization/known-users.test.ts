@@ -1,0 +1,41 @@
+import { expect, test } from "bun:test";
+import { QdfsError } from "../../../src/base/errors.ts";
+import { NO_USERS } from "../../../src/buckets/users/model.ts";
+import { KnownUsers } from "../../../src/s3/gateway/known-users.ts";
+
+function gateway() {
+  const state = { nowMs: 0, serial: 5, reads: 0, tookMs: 0, isCutOff: false };
+  const read = async () => {
+    state.reads += 1;
+    const users = { ...NO_USERS, serial: state.serial };
+    state.nowMs += state.tookMs;
+    if (state.isCutOff) throw new QdfsError("QUORUM_UNAVAILABLE", "nobody answers");
+    return { users };
+  };
+  const known = new KnownUsers({ read }, { monotonicMs: () => state.nowMs });
+  const serial = () =>
+    known.current().then(
+      ({ users }) => users.serial,
+      ({ code }) => code,
+    );
+  return { state, serial };
+}
+
+test("a request is judged by a read that began less than a second before it", async () => {
+  const { state, serial } = gateway();
+  state.tookMs = 900;
+  expect([await serial(), await serial(), state.reads]).toEqual([5, 5, 1]);
+  Object.assign(state, { serial: 6, nowMs: 1_000 });
+  expect(await serial()).toBe(6);
+});
+
+test.each([{ isCutOff: true }, { serial: 4 }])("with %j, the last users stay for a minute, and then get 503", async (fault) => {
+  const { state, serial } = gateway();
+  await serial();
+  Object.assign(state, fault, { nowMs: 59_999 });
+  expect(await serial()).toBe(5);
+  state.nowMs = 60_000;
+  expect(await serial()).toBe("ServiceUnavailable");
+  Object.assign(state, { isCutOff: false, serial: 7 });
+  expect(await serial()).toBe(7);
+});
