@@ -259,10 +259,14 @@ export class Dispatcher {
       confirm: {
         admit: checkConfirm,
         run: (confirm, reply) => {
-          if (confirm.from) this.#answerLater(chunks.share(confirm), (missing) => reply({ confirmed: { missing } }), reply);
+          const answer = (missing: number[]): void => {
+            repairs.missedChunks.lacks(confirm.upload, missing);
+            reply({ confirmed: { missing } });
+          };
+          if (confirm.from) this.#answerLater(chunks.share(confirm), answer, reply);
           else if (confirm.stripes)
             reply({ confirmed: { missing: chunks.missing(confirm), stripes: chunks.stripesOf(confirm) } });
-          else reply({ confirmed: { missing: chunks.missing(confirm) } });
+          else answer(chunks.missing(confirm));
         },
       },
       changes: { run: (asked, reply) => changes.answer(asked, reply) },

@@ -127,6 +127,7 @@ export class Housekeeping {
       if (state === "ready" && isBack) {
         repairs.chunks.retryNow();
         repairs.files.retryNow();
+        repairs.missedChunks.peerIsBack();
         this.#parts.stripes.peerIsBack();
       }
       if (state === "ready" && (isBack || repairs.catchUp.hasFailed(number))) void repairs.catchUp.with(number);

@@ -107,6 +107,7 @@ class Bench {
       store: this.ours,
       maps,
       peers: { call },
+      missedChunks: { take: () => false },
       alarms: new Alarms(runtime.log),
       workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       ranges: new RangeDigests({ isDoomed: () => false, runtime, store: this.ours, maps, replica }),

@@ -242,6 +242,7 @@ test("comparing everything costs a few bytes per thousand files, and a few kilob
     return answer;
   };
   const entropy = new AntiEntropy({
+    missedChunks: { take: () => false },
     runtime: fake,
     store: ours,
     maps,

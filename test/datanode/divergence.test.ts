@@ -1,10 +1,12 @@
 /** Data that a disk lost without the protocol noticing is found by comparing replicas, fetched again, and reported. */
 
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { sleep } from "../../src/base/sleep.ts";
 import { AntiEntropyRepair } from "../../src/datanode/reconciler/anti-entropy-repair.ts";
 import { COMPARE_PAUSE_MS } from "../../src/datanode/repair/anti-entropy.ts";
 import { ABSENT } from "../../src/register/ballot.ts";
+import { roleForChunk } from "../../src/register/holdings.ts";
 import { ballot } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -101,6 +103,57 @@ describe("a replica that lost", () => {
     await afterLoss(cluster, 2, () => store.loseChunk(row?.chunk ?? ""));
     expect(store.rowsOfChunk(row?.chunk ?? "")).toEqual(row ? [row] : []);
     expect(store.rowsOfChunk(orphan.chunk)).toEqual([]);
+  });
+});
+
+describe("while the steady comparison is busy with other files", () => {
+  /** Keeps the node's steady comparison among the files, as millions of them would. */
+  function delaySteadyComparison(cluster: MemoryCluster, number: number): void {
+    spyOn(cluster.member(number).node.repairs.ranges, "nameAhead").mockImplementation(async () => {
+      await sleep(cluster.runtime.timers, 10_000);
+      return "/";
+    });
+  }
+
+  function missingChunks(cluster: MemoryCluster, number: number): string[] {
+    const all = new Set(cluster.members.flatMap(({ store }) => store.chunksAfter("", 1_000).map(({ chunk }) => chunk)));
+    const { store } = cluster.disk(number);
+    return [...all].filter((id) => roleForChunk(cluster.map, number, id) === "serving" && store.rowsOfChunk(id).length === 0);
+  }
+
+  test.each([
+    ["was cut off", 4, ["client", "dn-1:1", "dn-3:1", "dn-4:1"]],
+    ["was left out by the writer", 3, ["client"]],
+  ])("a DataNode that %s gets the chunks that it has missed", async (_, nodes, others) => {
+    await warmUpChecksums(8);
+    const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes }, 1, "comparing");
+    const client = await cluster.client();
+    delaySteadyComparison(cluster, 2);
+    cluster.runtime.advance(1.5 * COMPARE_PAUSE_MS);
+    for (const other of others) cluster.network.setCut("dn-2:1", other, true);
+    for (let i = 0; i < 6; i += 1) await cluster.until(client.put(`/${i}`, new Uint8Array(10_000).fill(i + 1)));
+    cluster.runtime.advance(10_000);
+    for (const other of others) cluster.network.setCut("dn-2:1", other, false);
+    cluster.runtime.advance(2 * COMPARE_PAUSE_MS);
+    expect(missingChunks(cluster, 2)).toEqual([]);
+    expect(cluster.member(2).node.repairs.antiEntropy.findings.late).toBeGreaterThan(0);
+    expect(cluster.fatal).toEqual([]);
+  });
+
+  test("the first comparison after a restart continues with a peer that was down", async () => {
+    const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
+    const client = await cluster.client();
+    await cluster.until(client.put("/a", bytes("first")));
+    cluster.runtime.advance(FOLLOWED_MS);
+    for (const number of [1, 3]) cluster.crash(number);
+    for (const number of [1, 2]) cluster.disk(number).store.rows.loseAccepted("/a");
+    cluster.restart(1);
+    delaySteadyComparison(cluster, 1);
+    cluster.member(2).node.repairs.antiEntropy.worker.stop();
+    cluster.runtime.advance(COMPARE_PAUSE_MS);
+    cluster.restart(3);
+    cluster.runtime.advance(2 * COMPARE_PAUSE_MS);
+    expect(cluster.member(1).node.repairs.antiEntropy.findings.lost).toBe(1);
   });
 });
 

@@ -17,6 +17,9 @@
  *
  * The position is kept for each peer, so an interrupted comparison continues where it stopped. After a restart everything is
  * compared again, because the restart itself may have lost data.
+ *
+ * The slow comparison takes hours or days, so urgent ones interrupt it: the first one after a start, if its peer did not answer
+ * at once, and a quick comparison of the chunks alone, if this node may have missed some (missed-chunks.ts).
  */
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -37,6 +40,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { AntiEntropyRepair, Repaired } from "../reconciler/anti-entropy-repair.ts";
 import { Findings } from "./anti-entropy-findings.ts";
+import type { MissedChunks } from "./missed-chunks.ts";
 import type { Range, RangeDigests } from "./range-digests.ts";
 
 /** Files or chunks in the ranges that are compared first, and the number of parts that a differing range is split into. */
@@ -65,6 +69,7 @@ export interface AntiEntropyParts {
   readonly peers: Pick<Peers, "call">;
   readonly ranges: RangeDigests;
   readonly repair: Pick<AntiEntropyRepair, "file" | "chunk">;
+  readonly missedChunks: Pick<MissedChunks, "take">;
   readonly alarms: Alarms;
   readonly workers: Workers;
 }
@@ -91,6 +96,10 @@ export class AntiEntropy {
    * the meantime.
    */
   readonly #returnedTo = new Set<NodeNumber>();
+  /** The unfinished quick comparisons of chunks alone. */
+  readonly #chunkPositions = new Map<NodeNumber, Position>();
+  /** The monotonic time from which urgent comparisons may interrupt the slow one again. */
+  #urgentAtMs = 0;
   readonly #quick: RateLimit;
   readonly #slow: RateLimit;
   readonly #bytes: RateLimit;
@@ -130,11 +139,19 @@ export class AntiEntropy {
    * @throws QdfsError if it is interrupted again
    */
   async with(peer: NodeNumber): Promise<void> {
-    const isQuick = this.#returnedTo.has(peer);
-    const rate = isQuick ? this.#quick : this.#slow;
     const position = this.#positions.get(peer) ?? { chunks: false, after: "" };
     this.#positions.set(peer, position);
+    await this.#compare(peer, position, this.#returnedTo.has(peer));
+    if (this.worker.isStopped) return;
+    this.#positions.delete(peer);
+    this.#returnedTo.delete(peer);
+  }
+
+  /** Compares from `position` to the end, and advances it. @throws QdfsError if it is interrupted */
+  async #compare(peer: NodeNumber, position: Position, isQuick: boolean): Promise<void> {
+    const rate = isQuick ? this.#quick : this.#slow;
     while (!this.worker.isStopped) {
+      if (!isQuick) await this.#compareUrgent();
       const through = isQuick ? "" : await this.#parts.ranges.nameAhead(position, COMPARE_STEADY_NAMES);
       const { ranges, end } = await this.#ask(peer, { ...position, through }, COMPARE_PAGE);
       for (const range of ranges) {
@@ -152,24 +169,49 @@ export class AntiEntropy {
       if (position.chunks) break;
       position.chunks = true;
     }
-    this.#positions.delete(peer);
-    if (!this.worker.isStopped) this.#returnedTo.delete(peer);
   }
 
-  /** Compares with every peer that shares a partition with this node. */
+  /** Runs the quick comparisons that are due. */
+  async #compareUrgent(): Promise<void> {
+    const { clock } = this.#runtime;
+    if (clock.monotonicMs() < this.#urgentAtMs) return;
+    if (this.#parts.missedChunks.take())
+      for (const peer of this.#peers()) this.#chunkPositions.set(peer, { chunks: true, after: "" });
+    if (this.#returnedTo.size + this.#chunkPositions.size === 0) return;
+    for (const peer of this.#peers()) {
+      await this.#attempt(peer, async () => {
+        const position = this.#chunkPositions.get(peer);
+        if (position !== undefined) await this.#compare(peer, position, true);
+        this.#chunkPositions.delete(peer);
+        if (this.#returnedTo.has(peer)) await this.with(peer);
+      });
+    }
+    this.#urgentAtMs = clock.monotonicMs() + COMPARE_PAUSE_MS;
+  }
+
   async #round(): Promise<void> {
     this.#wasInterrupted = false;
-    for (const { number } of this.#parts.maps.map.nodes) {
-      if (this.worker.isStopped || number === this.#parts.maps.self || !this.#parts.ranges.sharesWith(number)) continue;
-      try {
-        await this.with(number);
-      } catch (error) {
-        if (codeOf(error) === undefined) throw error;
-        this.#wasInterrupted = true;
-        this.#runtime.log.debug("comparison interrupted", { with: nodeName(number), why: messageOf(error) });
-      }
-    }
+    for (const peer of this.#peers()) if (!(await this.#attempt(peer, () => this.with(peer)))) this.#wasInterrupted = true;
     if (!this.#wasInterrupted) this.findings.roundEnded();
+  }
+
+  /** The peers that share a partition with this node. */
+  *#peers(): Generator<NodeNumber, undefined> {
+    const { maps, ranges } = this.#parts;
+    for (const { number } of maps.map.nodes)
+      if (!this.worker.isStopped && number !== maps.self && ranges.sharesWith(number)) yield number;
+  }
+
+  /** Returns false if the comparison was interrupted. */
+  async #attempt(peer: NodeNumber, compare: () => Promise<void>): Promise<boolean> {
+    try {
+      await compare();
+      return true;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#runtime.log.debug("comparison interrupted", { with: nodeName(peer), why: messageOf(error) });
+      return false;
+    }
   }
 
   async #ask(peer: NodeNumber, range: Range, size: number): Promise<Compared> {

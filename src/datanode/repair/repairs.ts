@@ -7,6 +7,7 @@ import { Reconciler } from "../reconciler/reconciler.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
 import { CatchUp } from "./catch-up.ts";
 import { Freshness } from "./freshness.ts";
+import { MissedChunks } from "./missed-chunks.ts";
 import { RangeDigests } from "./range-digests.ts";
 import { Scrub, type ScrubParts } from "./scrub.ts";
 
@@ -19,6 +20,7 @@ export class Repairs {
   readonly freshness: Freshness;
   readonly catchUp: CatchUp;
   readonly ranges: RangeDigests;
+  readonly missedChunks: MissedChunks;
   readonly antiEntropy: AntiEntropy;
   readonly scrub: Scrub;
 
@@ -38,7 +40,8 @@ export class Repairs {
     });
     this.ranges = new RangeDigests({ ...parts, isDoomed: (row) => chunks.isDoomed(row) });
     const repair = new AntiEntropyRepair({ ...parts, chunkRepair, reconciler });
-    this.antiEntropy = new AntiEntropy({ ...parts, ranges: this.ranges, repair });
+    this.missedChunks = new MissedChunks(parts);
+    this.antiEntropy = new AntiEntropy({ ...parts, ranges: this.ranges, repair, missedChunks: this.missedChunks });
     this.scrub = new Scrub({ ...parts, fileRepair: this.files });
   }
 }
