@@ -47,6 +47,7 @@ export interface Signer {
 
 /**
  * Undefined: the request is anonymous. `region`: the only region that a client may use. By default, any is accepted.
+ * With "", the client must name none, as the clients of the admin API do.
  * `stsBody`: the body of a request to STS, whose clients sign its hash without sending that.
  * @throws S3Error if the signature is wrong, malformed or expired
  */
@@ -122,8 +123,7 @@ export function signerOf(
     throw new S3Error(fault, `The credential must be KEY/DATE/REGION/${wanted}/aws4_request, with the date of the request.`);
   }
   // MinIO's libraries ask STS without a region.
-  if (itsRegion === "" && wanted === "s3")
-    throw new S3Error(fault, "The region is missing. `mc admin` and `mc quota`, which send none, only work with MinIO.");
+  if (itsRegion === "" && wanted === "s3" && region !== "") throw new S3Error(fault, "The region is missing.");
   if (region !== undefined && itsRegion !== region && itsRegion !== "")
     throw new S3Error(fault, `The region '${itsRegion}' is wrong; expecting '${region}'.`, { Region: region });
   const scope = [day, itsRegion, service, end].join("/");

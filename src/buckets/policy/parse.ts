@@ -117,7 +117,7 @@ export function parseDocument(text: string): Omit<Policy, "statements"> & { read
 }
 
 /** JSON.parse keeps only the last of two fields with one name. In a Deny, that would drop a part of it. */
-function parseJson(text: string): unknown {
+export function parseJson(text: string): unknown {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);

@@ -7,6 +7,8 @@ import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
 import { userAuthor } from "../../cluster/user-authors.ts";
 import type { Runtime } from "../../ports.ts";
+import { AdminApi } from "../admin/admin-api.ts";
+import { adminRefusal, asAdminError } from "../admin/admin-error.ts";
 import type { Algorithm } from "../checksums.ts";
 import { readXml, type XmlNode } from "../parse-xml.ts";
 import { payloadOf } from "../payload.ts";
@@ -86,12 +88,14 @@ export class Gateway {
   readonly #parts: GatewayParts;
   readonly #owners: Owners;
   readonly #listeners: Listeners;
+  readonly #admin: AdminApi;
   readonly #limit = new LineLimit(10, 1_000);
 
   constructor(parts: GatewayParts) {
     this.#parts = parts;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
     this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
+    this.#admin = new AdminApi({ ...parts, callers: this.callers, owners: this.#owners });
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
   }
 
@@ -114,6 +118,8 @@ export class Gateway {
     let cors: S3Response["headers"] = {};
     try {
       const request = parseRequest(method, target, rawHeaders, this.#parts.domain);
+      if (request.path.startsWith("/minio/admin/") && (await this.#admin.claims(request)))
+        return await this.#answerAdmin(request, body, peer, requestId);
       // Error responses need CORS headers too, or a web page cannot read them. Look them up first: the request may delete the
       // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
@@ -200,6 +206,22 @@ export class Gateway {
   arrivalOf(request: S3Request, peer: Omit<Origin, "isSecure">): Arrival {
     const { isSecure = false, isTrustedProxy = () => false } = this.#parts;
     return { ...originOf(request, { ...peer, isSecure }, isTrustedProxy), httpHeaders: request.headers };
+  }
+
+  /** Handles a request to MinIO's admin API, whose errors are in JSON. */
+  async #answerAdmin(
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    peer: Omit<Origin, "isSecure">,
+    requestId: string,
+  ): Promise<Answer> {
+    const { method, path } = request;
+    const answer = await this.#admin.answer(request, source, this.arrivalOf(request, peer)).catch((thrown: unknown) => {
+      // Failures that are not specific to this API are logged as they are for S3.
+      const asS3 = asAdminError(thrown) === undefined ? this.#refusal(thrown, method, path, requestId) : undefined;
+      return adminRefusal(thrown, path, asS3?.headers?.["x-amz-request-id"] ?? requestId);
+    });
+    return { status: 200, ...answer, headers: { "x-amz-request-id": requestId, "cache-control": "no-store", ...answer.headers } };
   }
 
   /** Handles an STS request. As in MinIO, STS shares the S3 endpoint, but its errors have their own XML format. */

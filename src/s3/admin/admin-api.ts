@@ -1,0 +1,174 @@
+/**
+ * MinIO's admin API under /minio/admin/v3/. This file recognizes its requests, checks the signature and the caller's right, and
+ * only then decrypts the body, which is expensive. routes.ts lists the handlers.
+ */
+import { ignoreFailure } from "../../base/errors.ts";
+import { type Change, ROOT_USER } from "../../buckets/users/changes.ts";
+import type { Users } from "../../buckets/users/model.ts";
+import { userAuthor } from "../../cluster/user-authors.ts";
+import type { Runtime } from "../../ports.ts";
+import type { S3Response } from "../gateway/call.ts";
+import type { Callers } from "../gateway/callers.ts";
+import type { Arrival, CallerContext } from "../gateway/condition-values.ts";
+import { isManager, mayManageOwnServiceAccounts } from "../gateway/managing.ts";
+import type { ClusterAccess, Owners } from "../gateway/owners.ts";
+import type { Signer } from "../gateway/sessions.ts";
+import type { Siblings } from "../gateway/siblings.ts";
+import { UserDirectory } from "../gateway/user-directory.ts";
+import { payloadOf } from "../payload.ts";
+import { gathered } from "../piece-reader.ts";
+import type { S3Request } from "../request.ts";
+import { S3Error } from "../s3-error.ts";
+import { ALGORITHM, verifySignature } from "../signature.ts";
+import { type AdminCall, notManager, type Route } from "./admin-call.ts";
+import { AdminError } from "./admin-error.ts";
+import { routeOf } from "./routes.ts";
+import { openBody, sealBody } from "./sealed-body.ts";
+
+const PATH = /^\/minio\/admin\/v(\d+)\/(.*)$/;
+const WITHOUT_REGION = /Credential=[^/]*\/\d{8}\/\/s3\//;
+/** Size limits of a body. That of managers leaves room for a group with thousands of members. */
+const BODY_BYTES_MAX = { manager: 1024 * 1024, user: 64 * 1024 } as const;
+/** A call with an encrypted body is refused while this many are in progress. So other users cannot crowd managers out. */
+export const SEALED_CALLS_MAX = { manager: 64, user: 16 } as const;
+
+interface Parts {
+  readonly callers: Callers;
+  readonly owners: Owners;
+  readonly runtime: Runtime;
+  readonly requiredRegion?: string | undefined;
+  readonly siblings?: Siblings | undefined;
+}
+
+type SignedContext = CallerContext & { readonly signer: Signer };
+
+export class AdminApi {
+  readonly #parts: Parts;
+  #sealedCalls = 0;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * The same paths can name objects in a bucket called minio. MinIO's admin clients sign without a region, which S3 clients never
+   * do. A request with a region is for the admin API only if there is no such bucket.
+   */
+  async claims({ path, bucket, headers }: S3Request): Promise<boolean> {
+    const authorization = headers.get("authorization") ?? "";
+    if (!PATH.test(path) || !authorization.startsWith(ALGORITHM)) return false;
+    if (WITHOUT_REGION.test(authorization)) return true;
+    const isAbsent = this.#parts.owners.nobody.buckets.settings(bucket).then((settings) => settings === undefined);
+    return bucket === "minio" && (await isAbsent.catch(ignoreFailure)) === true;
+  }
+
+  /** @throws AdminError, UsersError, S3Error, and as the cluster's client */
+  async answer(request: S3Request, source: AsyncIterable<Uint8Array>, arrival: Arrival): Promise<S3Response> {
+    const { callers, runtime, requiredRegion } = this.#parts;
+    const [, version, name = ""] = PATH.exec(request.path) ?? [];
+    // At this status, newer clients repeat the request with version 3.
+    if (version !== "3") throw new AdminError("XMinioAdminVersionMismatch", "qdfs supports version 3 of the admin API.");
+    const nowMs = runtime.clock.wallMs();
+    const region = WITHOUT_REGION.test(request.headers.get("authorization") ?? "") ? "" : requiredRegion;
+    const { signed, signer } = await callers.authenticate(nowMs, (secrets) => verifySignature(request, secrets, nowMs, region));
+    if (signed === undefined || signer === undefined) throw notManager();
+    const route = routeOf(request.method, name);
+    const context = { ...arrival, signer, nowMs };
+    const role = roleOf(context, route);
+    if (role === undefined) throw notManager();
+    const secret = route.sealed === undefined ? "" : secretOf(signer);
+    const body = await gathered(payloadOf(request, signed, source).body, BODY_BYTES_MAX[role]);
+
+    const slots = route.sealed === undefined ? 0 : 1;
+    if (slots > 0 && this.#sealedCalls >= SEALED_CALLS_MAX[role])
+      throw new S3Error("SlowDown", "Too many calls of the admin API are in progress.");
+    this.#sealedCalls += slots;
+    try {
+      const isSealed = (part: Route["sealed"]): boolean => route.sealed === part || route.sealed === "both";
+      const text = (isSealed("request") ? await openBody(body, secret) : body).toString();
+      const call = this.#callOf(context, route, { request, text, accessKey: signed.accessKey, isManager: role === "manager" });
+      const result = await route.handler(call);
+      if (result === undefined) return { status: route.status ?? 200 };
+      const json = JSON.stringify(result);
+      if (!isSealed("answer")) return { headers: { "content-type": "application/json" }, body: json };
+      const sealed = await sealBody(Buffer.from(json), secret, runtime.random);
+      const headers = { "content-type": "application/octet-stream", "content-length": String(sealed.length) };
+      return { headers, body: inOnePiece(sealed) };
+    } finally {
+      this.#sealedCalls -= slots;
+    }
+  }
+
+  #callOf(context: SignedContext, route: Route, known: Pick<AdminCall, "request" | "text" | "accessKey" | "isManager">): AdminCall {
+    const { callers, owners, runtime, siblings } = this.#parts;
+    const { caller } = context.signer;
+    const self = caller.kind === "user" ? caller.name : ROOT_USER;
+    // In a secure cluster, the account of the users stores the change, and it may name only a user as the author.
+    const by = caller.kind === "user" || caller.owner !== undefined ? userAuthor(self) : caller.accessKey;
+    const cluster = (): ClusterAccess => owners.storeFor((caller.kind === "user" ? owners.usersAccount : caller) ?? noAccount());
+    // The caller may have lost its rights while the request waited, so they are checked against the users that are changed.
+    const checkAgain = (users: Users, nowMs: number): void => {
+      if (caller.kind !== "user") return;
+      const current = new UserDirectory(users).get(caller.name, nowMs);
+      if (current?.sessionBinding !== caller.sessionBinding) throw notManager();
+      const role = roleOf({ ...context, nowMs, signer: { ...context.signer, caller: current } }, route);
+      if (role === undefined || (known.isManager && role !== "manager")) throw notManager();
+    };
+    const change: AdminCall["change"] = async (wanted) => {
+      const checked: Change = (before, changeContext) => {
+        checkAgain(before, changeContext.nowMs);
+        return wanted(before, changeContext);
+      };
+      const result = await (callers.register ?? noAccount()).change(checked, { by, isS3Key: (name) => owners.hasKeyNamed(name) });
+      if (result.before !== result.after) runtime.log.info("the users were changed", { by, ...changedNames(result) });
+      return result;
+    };
+    return {
+      ...known,
+      self,
+      nowMs: context.nowMs,
+      random: runtime.random,
+      users: async () => (await callers.users()).users,
+      change,
+      cluster,
+      setQuota: async (bucket, quotaBytes) => {
+        await cluster().buckets.change(bucket, () => ({ quotaBytes }), by);
+        owners.forgetSettings();
+        await siblings?.tell({ kind: "settings" });
+      },
+    };
+  }
+}
+
+/** Undefined: the caller may not use the route. Service accounts and sessions may use none. */
+function roleOf(context: SignedContext, { openTo }: Route): "manager" | "user" | undefined {
+  if (isManager(context)) return "manager";
+  if (openTo === "owners of service accounts") return mayManageOwnServiceAccounts(context) ? "user" : undefined;
+  const { caller, session } = context.signer;
+  const isUser = caller.kind === "user" && caller.serviceAccount === undefined && session === undefined;
+  return openTo === "users" && isUser ? "user" : undefined;
+}
+
+function secretOf({ secret }: Signer): string {
+  if (typeof secret === "string") return secret;
+  const why = "This call is encrypted with the secret key, and gateways do not know the secret of this key.";
+  throw new S3Error("AccessDenied", `${why} Use a user with the policy consoleAdmin: qdfs user add NAME --policy consoleAdmin`);
+}
+
+function noAccount(): never {
+  throw new AdminError("XMinioIAMActionNotAllowed", "This cluster has no account for users yet. `qdfs user add` creates it.");
+}
+
+/** For the log: the first few entries of each kind that were added, changed or removed. */
+function changedNames({ before, after }: { readonly before: Users; readonly after: Users }): Record<string, string> {
+  const kinds = (["users", "groups", "policies", "serviceAccounts"] as const).flatMap((kind) => {
+    const names = new Set([...before[kind].keys(), ...after[kind].keys()]);
+    const changed = [...names].filter((name) => before[kind].get(name) !== after[kind].get(name));
+    return changed.length === 0 ? [] : [[kind, changed.slice(0, 10).join(",")]];
+  });
+  return Object.fromEntries(kinds);
+}
+
+async function* inOnePiece(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}

@@ -1,0 +1,72 @@
+/** The errors of MinIO's admin API. Clients act on their codes, and expect them in JSON. */
+import { type Refusal, UsersError } from "../../buckets/users/users-error.ts";
+import type { S3Response } from "../gateway/call.ts";
+import { asS3Error } from "../s3-error.ts";
+
+const STATUS = {
+  XMinioAdminConfigBadJSON: 400,
+  XMinioAdminGroupNotEmpty: 400,
+  XMinioAdminInvalidAccessKey: 400,
+  XMinioAdminInvalidArgument: 400,
+  XMinioAdminInvalidSecretKey: 400,
+  XMinioAdminNoSuchGroup: 404,
+  XMinioAdminNoSuchPolicy: 404,
+  XMinioAdminNoSuchUser: 404,
+  XMinioAdminPolicyChangeAlreadyApplied: 400,
+  XMinioAdminVersionMismatch: 426,
+  XMinioIAMActionNotAllowed: 403,
+  XMinioIAMPolicyInUse: 400,
+  XMinioIAMServiceAccountNotAllowed: 400,
+  /** MinIO has this code for an unknown service account, and with the status 403 for a user with the name of the root key. */
+  XMinioInvalidIAMCredentials: 404,
+  XMinioMalformedIAMPolicy: 400,
+} as const;
+
+type AdminCode = keyof typeof STATUS;
+
+const CODES: Readonly<Record<Refusal, AdminCode>> = {
+  NoSuchUser: "XMinioAdminNoSuchUser",
+  NoSuchGroup: "XMinioAdminNoSuchGroup",
+  NoSuchPolicy: "XMinioAdminNoSuchPolicy",
+  NoSuchServiceAccount: "XMinioInvalidIAMCredentials",
+  NameInUse: "XMinioIAMServiceAccountNotAllowed",
+  GroupNotEmpty: "XMinioAdminGroupNotEmpty",
+  PolicyInUse: "XMinioIAMPolicyInUse",
+  PolicyIsBuiltIn: "XMinioAdminInvalidArgument",
+  InvalidAccessKey: "XMinioAdminInvalidAccessKey",
+  InvalidSecretKey: "XMinioAdminInvalidSecretKey",
+  InvalidArgument: "XMinioAdminInvalidArgument",
+  MalformedPolicy: "XMinioMalformedIAMPolicy",
+  LimitExceeded: "XMinioAdminInvalidArgument",
+  NotAdopted: "XMinioIAMActionNotAllowed",
+};
+
+/** A message may quote the client's input. */
+const MESSAGE_CHARS_MAX = 1_000;
+
+export class AdminError extends Error {
+  readonly code: AdminCode;
+  readonly status: number;
+
+  constructor(code: AdminCode, message: string, status: number = STATUS[code]) {
+    super(message);
+    this.code = code;
+    this.status = status;
+  }
+}
+
+export function invalidArgument(message: string): AdminError {
+  return new AdminError("XMinioAdminInvalidArgument", message);
+}
+
+/** Undefined: the admin API reports this failure with the code that it has in S3. */
+export function asAdminError(thrown: unknown): AdminError | undefined {
+  if (thrown instanceof UsersError) return new AdminError(CODES[thrown.refusal], thrown.message);
+  return thrown instanceof AdminError ? thrown : undefined;
+}
+
+export function adminRefusal(thrown: unknown, Resource: string, RequestId: string): S3Response {
+  const { status, code: Code, message } = asAdminError(thrown) ?? asS3Error(thrown);
+  const body = JSON.stringify({ Code, Message: message.slice(0, MESSAGE_CHARS_MAX).toWellFormed(), Resource, RequestId });
+  return { status, headers: { "content-type": "application/json", "x-amz-request-id": RequestId }, body };
+}

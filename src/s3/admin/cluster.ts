@@ -1,0 +1,84 @@
+/** The calls of `mc quota` and `mc admin info`. */
+import * as v from "valibot";
+import { messageOf } from "../../base/errors.ts";
+import { nodeName } from "../../base/ids.ts";
+import { NodeState, type NodeStatus } from "../../wire/messages.ts";
+import { asS3Error, refused } from "../s3-error.ts";
+import { type AdminCall, bodyOf, parameter, type Routes } from "./admin-call.ts";
+
+const Amount = v.nullish(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
+const Quota = v.object({ quota: Amount, size: Amount, rate: Amount, requests: Amount, quotatype: v.nullish(v.string(), "") });
+
+const NOT_COUNTED = { count: 0, error: "qdfs does not count these" };
+
+export const CLUSTER_ROUTES: Routes = {
+  "PUT set-bucket-quota": { handler: setQuota },
+  "GET get-bucket-quota": { handler: getQuota },
+  "GET info": { handler: info },
+};
+
+/** Older clients send the size as `quota`, and newer ones as `size`. 0 removes the quota. */
+async function setQuota(call: AdminCall): Promise<void> {
+  const { quota, size, rate, requests, quotatype } = bodyOf(call, Quota);
+  if (rate > 0 || requests > 0 || !["", "hard"].includes(quotatype)) throw refused("quotas other than a hard limit of the size");
+  await call.setQuota(parameter(call, "bucket"), size || quota || undefined);
+}
+
+async function getQuota(call: AdminCall): Promise<object> {
+  const { quotaBytes } = await call.cluster().buckets.requireCurrent(parameter(call, "bucket"));
+  const size = quotaBytes ?? 0;
+  return { quota: size, size, rate: 0, requests: 0, quotatype: quotaBytes === undefined ? undefined : "hard" };
+}
+
+/** Each DataNode appears as a server with one drive. A figure that is not available comes with an error instead. */
+async function info(call: AdminCall): Promise<object> {
+  const { client, buckets } = call.cluster();
+  const failed = (error: unknown): { readonly error: string } => {
+    if (asS3Error(error).cause !== undefined) throw error;
+    return { error: messageOf(error) };
+  };
+  const [status, metrics, usage, bucketCount] = await Promise.all([
+    client.status(),
+    client.serverMetrics(),
+    client.usage("/").catch(failed),
+    buckets.list().then(({ length }) => ({ count: length }), failed),
+  ]);
+  const network = Object.fromEntries(status.nodes.map((each) => [each.node.grpc, stateOf(each)]));
+  const onlineDisks = status.nodes.filter((each) => stateOf(each) === "online").length;
+  const { files = 0, sizeBytes = 0, incomplete } = "error" in usage ? { incomplete: usage.error } : usage;
+  return {
+    mode: status.state === "unavailable" ? "offline" : "online",
+    deploymentID: status.clusterId,
+    buckets: bucketCount,
+    objects: { count: files, error: incomplete || undefined },
+    usage: { size: sizeBytes, error: incomplete || undefined },
+    versions: NOT_COUNTED,
+    deletemarkers: NOT_COUNTED,
+    backend: { backendType: "qdfs", onlineDisks, offlineDisks: status.nodes.length - onlineDisks },
+    servers: status.nodes.map((each, index) => {
+      const startedSec = /^process_start_time_seconds (\S+)$/m.exec(metrics.get(nodeName(each.node.number)) ?? "")?.[1];
+      const uptime = startedSec === undefined ? undefined : Math.max(1, Math.round(call.nowMs / 1_000 - Number(startedSec)));
+      const version = `qdfs ${each.version}`.trim();
+      return { state: stateOf(each), endpoint: each.node.grpc, uptime, version, network, drives: [driveOf(each, index)] };
+    }),
+  };
+}
+
+function stateOf({ node }: NodeStatus): "online" | "offline" {
+  return node.state === NodeState.UP ? "online" : "offline";
+}
+
+function driveOf(status: NodeStatus, index: number): object {
+  const { node, capacityBytes, usedBytes, freeBytes } = status;
+  return {
+    endpoint: nodeName(node.number),
+    uuid: node.diskId,
+    state: stateOf(status) === "online" ? "ok" : "offline",
+    totalspace: capacityBytes,
+    usedspace: usedBytes,
+    availspace: freeBytes,
+    pool_index: -1,
+    set_index: -1,
+    disk_index: index,
+  };
+}

@@ -1,0 +1,221 @@
+/**
+ * The calls of `mc admin accesskey` and `mc admin user svcacct`. A user that is not a manager sees and changes only its own
+ * service accounts. Those of the root key belong to ROOT_USER, and the root key sees them under its own name.
+ */
+import * as v from "valibot";
+import { BucketError } from "../../buckets/bucket-error.ts";
+import { parseJson } from "../../buckets/policy/parse.ts";
+import {
+  addServiceAccount,
+  type Change,
+  drawSecret,
+  ensureRootUser,
+  inOrder,
+  ROOT_USER,
+  removeServiceAccount,
+  requireServiceAccount,
+  updateServiceAccount,
+} from "../../buckets/users/changes.ts";
+import { groupsOf, NO_USERS, type ServiceAccount, serviceAccountsOf, type Users } from "../../buckets/users/model.ts";
+import { policyNamed } from "../../buckets/users/named-policies.ts";
+import { type AdminCall, bodyOf, isEnabledIn, notManager, parameter, parameters, type Routes, timeOf } from "./admin-call.ts";
+import { AdminError, invalidArgument } from "./admin-error.ts";
+import { documentOf } from "./policies.ts";
+import { listedUsers } from "./users.ts";
+
+/** All users share one register. These limits keep a user that is not a manager from filling it. */
+export const OWN_SERVICE_ACCOUNTS_MAX = 50;
+const OWN_POLICY_BYTES_MAX = 4_096;
+
+/** Clients leave a field out, or send it as null or as an empty string. */
+const Text = v.pipe(
+  v.nullish(v.string(), ""),
+  v.transform((text) => text || undefined),
+);
+
+/** Unknown fields are refused, because they might be meant to restrict the account. */
+const NewAccount = v.strictObject({
+  targetUser: Text,
+  accessKey: Text,
+  secretKey: Text,
+  name: Text,
+  description: Text,
+  comment: Text,
+  status: Text,
+  expiration: Text,
+  policy: v.optional(v.unknown()),
+});
+
+const Update = v.strictObject({
+  newSecretKey: Text,
+  newName: Text,
+  newDescription: Text,
+  newStatus: Text,
+  newExpiration: Text,
+  newPolicy: v.optional(v.unknown()),
+});
+
+/** With this document, clients ask for a service account that has all permissions of its user. */
+const BlankPolicy = v.strictObject({ Version: v.nullish(v.literal("")), Statement: v.nullish(v.strictTuple([])) });
+
+const openTo = "owners of service accounts";
+
+export const SERVICE_ACCOUNT_ROUTES: Routes = {
+  "PUT add-service-account": { handler: add, openTo, sealed: "both" },
+  "POST update-service-account": { handler: update, openTo, sealed: "request", status: 204 },
+  "DELETE delete-service-account": { handler: remove, openTo, status: 204 },
+  "GET info-service-account": { handler: info, openTo, sealed: "answer" },
+  "GET info-access-key": { handler: accessKeyInfo, openTo, sealed: "answer" },
+  "GET list-service-accounts": { handler: list, openTo, sealed: "answer" },
+  "GET list-access-keys-bulk": { handler: listByUser, openTo, sealed: "answer" },
+};
+
+async function add(call: AdminCall): Promise<object> {
+  const body = bodyOf(call, NewAccount);
+  const user = ownerNamed(call, body.targetUser);
+  const { accessKey = call.random.hex(20).toUpperCase(), secretKey = drawSecret(call.random) } = body;
+  const settings = {
+    secretKey,
+    name: body.name,
+    description: body.description ?? body.comment,
+    isEnabled: body.status === undefined || isEnabledIn(body.status),
+    expiresAtMs: expiryIn(body.expiration),
+    policy: policyIn(call, body.policy),
+  };
+  const checkRoom: Change = (before) => {
+    if (call.isManager || serviceAccountsOf(before, user).length < OWN_SERVICE_ACCOUNTS_MAX) return before;
+    throw invalidArgument(`A user can create up to ${OWN_SERVICE_ACCOUNTS_MAX} service accounts. A manager can add more.`);
+  };
+  await call.change(inOrder(user === ROOT_USER ? ensureRootUser() : inOrder(), checkRoom, addServiceAccount(user, accessKey, settings)));
+  return { credentials: { accessKey, secretKey, expiration: timeOf(settings.expiresAtMs ?? 0) } };
+}
+
+async function update(call: AdminCall): Promise<void> {
+  const body = bodyOf(call, Update);
+  const settings = {
+    secretKey: body.newSecretKey,
+    name: body.newName,
+    description: body.newDescription,
+    isEnabled: body.newStatus === undefined ? undefined : isEnabledIn(body.newStatus),
+    expiresAtMs: expiryIn(body.newExpiration),
+    policy: policyIn(call, body.newPolicy),
+  };
+  await call.change((before, context) => updateServiceAccount(accountIn(call, before).accessKey, settings)(before, context));
+}
+
+async function remove(call: AdminCall): Promise<void> {
+  await call.change((before, context) => removeServiceAccount(accountIn(call, before).accessKey)(before, context));
+}
+
+async function info(call: AdminCall): Promise<object> {
+  const all = await call.users();
+  const account = accountIn(call, all);
+  const policy = account.policy === undefined ? mergedPolicyOf(all, account.user) : documentOf(account.policy);
+  const expiration = account.expiresAtMs === 0 ? undefined : timeOf(account.expiresAtMs);
+  return { ...describe(call, account), expiration, policy: JSON.stringify(policy) };
+}
+
+async function accessKeyInfo(call: AdminCall): Promise<object> {
+  return { ...(await info(call)), userType: "Service Account", userProvider: "builtin" };
+}
+
+async function list(call: AdminCall): Promise<object> {
+  const user = ownerNamed(call, call.request.query.get("user") || undefined);
+  return { accounts: describeAll(call, serviceAccountsOf(await call.users(), user)) };
+}
+
+/** Sessions are not stored, so they are never listed. */
+async function listByUser(call: AdminCall): Promise<object> {
+  const [named, listType] = [parameters(call, "users"), parameter(call, "listType")];
+  const isForAll = call.request.query.get("all") === "true";
+  if (isForAll && !call.isManager) throw notManager();
+  if (isForAll && named.length > 0) throw invalidArgument("Ask either for some users or for all.");
+  if (!["all", "users-only", "svcacc-only", "sts-only"].includes(listType)) throw invalidArgument("The listType is not valid.");
+  if (listType === "sts-only") throw invalidArgument("qdfs does not store temporary credentials, so it cannot list them.");
+  const all = await call.users();
+  const byUser = Map.groupBy(all.serviceAccounts.values(), ({ user }) => user);
+  const asked = named.length === 0 ? [call.self] : named.map((name) => ownerNamed(call, name));
+  const owners = isForAll ? [...listedUsers(all).map(({ name }) => name), ROOT_USER] : asked;
+  const entries = owners
+    .filter((user) => (all.users.has(user) || user === call.self) && (listType !== "svcacc-only" || byUser.has(user)))
+    .map((user) => {
+      const serviceAccounts = describeAll(call, listType === "users-only" ? [] : (byUser.get(user) ?? []));
+      return [shownName(call, user), { serviceAccounts, stsKeys: null }];
+    });
+  return Object.fromEntries(entries);
+}
+
+/** The user that a request names, or by default the caller. */
+function ownerNamed(call: AdminCall, name: string | undefined): string {
+  if (name === undefined || name === call.accessKey) return call.self;
+  if (!call.isManager) throw notManager();
+  return name;
+}
+
+function shownName(call: AdminCall, user: string): string {
+  return user === call.self ? call.accessKey : user;
+}
+
+/** The account that the request names. To a user that is not a manager, those of other users do not exist. */
+function accountIn(call: AdminCall, all: Users): ServiceAccount {
+  const accessKey = parameter(call, "accessKey");
+  const isVisible = call.isManager || all.serviceAccounts.get(accessKey)?.user === call.self;
+  return requireServiceAccount(isVisible ? all : NO_USERS, accessKey);
+}
+
+function describeAll(call: AdminCall, accounts: readonly ServiceAccount[]): object[] | null {
+  if (accounts.length === 0) return null;
+  return accounts.toSorted((a, b) => (a.accessKey < b.accessKey ? -1 : 1)).map((account) => describe(call, account));
+}
+
+function describe(call: AdminCall, account: ServiceAccount): object {
+  return {
+    accessKey: account.accessKey,
+    parentUser: shownName(call, account.user),
+    accountStatus: account.isEnabled ? "on" : "off",
+    impliedPolicy: account.policy === undefined,
+    name: account.name || undefined,
+    description: account.description || undefined,
+    expiration: timeOf(account.expiresAtMs),
+  };
+}
+
+/** The statements that apply to a user, as one document. A disabled group keeps only its Deny statements. */
+function mergedPolicyOf(all: Users, user: string): object {
+  const holders = [{ isEnabled: true, policies: all.users.get(user)?.policies ?? [] }, ...groupsOf(all, user)];
+  const namesOf = (isEnabled: boolean): ReadonlySet<string> =>
+    new Set(holders.flatMap((holder) => (holder.isEnabled === isEnabled ? holder.policies : [])));
+  const statementsOf = (names: ReadonlySet<string>): unknown[] =>
+    [...names].flatMap((name) => policyNamed(all, name) ?? []).flatMap(({ text }) => documentOf(text).Statement);
+  const enabled = namesOf(true);
+  const denials = statementsOf(namesOf(false).difference(enabled)).filter((statement) =>
+    v.is(v.object({ Effect: v.literal("Deny") }), statement),
+  );
+  return { Version: "2012-10-17", Statement: [...statementsOf(enabled), ...denials] };
+}
+
+/** Undefined: the request has no policy. Null: it asks for none. */
+function policyIn({ text, isManager }: AdminCall, policy: unknown): string | null | undefined {
+  if (policy === undefined || policy === null) return undefined;
+  try {
+    parseJson(text); // refuses repeated fields, which would silently drop a part of the policy
+    if (!Array.isArray(policy) && v.is(BlankPolicy, policy)) return null;
+    const minified = JSON.stringify(policy);
+    if (isManager || Buffer.byteLength(minified) <= OWN_POLICY_BYTES_MAX) return minified;
+  } catch (error) {
+    // A RangeError means that the document is nested too deeply.
+    if (error instanceof BucketError || error instanceof RangeError) throw new AdminError("XMinioMalformedIAMPolicy", error.message);
+    throw error;
+  }
+  throw invalidArgument(`Only a manager can give a service account a policy of more than ${OWN_POLICY_BYTES_MAX} bytes.`);
+}
+
+/** Clients write "never" as the start of 1970 or of the year 1. The result is rounded down to seconds, as in MinIO. */
+function expiryIn(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const isTime = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/.test(text);
+  const ms = isTime ? Date.parse(text) : Number.NaN;
+  if (ms === 0 || ms === Date.parse("0001-01-01T00:00:00Z")) return 0;
+  if (ms >= 1_000 && ms < Date.UTC(10_000, 0)) return ms - (ms % 1_000);
+  throw invalidArgument("The expiration must be a future time such as 2030-01-31T12:00:00Z.");
+}
