@@ -99,7 +99,11 @@ export class AdminApi {
     }
   }
 
-  #callOf(context: SignedContext, route: Route, known: Pick<AdminCall, "request" | "text" | "accessKey" | "isManager">): AdminCall {
+  #callOf(
+    context: SignedContext,
+    route: Route,
+    known: Pick<AdminCall, "request" | "text" | "accessKey" | "isManager">,
+  ): AdminCall {
     const { callers, owners, runtime, siblings } = this.#parts;
     const { caller } = context.signer;
     const self = caller.kind === "user" ? caller.name : ROOT_USER;

@@ -86,7 +86,9 @@ async function add(call: AdminCall): Promise<object> {
     if (call.isManager || serviceAccountsOf(before, user).length < OWN_SERVICE_ACCOUNTS_MAX) return before;
     throw invalidArgument(`A user can create up to ${OWN_SERVICE_ACCOUNTS_MAX} service accounts. A manager can add more.`);
   };
-  await call.change(inOrder(user === ROOT_USER ? ensureRootUser() : inOrder(), checkRoom, addServiceAccount(user, accessKey, settings)));
+  await call.change(
+    inOrder(user === ROOT_USER ? ensureRootUser() : inOrder(), checkRoom, addServiceAccount(user, accessKey, settings)),
+  );
   return { credentials: { accessKey, secretKey, expiration: timeOf(settings.expiresAtMs ?? 0) } };
 }
 
@@ -204,7 +206,8 @@ function policyIn({ text, isManager }: AdminCall, policy: unknown): string | nul
     if (isManager || Buffer.byteLength(minified) <= OWN_POLICY_BYTES_MAX) return minified;
   } catch (error) {
     // A RangeError means that the document is nested too deeply.
-    if (error instanceof BucketError || error instanceof RangeError) throw new AdminError("XMinioMalformedIAMPolicy", error.message);
+    if (error instanceof BucketError || error instanceof RangeError)
+      throw new AdminError("XMinioMalformedIAMPolicy", error.message);
     throw error;
   }
   throw invalidArgument(`Only a manager can give a service account a policy of more than ${OWN_POLICY_BYTES_MAX} bytes.`);
