@@ -86,7 +86,8 @@ async function putAccount(client: Client, runtime: Runtime, gatewayToken: string
       await Promise.all([asAccount.close(), gateway.close()]);
     }
   }
-  const stored = await keys.put({ ...ALL, name: ROOT_ACCOUNT, role: "writer", policies: true }, key);
+  // With `signatureV2`, gateways know the secret. They need it for the encrypted bodies of `mc admin`.
+  const stored = await keys.put({ ...ALL, name: ROOT_ACCOUNT, role: "writer", policies: true, signatureV2: true }, key);
   // If a cluster has files at its first secure start, it has been running without authentication.
   if (former === undefined && (await client.names("/", { limit: 1 })).entries.length > 0) {
     notice(OPEN_KEYS_ENDED);

@@ -156,7 +156,7 @@ function roleOf(context: SignedContext, { openTo }: Route): "manager" | "user" |
 function secretOf({ secret }: Signer): string {
   if (typeof secret === "string") return secret;
   const why = "This call is encrypted with the secret key, and gateways do not know the secret of this key.";
-  throw new S3Error("AccessDenied", `${why} Use a user with the policy consoleAdmin: qdfs user add NAME --policy consoleAdmin`);
+  throw new S3Error("AccessDenied", `${why} Restart \`qdfs up\`, or call as a user that has the policy consoleAdmin.`);
 }
 
 function noAccount(): never {

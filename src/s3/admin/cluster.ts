@@ -1,20 +1,23 @@
-/** The calls of `mc quota` and `mc admin info`. */
+/** The calls of `mc quota` and `mc admin info`, and the sizes that `mc stat` shows for a bucket. */
 import * as v from "valibot";
 import { messageOf } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
+import { several } from "../../base/parallel.ts";
 import { NodeState, type NodeStatus } from "../../wire/messages.ts";
-import { asS3Error, refused } from "../s3-error.ts";
-import { type AdminCall, bodyOf, parameter, type Routes } from "./admin-call.ts";
+import { asS3Error, refused, S3Error } from "../s3-error.ts";
+import { type AdminCall, bodyOf, parameter, type Routes, timeOf } from "./admin-call.ts";
 
 const Amount = v.nullish(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
 const Quota = v.object({ quota: Amount, size: Amount, rate: Amount, requests: Amount, quotatype: v.nullish(v.string(), "") });
 
+const COUNTED_AT_ONCE = 4;
 const NOT_COUNTED = { count: 0, error: "qdfs does not count these" };
 
 export const CLUSTER_ROUTES: Routes = {
   "PUT set-bucket-quota": { handler: setQuota },
   "GET get-bucket-quota": { handler: getQuota },
   "GET info": { handler: info },
+  "GET datausageinfo": { handler: dataUsage },
 };
 
 /** Older clients send the size as `quota`, and newer ones as `size`. 0 removes the quota. */
@@ -61,6 +64,23 @@ async function info(call: AdminCall): Promise<object> {
       const version = `qdfs ${each.version}`.trim();
       return { state: stateOf(each), endpoint: each.node.grpc, uptime, version, network, drives: [driveOf(each, index)] };
     }),
+  };
+}
+
+async function dataUsage(call: AdminCall): Promise<object> {
+  const { client, buckets } = call.cluster();
+  const usages = new Map<string, { readonly size: number; readonly objectsCount: number }>();
+  await several(await buckets.list(), COUNTED_AT_ONCE, async ({ name }) => {
+    const { files, sizeBytes, incomplete } = await client.usage(`/${name}`);
+    if (incomplete !== "") throw new S3Error("ServiceUnavailable", `The bucket ${name} cannot be counted: ${incomplete}`);
+    usages.set(name, { size: sizeBytes, objectsCount: files });
+  });
+  return {
+    lastUpdate: timeOf(call.nowMs),
+    bucketsCount: usages.size,
+    objectsCount: usages.values().reduce((sum, { objectsCount }) => sum + objectsCount, 0),
+    objectsTotalSize: usages.values().reduce((sum, { size }) => sum + size, 0),
+    bucketsUsageInfo: Object.fromEntries(usages),
   };
 }
 

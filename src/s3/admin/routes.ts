@@ -18,7 +18,7 @@ export const ALTERNATIVES: readonly (readonly [names: RegExp, command: string])[
   [/^pools\/(?:decommission|cancel)/, "drain"],
   [/^(?:pools\/|rebalance\/|storageinfo)/, "status"],
   [/^(?:healthinfo|obdinfo)/, "doctor"],
-  [/^(?:datausageinfo|accountinfo)/, "du"],
+  [/^accountinfo/, "du"],
   [/^speedtest/, "bench"],
   [/^(?:metrics|top\/)/, "top"],
   [/^trace/, "audit"],
