@@ -19,11 +19,12 @@ import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts"
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
 import type { GatewayPort } from "../wire/messages.ts";
+import { AdminApi } from "./admin/admin-api.ts";
 import { GatewayCache } from "./cache.ts";
 import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
 import { connectionLimits, OpenResponses, superviseConnections } from "./connections.ts";
 import { type KeyAlias, keysOfAccounts } from "./gateway/access-keys.ts";
-import { Gateway } from "./gateway/gateway.ts";
+import { Gateway, type GatewayParts } from "./gateway/gateway.ts";
 import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
@@ -133,7 +134,9 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
     const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
     const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };
-    const gateway = new Gateway({ ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
+    const adminFor: GatewayParts["adminFor"] = (callers, owners) =>
+      new AdminApi({ callers, owners, runtime, requiredRegion, siblings });
+    const gateway = new Gateway({ adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false);
     const meter = new RequestMeter();
     let notifiers: readonly Notifier[] = [];

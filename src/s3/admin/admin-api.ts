@@ -10,6 +10,7 @@ import type { Runtime } from "../../ports.ts";
 import type { S3Response } from "../gateway/call.ts";
 import type { Callers } from "../gateway/callers.ts";
 import type { Arrival, CallerContext } from "../gateway/condition-values.ts";
+import type { AdminEndpoint } from "../gateway/gateway.ts";
 import { isManager, mayManageOwnServiceAccounts } from "../gateway/managing.ts";
 import type { ClusterAccess, Owners } from "../gateway/owners.ts";
 import type { Signer } from "../gateway/sessions.ts";
@@ -21,7 +22,7 @@ import type { S3Request } from "../request.ts";
 import { S3Error } from "../s3-error.ts";
 import { ALGORITHM, verifySignature } from "../signature.ts";
 import { type AdminCall, notManager, type Route } from "./admin-call.ts";
-import { AdminError } from "./admin-error.ts";
+import { AdminError, adminRefusal, asAdminError } from "./admin-error.ts";
 import { routeOf } from "./routes.ts";
 import { openBody, sealBody } from "./sealed-body.ts";
 
@@ -42,7 +43,7 @@ interface Parts {
 
 type SignedContext = CallerContext & { readonly signer: Signer };
 
-export class AdminApi {
+export class AdminApi implements AdminEndpoint {
   readonly #parts: Parts;
   #sealedCalls = 0;
 
@@ -97,6 +98,10 @@ export class AdminApi {
     } finally {
       this.#sealedCalls -= slots;
     }
+  }
+
+  refusal(thrown: unknown, path: string, requestId: string, report: () => string | undefined): S3Response {
+    return adminRefusal(thrown, path, (asAdminError(thrown) === undefined ? report() : undefined) ?? requestId);
   }
 
   #callOf(

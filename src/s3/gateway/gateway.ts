@@ -7,8 +7,6 @@ import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
 import { userAuthor } from "../../cluster/user-authors.ts";
 import type { Runtime } from "../../ports.ts";
-import { AdminApi } from "../admin/admin-api.ts";
-import { adminRefusal, asAdminError } from "../admin/admin-error.ts";
 import type { Algorithm } from "../checksums.ts";
 import { readXml, type XmlNode } from "../parse-xml.ts";
 import { payloadOf } from "../payload.ts";
@@ -57,6 +55,17 @@ export interface GatewayParts {
   readonly isTrustedProxy?: ((address: string) => boolean) | undefined;
   /** The other gateways on the same port. */
   readonly siblings?: Siblings | undefined;
+  /** Creates the admin API that shares the gateway's port, callers and clients. */
+  readonly adminFor?: (callers: Callers, owners: Owners) => AdminEndpoint;
+}
+
+/** MinIO's admin API, as the gateway uses it. */
+export interface AdminEndpoint {
+  /** Whether a request whose path begins with /minio/admin/ is for this API, and not for an object. */
+  claims(request: S3Request): Promise<boolean>;
+  answer(request: S3Request, source: AsyncIterable<Uint8Array>, arrival: Arrival): Promise<S3Response>;
+  /** The response for what `answer` has thrown. `report` logs a failure of the cluster, and returns the ID of the request. */
+  refusal(thrown: unknown, path: string, requestId: string, report: () => string | undefined): S3Response;
 }
 
 /** A request as the HTTP server received it. */
@@ -88,14 +97,14 @@ export class Gateway {
   readonly #parts: GatewayParts;
   readonly #owners: Owners;
   readonly #listeners: Listeners;
-  readonly #admin: AdminApi;
+  readonly #admin: AdminEndpoint | undefined;
   readonly #limit = new LineLimit(10, 1_000);
 
   constructor(parts: GatewayParts) {
     this.#parts = parts;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
     this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
-    this.#admin = new AdminApi({ ...parts, callers: this.callers, owners: this.#owners });
+    this.#admin = parts.adminFor?.(this.callers, this.#owners);
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
   }
 
@@ -118,8 +127,8 @@ export class Gateway {
     let cors: S3Response["headers"] = {};
     try {
       const request = parseRequest(method, target, rawHeaders, this.#parts.domain);
-      if (request.path.startsWith("/minio/admin/") && (await this.#admin.claims(request)))
-        return await this.#answerAdmin(request, body, peer, requestId);
+      if (request.path.startsWith("/minio/admin/") && this.#admin !== undefined && (await this.#admin.claims(request)))
+        return await this.#answerAdmin(this.#admin, request, body, peer, requestId);
       // Error responses need CORS headers too, or a web page cannot read them. Look them up first: the request may delete the
       // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
@@ -210,16 +219,16 @@ export class Gateway {
 
   /** Handles a request to MinIO's admin API, whose errors are in JSON. */
   async #answerAdmin(
+    admin: AdminEndpoint,
     request: S3Request,
     source: AsyncIterable<Uint8Array>,
     peer: Omit<Origin, "isSecure">,
     requestId: string,
   ): Promise<Answer> {
     const { method, path } = request;
-    const answer = await this.#admin.answer(request, source, this.arrivalOf(request, peer)).catch((thrown: unknown) => {
-      // Failures that are not specific to this API are logged as they are for S3.
-      const asS3 = asAdminError(thrown) === undefined ? this.#refusal(thrown, method, path, requestId) : undefined;
-      return adminRefusal(thrown, path, asS3?.headers?.["x-amz-request-id"] ?? requestId);
+    const answer = await admin.answer(request, source, this.arrivalOf(request, peer)).catch((thrown: unknown) => {
+      const report = () => this.#refusal(thrown, method, path, requestId).headers?.["x-amz-request-id"];
+      return admin.refusal(thrown, path, requestId, report);
     });
     return { status: 200, ...answer, headers: { "x-amz-request-id": requestId, "cache-control": "no-store", ...answer.headers } };
   }
