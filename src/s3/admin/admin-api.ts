@@ -2,7 +2,6 @@
  * MinIO's admin API under /minio/admin/v3/. This file recognizes its requests, checks the signature and the caller's right, and
  * only then decrypts the body, which is expensive. routes.ts lists the handlers.
  */
-import { ignoreFailure } from "../../base/errors.ts";
 import { type Change, ROOT_USER } from "../../buckets/users/changes.ts";
 import type { Users } from "../../buckets/users/model.ts";
 import { userAuthor } from "../../cluster/user-authors.ts";
@@ -19,7 +18,7 @@ import { UserDirectory } from "../gateway/user-directory.ts";
 import { payloadOf } from "../payload.ts";
 import { gathered } from "../piece-reader.ts";
 import type { S3Request } from "../request.ts";
-import { S3Error } from "../s3-error.ts";
+import { asS3Error, S3Error } from "../s3-error.ts";
 import { ALGORITHM, verifySignature } from "../signature.ts";
 import { type AdminCall, notManager, type Route } from "./admin-call.ts";
 import { AdminError, adminRefusal, asAdminError } from "./admin-error.ts";
@@ -59,8 +58,12 @@ export class AdminApi implements AdminEndpoint {
     const authorization = headers.get("authorization") ?? "";
     if (!PATH.test(path) || !authorization.startsWith(ALGORITHM)) return false;
     if (WITHOUT_REGION.test(authorization)) return true;
-    const isAbsent = this.#parts.owners.nobody.buckets.settings(bucket).then((settings) => settings === undefined);
-    return bucket === "minio" && (await isAbsent.catch(ignoreFailure)) === true;
+    if (bucket !== "minio") return false;
+    // The cache is not enough, because the bucket may have been created a moment ago.
+    return await this.#parts.owners.nobody.buckets.requireCurrent(bucket).then(
+      () => false,
+      (error: unknown) => asS3Error(error).code === "NoSuchBucket",
+    );
   }
 
   /** @throws AdminError, UsersError, S3Error, and as the cluster's client */

@@ -26,6 +26,8 @@ import { listedUsers } from "./users.ts";
 /** All users share one register. These limits keep a user that is not a manager from filling it. */
 export const OWN_SERVICE_ACCOUNTS_MAX = 50;
 const OWN_POLICY_BYTES_MAX = 4_096;
+/** No valid policy is this deep, and JSON.stringify takes quadratic time for deep values. */
+const POLICY_DEPTH_MAX = 10;
 
 /** Clients leave a field out, or send it as null or as an empty string. */
 const Text = v.pipe(
@@ -199,18 +201,21 @@ function mergedPolicyOf(all: Users, user: string): object {
 /** Undefined: the request has no policy. Null: it asks for none. */
 function policyIn({ text, isManager }: AdminCall, policy: unknown): string | null | undefined {
   if (policy === undefined || policy === null) return undefined;
+  if (!isShallow(policy, POLICY_DEPTH_MAX)) throw new AdminError("XMinioMalformedIAMPolicy", "The policy is nested too deeply.");
   try {
     parseJson(text); // refuses repeated fields, which would silently drop a part of the policy
-    if (!Array.isArray(policy) && v.is(BlankPolicy, policy)) return null;
-    const minified = JSON.stringify(policy);
-    if (isManager || Buffer.byteLength(minified) <= OWN_POLICY_BYTES_MAX) return minified;
   } catch (error) {
-    // A RangeError means that the document is nested too deeply.
-    if (error instanceof BucketError || error instanceof RangeError)
-      throw new AdminError("XMinioMalformedIAMPolicy", error.message);
-    throw error;
+    throw error instanceof BucketError ? new AdminError("XMinioMalformedIAMPolicy", error.message) : error;
   }
+  if (!Array.isArray(policy) && v.is(BlankPolicy, policy)) return null;
+  const minified = JSON.stringify(policy);
+  if (isManager || Buffer.byteLength(minified) <= OWN_POLICY_BYTES_MAX) return minified;
   throw invalidArgument(`Only a manager can give a service account a policy of more than ${OWN_POLICY_BYTES_MAX} bytes.`);
+}
+
+function isShallow(value: unknown, depth: number): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  return depth > 0 && Object.values(value).every((inner) => isShallow(inner, depth - 1));
 }
 
 /** Clients write "never" as the start of 1970 or of the year 1. The result is rounded down to seconds, as in MinIO. */
