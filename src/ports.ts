@@ -480,6 +480,8 @@ export interface BulkHandler {
   openChunk(chunk: ChunkId): Promise<OpenedChunk | undefined>;
   /** A reader found the copy damaged. */
   reportChunk(chunk: ChunkId): Promise<void>;
+  /** A client, not a DataNode, has stored or requested this many bytes. */
+  noteClientBytes?(sizeBytes: number): void;
 }
 
 /** Bytes that have to be in memory before they can be sent: those of an encrypted file, or of a chunk that is in shards. */

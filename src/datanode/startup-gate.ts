@@ -145,5 +145,6 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
       return { ...opened, blob: { size: blob.size, open } };
     },
     reportChunk: async (chunk) => await this.served().stripes.bulk.reportChunk(chunk),
+    noteClientBytes: (sizeBytes) => this.served().stripes.bulk.noteClientBytes?.(sizeBytes),
   };
 }

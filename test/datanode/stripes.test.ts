@@ -1,8 +1,10 @@
 /** Erasure coding in a simulated cluster without random faults (P40 to P44). */
-import { afterEach, beforeAll, expect, test } from "bun:test";
+import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { sha256, warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../src/cluster/map.ts";
+import { MIGRATION_BYTES_PER_SEC } from "../../src/limits.ts";
+import { LeaveStep } from "../../src/wire/messages.ts";
 import { chunkOfShard, isShardName, shardName } from "../../src/wire/stripe.ts";
 import { LONG } from "../long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -118,6 +120,25 @@ test.if(LONG)("whichever two of six disks lose their shards, every byte is read,
       cluster.runtime.advance(5_000); // all replicas record them
     }
   }
+});
+
+test.if(LONG)("moves of shards keep to the rebalancing rate", async () => {
+  await start(4, TWO_ONE);
+  const movers = new Set();
+  for (const { node } of running()) {
+    const { steps } = node.stripes;
+    const take = steps.take.bind(steps);
+    spyOn(steps, "take").mockImplementation(async (chunk) => {
+      await take(chunk);
+      if (steps.movedBytes === 0) return;
+      steps.movedBytes += 60 * MIGRATION_BYTES_PER_SEC; // as if the shard were worth a minute
+      movers.add(node);
+    });
+  }
+  await cluster.until(cluster.superNode.leave({ node: 4, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
+  cluster.runtime.advanceUntil(() => movers.size > 0, 30_000);
+  cluster.runtime.advance(10_000);
+  expect([...movers][0].metrics()).toMatch(/qdfs_worker_state\{.*stripe-keeper.*running.*\} 1/);
 });
 
 test("the scrub finds a damaged shard, and ends its alarm when the shard is back", async () => {

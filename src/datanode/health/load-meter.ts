@@ -1,8 +1,11 @@
 /** Operations per second, smoothed over a few seconds. Heartbeats report this value. */
+import { KIB } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
 
 const WINDOW_MS = 1_000;
 const WEIGHT_OF_NEW = 0.5;
+/** The transfer of this many bytes counts as one operation. */
+const BYTES_PER_OPERATION = 256 * KIB;
 
 export class LoadMeter {
   readonly #clock: Clock;
@@ -20,6 +23,11 @@ export class LoadMeter {
   count(): void {
     this.#count += 1;
     this.total += 1;
+  }
+
+  /** Counts a transfer by its size, because a stream of large chunks loads a node with only a few requests per second. */
+  countBytes(sizeBytes: number): void {
+    this.#count += sizeBytes / BYTES_PER_OPERATION;
   }
 
   perSec(): number {

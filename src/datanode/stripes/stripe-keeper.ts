@@ -13,9 +13,11 @@ import { several } from "../../base/parallel.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
 import { roomToKeepBytes } from "../../cluster/storage.ts";
 import type { ChunkFiles, ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
+import { MIGRATION_BYTES_PER_SEC } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import type { StorageReport } from "../../wire/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
+import { RateLimit } from "../../workers/rate-limit.ts";
 import type { Worker } from "../../workers/worker.ts";
 import type { Workers } from "../../workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
@@ -52,6 +54,8 @@ export interface StripeKeeperParts {
   readonly hasTransfers: () => boolean;
   readonly workers: Workers;
   readonly stripeTiming: StripeTiming;
+  /** The operator's limit for moves of shards. Default: MIGRATION_BYTES_PER_SEC. */
+  readonly rebalanceBytesPerSec?: number | undefined;
 }
 
 interface Task {
@@ -100,6 +104,9 @@ export class StripeKeeper {
   #notBeforeMs = 0;
   #workMs = 0;
   #failure = "";
+  readonly #moveRate: RateLimit;
+  /** How many of the moved bytes have been counted against that rate. */
+  #limitedBytes = 0;
   /** The result of the last survey. Undefined if erasure coding is not in use on this node, or no survey has finished yet. */
   survey: Survey | undefined;
 
@@ -114,6 +121,7 @@ export class StripeKeeper {
       hasClients: parts.hasTransfers,
       remaining: () => this.#tasks.size,
     });
+    this.#moveRate = new RateLimit(this.worker, parts.rebalanceBytesPerSec ?? MIGRATION_BYTES_PER_SEC, () => 1);
   }
 
   /** Surveys the chunks if that is due, and then runs the tasks that are due. Returns false if there were none. */
@@ -263,6 +271,12 @@ export class StripeKeeper {
     this.#dueMs = Math.min(this.#dueMs, task.retryAtMs);
     if (rank >= 0 && step !== "rebuild" && !this.worker.isStopped)
       await this.worker.pause(Math.min(stripeTiming.workMsMin, this.worker.restMs(runtime.clock.monotonicMs() - beganMs)));
+    // A stripe that lacks shards is rebuilt without this limit.
+    if (step === "move" && stripeSteps.movedBytes > this.#limitedBytes) {
+      const sizeBytes = stripeSteps.movedBytes - this.#limitedBytes;
+      this.#limitedBytes = stripeSteps.movedBytes;
+      await this.#moveRate.spend(sizeBytes);
+    }
   }
 
   /** A DataNode is back, so failed steps are tried again now. */

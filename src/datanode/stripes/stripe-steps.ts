@@ -43,6 +43,8 @@ export class StripeSteps {
   readonly #parts: StripeStepsParts;
   /** Bytes of shards that this node has sent in place of lost ones, since the process started. */
   rebuiltBytes = 0;
+  /** Bytes of shards that this node has fetched from their old holders, since the process started. */
+  movedBytes = 0;
 
   constructor(parts: StripeStepsParts) {
     this.#parts = parts;
@@ -147,6 +149,7 @@ export class StripeSteps {
     let encoding: Promise<EncodedStripe> | undefined;
     const shardOf = async (place: number): Promise<Uint8Array | undefined> => {
       const moved = await holders.fetch(stripe.holders[place] ?? NO_HOLDER, shardName(chunk, stripe, place));
+      this.movedBytes += moved?.length ?? 0;
       if (moved !== undefined) return moved;
       encoding ??= this.#read(row, recorded, allocate).then((bytes) => encodeStripe(bytes, stripe, { allocate }));
       const rebuilt = (await encoding).shards[place];

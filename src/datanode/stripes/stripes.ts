@@ -11,6 +11,7 @@ import type { BulkHandler } from "../../ports.ts";
 import type { Recheck, StorageReport } from "../../wire/messages.ts";
 import { chunkOfShard, isShardName, NO_HOLDER } from "../../wire/stripe.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
+import type { LoadMeter } from "../health/load-meter.ts";
 import { ShardCollector, type ShardCollectorParts } from "./shard-collector.ts";
 import { ShardStore, type ShardStoreParts } from "./shard-store.ts";
 import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
@@ -21,6 +22,7 @@ import { WriterStripes } from "./writer-stripes.ts";
 type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
 export type StripesParts = Omit<AllParts, "shards" | "writerStripes" | "stripeSteps" | "hasTransfers"> & {
   readonly copyFaults: CopyFaults;
+  readonly clientLoad: LoadMeter;
 };
 
 export class Stripes {
@@ -59,6 +61,7 @@ export class Stripes {
         if (parts.stripeRecords.of(name) !== undefined) this.audit.hint([name]);
         await chunks.reportChunk(name);
       },
+      noteClientBytes: (sizeBytes) => parts.clientLoad.countBytes(sizeBytes),
     };
     holders.onMissing((chunk) => this.audit.hint([chunk]));
     shards.onBad((shard) => {

@@ -84,6 +84,7 @@ async function put(chunk: ChunkId, request: Request, handler: BulkHandler, calle
   checkStore(chunk, owner, ticket, caller);
   const receipt = await handler.putChunk(chunk, owner, bodyOf(request, caller), checksum);
   traffic.receivedBytes += receipt.sizeBytes;
+  if (owner !== "") handler.noteClientBytes?.(receipt.sizeBytes); // DataNodes send only shards, which have no owner
   return Response.json(receipt);
 }
 
@@ -130,7 +131,9 @@ async function get(
   unsent: UnsentAnswers,
 ): Promise<Response> {
   const { blob: stored, checksum, sizeBytes, stripe } = await open(chunk, handler, caller);
-  if (stripe !== undefined && request.headers.has(ACCEPT_STRIPE_HEADER))
+  const acceptsStripe = request.headers.has(ACCEPT_STRIPE_HEADER);
+  if (acceptsStripe) handler.noteClientBytes?.(sizeBytes); // DataNodes do not send this header
+  if (stripe !== undefined && acceptsStripe)
     return new Response(new Uint8Array(stripeCodec.encode(stripe)), { status: STRIPE_STATUS });
   const headers = { [CHECKSUM_HEADER]: checksum, "accept-ranges": "bytes", "content-type": "application/octet-stream" };
   const range = parseRange(request.headers.get("range"), sizeBytes);

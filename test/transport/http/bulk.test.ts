@@ -14,7 +14,7 @@ import { HttpBulkClient } from "../../../src/transport/http/bulk-client.ts";
 import { startHttpServer } from "../../../src/transport/http/server.ts";
 import { MemoryBulkClient } from "../../../src/transport/memory/bulk.ts";
 import { MemoryNetwork } from "../../../src/transport/memory/network.ts";
-import { digestOfTicket } from "../../../src/wire/stripe.ts";
+import { digestOfTicket, shardName } from "../../../src/wire/stripe.ts";
 import { until } from "../../patience.ts";
 import { codeFrom } from "../../refusal.ts";
 import { SecureCluster } from "../secure-cluster.ts";
@@ -69,6 +69,12 @@ class Shelf implements BulkHandler {
   async reportChunk(chunk: string): Promise<void> {
     this.reported.push(chunk);
   }
+
+  clientBytes = 0;
+
+  noteClientBytes(sizeBytes: number): void {
+    this.clientBytes += sizeBytes;
+  }
 }
 
 const runtime = realRuntime("quiet");
@@ -76,6 +82,19 @@ const metrics = () => "qdfs_up 1\n";
 const shelf = new Shelf();
 const server = startHttpServer(runtime, { host: "127.0.0.1", port: 0, bulk: shelf, metrics });
 afterAll(() => server.stop());
+
+test("the transfers of clients count as load, and those of DataNodes do not", async () => {
+  const client = new HttpBulkClient(runtime);
+  const http = server.address;
+  const before = shelf.clientBytes;
+  await client.putChunk(http, CHUNK, "/a", BYTES, SUM);
+  await client.getChunk(http, CHUNK, { readStripe: async () => BYTES });
+  expect(shelf.clientBytes - before).toBe(2 * BYTES.length);
+  await client.putChunk(http, shardName(CODED, STRIPE, 0), "", BYTES, SUM);
+  await client.getChunk(http, CHUNK);
+  expect(shelf.clientBytes - before).toBe(2 * BYTES.length);
+  client.close();
+});
 
 function bulkSuite(name: string, client: BulkClient, http: string, dead: string, handler: Shelf): void {
   describe(name, () => {
