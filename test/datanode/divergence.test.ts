@@ -25,6 +25,14 @@ async function afterLoss(cluster: MemoryCluster, number: number, lose: () => voi
 /** Long enough for every idle node to have read all change logs. */
 const FOLLOWED_MS = 130_000;
 
+/** Keeps the node's steady comparison among the files, as millions of them would. */
+function delaySteadyComparison(cluster: MemoryCluster, number: number): void {
+  spyOn(cluster.member(number).node.repairs.ranges, "nameAhead").mockImplementation(async () => {
+    await sleep(cluster.runtime.timers, 10_000);
+    return "/";
+  });
+}
+
 describe("a replica that lost", () => {
   test("an accepted value that it had read in a peer's log learns it again, and raises an alarm", async () => {
     const cluster = new MemoryCluster();
@@ -107,14 +115,6 @@ describe("a replica that lost", () => {
 });
 
 describe("while the steady comparison is busy with other files", () => {
-  /** Keeps the node's steady comparison among the files, as millions of them would. */
-  function delaySteadyComparison(cluster: MemoryCluster, number: number): void {
-    spyOn(cluster.member(number).node.repairs.ranges, "nameAhead").mockImplementation(async () => {
-      await sleep(cluster.runtime.timers, 10_000);
-      return "/";
-    });
-  }
-
   function missingChunks(cluster: MemoryCluster, number: number): string[] {
     const all = new Set(cluster.members.flatMap(({ store }) => store.chunksAfter("", 1_000).map(({ chunk }) => chunk)));
     const { store } = cluster.disk(number);
@@ -177,6 +177,15 @@ test("two heads at one ballot are an alarm on both sides, and neither side copie
       expect.stringContaining("different heads of /a"),
     ]);
   expect(Buffer.from(store.register("/a")?.head ?? "")).toEqual(Buffer.from(head));
+
+  // The alarm ends soon after a repair, however long the steady comparison takes to reach the file again.
+  delaySteadyComparison(cluster, 1);
+  cluster.runtime.advance(2 * COMPARE_PAUSE_MS);
+  const { findings } = cluster.member(1).node.repairs.antiEntropy;
+  expect(findings.alarms()).toHaveLength(1);
+  await cluster.until(client.put("/a", bytes("second")));
+  cluster.runtime.advance(2 * COMPARE_PAUSE_MS);
+  expect(findings.alarms()).toEqual([]);
 });
 
 test("a peer's log that ends before the point already read is read again from its beginning", async () => {

@@ -22,7 +22,7 @@ export class Findings {
    * Damaged items that were found in this round with all peers, and in the round before. An item that is in neither was repaired.
    */
   #damagedNow = new Set<string>();
-  #damagedBefore: ReadonlySet<string> = new Set();
+  #damagedBefore = new Set<string>();
 
   constructor(log: Log, alarms: Alarms) {
     this.#log = log;
@@ -64,6 +64,13 @@ export class Findings {
     for (const what of this.#damagedBefore) if (!this.#damagedNow.has(what)) this.#alarms.clear("divergent", damagedKey(what));
     this.#damagedBefore = this.#damagedNow;
     this.#damagedNow = new Set();
+  }
+
+  /** A damaged item is the same on both replicas now. */
+  agrees(what: string): void {
+    this.#damagedNow.delete(what);
+    this.#damagedBefore.delete(what);
+    this.#alarms.clear("divergent", damagedKey(what));
   }
 
   #isDamaged(what: string): boolean {

@@ -19,7 +19,8 @@
  * compared again, because the restart itself may have lost data.
  *
  * The slow comparison takes hours or days, so urgent ones interrupt it: the first one after a start, if its peer did not answer
- * at once, and a quick comparison of the chunks alone, if this node may have missed some (missed-chunks.ts).
+ * at once, and a quick comparison of the chunks alone, if this node may have missed some (missed-chunks.ts). Items with an
+ * alarm are also compared again, so that the alarm ends soon after their repair.
  */
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -61,6 +62,8 @@ const COMPARE_BYTES_PER_SEC = 32 * MIB;
 /** Pause between two comparisons with all peers, and before an interrupted comparison continues. */
 export const COMPARE_PAUSE_MS = 30_000;
 const COMPARE_RETRY_MS = 5_000;
+/** Damaged items that are compared again ahead of their turn. The alarms of further ones end with a whole comparison. */
+const RECHECKED_MAX = 64;
 
 export interface AntiEntropyParts {
   readonly runtime: Runtime;
@@ -83,6 +86,8 @@ interface Position {
 /** A file or chunk that the peer holds and this node lacks, or holds differently. */
 interface Difference {
   readonly range: HeldRange;
+  /** The range in which the peer holds only this name. */
+  readonly within: Range;
   /** Whether this node has read the peer's change log past this entry, so that it should already hold the value. */
   readonly followed: boolean;
 }
@@ -98,6 +103,8 @@ export class AntiEntropy {
   readonly #returnedTo = new Set<NodeNumber>();
   /** The unfinished quick comparisons of chunks alone. */
   readonly #chunkPositions = new Map<NodeNumber, Position>();
+  /** Where the items with an alarm were found, by their description. */
+  readonly #damaged = new Map<string, { readonly peer: NodeNumber; readonly within: Range }>();
   /** The monotonic time from which urgent comparisons may interrupt the slow one again. */
   #urgentAtMs = 0;
   readonly #quick: RateLimit;
@@ -177,16 +184,30 @@ export class AntiEntropy {
     if (clock.monotonicMs() < this.#urgentAtMs) return;
     if (this.#parts.missedChunks.take())
       for (const peer of this.#peers()) this.#chunkPositions.set(peer, { chunks: true, after: "" });
-    if (this.#returnedTo.size + this.#chunkPositions.size === 0) return;
+    if (this.#returnedTo.size + this.#chunkPositions.size + this.#damaged.size === 0) return;
     for (const peer of this.#peers()) {
       await this.#attempt(peer, async () => {
         const position = this.#chunkPositions.get(peer);
         if (position !== undefined) await this.#compare(peer, position, true);
         this.#chunkPositions.delete(peer);
         if (this.#returnedTo.has(peer)) await this.with(peer);
+        await this.#recheckDamaged(peer);
       });
     }
     this.#urgentAtMs = clock.monotonicMs() + COMPARE_PAUSE_MS;
+  }
+
+  /** Ends the alarms of the items about which this node and the peer agree now. */
+  async #recheckDamaged(peer: NodeNumber): Promise<void> {
+    for (const [what, { peer: foundWith, within }] of this.#damaged) {
+      if (foundWith !== peer || this.worker.isStopped) continue;
+      const { ranges, end } = await this.#ask(peer, within, COMPARE_PAGE);
+      const [range, further] = ranges;
+      if (!end || range === undefined || further !== undefined) continue;
+      if (!(await this.#parts.ranges.sum(peer, within, range.count)).equals(range)) continue;
+      this.#damaged.delete(what);
+      this.findings.agrees(what);
+    }
   }
 
   async #round(): Promise<void> {
@@ -228,7 +249,7 @@ export class AntiEntropy {
   async #differences(peer: NodeNumber, within: Range, range: HeldRange, size: number): Promise<readonly Difference[]> {
     const own = await this.#parts.ranges.sum(peer, within, range.count);
     if (own.equals(range)) return [];
-    if (size === 1) return range.count === 0 ? [] : [this.#difference(peer, range)];
+    if (size === 1) return range.count === 0 ? [] : [this.#difference(peer, within, range)];
     const parts = Math.max(1, Math.floor(size / COMPARE_FAN_OUT));
     const found: Difference[] = [];
     let after = within.after;
@@ -243,10 +264,10 @@ export class AntiEntropy {
     return found;
   }
 
-  #difference(peer: NodeNumber, range: HeldRange): Difference {
+  #difference(peer: NodeNumber, within: Range, range: HeldRange): Difference {
     const { store, maps } = this.#parts;
     const cursor = store.cursor(nodeOf(maps.map, peer).diskId);
-    return { range, followed: (range.sequence ?? 0) <= cursor };
+    return { range, within, followed: (range.sequence ?? 0) <= cursor };
   }
 
   async #repairAll(peer: NodeNumber, chunks: boolean, found: readonly Difference[]): Promise<void> {
@@ -256,6 +277,8 @@ export class AntiEntropy {
       try {
         const repaired = await this.#repairOne(peer, chunks, one);
         this.findings.found(repaired, peer);
+        if (repaired.kind === "damaged" && this.#damaged.size < RECHECKED_MAX)
+          this.#damaged.set(repaired.what, { peer, within: one.within });
         await this.#bytes.spend(repaired.sizeBytes);
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
