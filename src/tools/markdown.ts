@@ -36,11 +36,25 @@ export function markdownTable(titles: readonly string[], rows: readonly (readonl
   );
 }
 
+/** An empty part, for `withPart` to fill. */
+export const emptyPart = (name: string): readonly [string, string] => [`<!-- ${name} -->`, `<!-- end of ${name} -->`];
+
 /** Replaces what is between `<!-- NAME -->` and `<!-- end of NAME -->`. @throws Error if the document has no such part */
 export function withPart(document: string, name: string, lines: readonly string[]): string {
-  const [begin, end] = [`<!-- ${name} -->\n`, `<!-- end of ${name} -->`];
-  const from = document.indexOf(begin) + begin.length;
-  const to = document.indexOf(end, from);
-  if (from < begin.length || to === -1) throw new Error(`the document has no part between ${begin.trim()} and ${end}`);
+  const [from, to] = boundsOf(document, name);
   return `${document.slice(0, from)}\n${lines.join("\n")}\n\n${document.slice(to)}`;
+}
+
+/** The lines that `withPart` would replace. @throws Error if the document has no such part */
+export function partOf(document: string, name: string): readonly string[] {
+  const [from, to] = boundsOf(document, name);
+  return document.slice(from, to).trim().split("\n");
+}
+
+function boundsOf(document: string, name: string): readonly [number, number] {
+  const [begin, end] = emptyPart(name);
+  const at = document.indexOf(`${begin}\n`);
+  const to = document.indexOf(end, at);
+  if (at === -1 || to === -1) throw new Error(`the document has no part between ${begin} and ${end}`);
+  return [at + begin.length + 1, to];
 }

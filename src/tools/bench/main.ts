@@ -6,7 +6,7 @@ import { parseArgs } from "node:util";
 import { Exit, messageOf } from "../../base/errors.ts";
 import { parseCount } from "../../base/units.ts";
 import { VERSION } from "../../base/version.ts";
-import { joinBlocks, withPart } from "../markdown.ts";
+import { joinBlocks, partOf, withPart } from "../markdown.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { type LargeObjects, type LargeSettings, measureLargeObjects } from "./large-objects.ts";
 import { largeObjectBlocks } from "./large-objects-page.ts";
@@ -14,7 +14,7 @@ import { describeMachine } from "./machine.ts";
 import { type Competitor, measureCommands, measureStores, type Settings } from "./measure.ts";
 import { type MountSettings, type MountTimes, measureMounts } from "./mounts.ts";
 import { mountBlocks } from "./mounts-page.ts";
-import { formatHeadlines, formatPage, type Run } from "./page.ts";
+import { formatHeadlines, formatPage, type Run, WRITTEN_BY_HAND } from "./page.ts";
 import { DUCKDB, measureParquet, type ParquetQuery, type ParquetSettings } from "./parquet.ts";
 import { parquetBlocks } from "./parquet-page.ts";
 import { executableOf, versionOf } from "./programs.ts";
@@ -115,7 +115,8 @@ async function main(): Promise<void> {
     writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts, parquet }));
   }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
-  writeFileSync(join(ROOT, "docs/reference/performance.md"), formatPage(run));
+  const page = join(ROOT, "docs/reference/performance.md");
+  writeFileSync(page, withPart(formatPage(run), WRITTEN_BY_HAND, partOf(readFileSync(page, "utf8"), WRITTEN_BY_HAND)));
   const readme = join(ROOT, "README.md");
   writeFileSync(readme, withPart(readFileSync(readme, "utf8"), "figures of npm run bench", formatHeadlines(run)));
   say("wrote docs/reference/performance.md and the figures in README.md");

@@ -1,7 +1,7 @@
 /** docs/reference/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
 
 import { formatRoundSize } from "../../base/units.ts";
-import { type Block, joinBlocks, markdownTable, wrap } from "../markdown.ts";
+import { type Block, emptyPart, joinBlocks, markdownTable, wrap } from "../markdown.ts";
 import type { LargeObjects } from "./large-objects.ts";
 import { largeObjectBlocks } from "./large-objects-page.ts";
 import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
@@ -127,11 +127,14 @@ function formatFailures({ stores }: Run): string {
   return failures.length === 0 ? "No operation failed." : `Operations that failed do not count: ${failures.join(", ")}.`;
 }
 
+/** The part of the page with measurements that `npm run bench` does not make. It keeps that part as it is. */
+export const WRITTEN_BY_HAND = "sections that are edited in this file";
+
 export function formatPage(run: Run): string {
   const { machine, settings, stores, commands } = run;
   const blocks: readonly Block[] = [
     ["# Performance", "", "<!-- `npm run bench` writes this page. Its text is in src/tools/bench/page.ts. -->"],
-    wrap(`All figures are from one run of \`npm run bench\` on one Linux machine with ${machine.cores} cores (${machine.processor}) and
+    wrap(`Each table is from one run, of \`npm run bench\` unless it names another method, on one Linux machine with ${machine.cores} cores (${machine.processor}) and
       ${formatRoundSize(machine.memoryBytes)} of memory. Its disk has ${machine.fileSystem}, and flushes 4 KiB in
       ${formatNumber(machine.flushMs)} ms. All servers and the client share these cores and this disk, and communicate without TLS. So the figures compare the cost of an operation. A cluster of several machines has more CPUs and disks, but also network latency.
       Measure your own with \`qdfs bench\`.`),
@@ -179,6 +182,7 @@ export function formatPage(run: Run): string {
       `* The other stores have their default settings, except as the first table says. \`npm run bench\` takes them from the \`PATH\`,
         or installs them from conda-forge with micromamba. \`npm run bench -- --help\` has its flags.`,
     ].flatMap(wrap),
+    emptyPart(WRITTEN_BY_HAND),
     ["## What limits qdfs"],
     LIMITS.flatMap(wrap),
   ];
@@ -189,7 +193,7 @@ const LIMITS = [
   `* **Small files** cost CPU time. Operations that arrive together share their messages and their flush, so one process with
     many in flight is cheaper than many processes with one each.`,
   `* **One put at a time** waits for four messages and a flush. It also writes whole pages of the database, of 16 KiB each.`,
-  `* **Large files** are written N times, bypassing the page cache where possible. This also holds with erasure coding, because the replicas encode the chunks afterwards. A get of a coded chunk asks a replica and then k holders.`,
+  `* **Large files** are written N times, bypassing the page cache where possible. This also holds with erasure coding, because the replicas encode the chunks afterwards, unless clients write shards directly. A get of a coded chunk asks a replica and then k holders.`,
   `* **S3** routes every byte through one more process, and computes an MD5 for every put.`,
   `* **Writers of one file** are serialized, because versions are numbered without gaps. Up to eleven of them share one round.`,
   `* **Overwriting** costs more than creating: the file names its earlier versions, and the bytes of the oldest must be deleted.`,
