@@ -40,6 +40,15 @@ const LINES = [
   "key create --name scanner",
   "key ls",
   "key revoke scanner",
+  "user add anna --policy readwrite",
+  "user key anna",
+  "user ls",
+  "user show anna",
+  "user can anna s3:GetObject photos/a",
+  "user export DIR/users",
+  "user disable anna",
+  "user enable anna",
+  "user rm anna",
   "cluster add other 127.0.0.1:1",
   "cluster ls",
   "cluster rm other",
@@ -92,7 +101,9 @@ test("commands print only through Output, which applies both flags, unless they 
     "src/cli/commands/backup.ts", // to /dev/stdout
     "src/cli/commands/cat.ts",
     "src/cli/commands/diff.ts", // a patch, and only without the two flags
+    "src/cli/commands/user-transfer.ts", // user export -
     "src/cli/entry/run.ts", // --help and --version
+    "src/cli/serve/child-gateway.ts", // messages to its parent process
     "src/cli/single-files.ts", // get FILE -
   ]);
 });
