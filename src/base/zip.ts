@@ -24,7 +24,7 @@ function entriesOf(bytes: Buffer, bytesMax: number): ReadonlyMap<string, Buffer>
   const end = bytes.lastIndexOf(END_SIGNATURE);
   if (end === -1) throw new Error("its end is missing");
   const files = new Map<string, Buffer>();
-  let [at, roomBytes] = [bytes.readUInt32LE(end + 16), bytesMax];
+  let [at, roomBytes, unreadBytes] = [bytes.readUInt32LE(end + 16), bytesMax, bytes.length];
   for (let left = bytes.readUInt16LE(end + 10); left > 0; left--) {
     if (bytes.readUInt32LE(at) !== ENTRY_SIGNATURE) throw new Error("its directory is damaged");
     const [method, sizeBytes, nameBytes] = [
@@ -39,6 +39,8 @@ function entriesOf(bytes: Buffer, bytesMax: number): ReadonlyMap<string, Buffer>
     const header = bytes.readUInt32LE(at + 42);
     const start = header + 30 + bytes.readUInt16LE(header + 26) + bytes.readUInt16LE(header + 28);
     const packed = bytes.subarray(start, start + bytes.readUInt32LE(at + 20));
+    unreadBytes -= packed.length;
+    if (unreadBytes < 0) throw new Error("its entries overlap");
     const content = method === STORED ? packed : zlib.inflateRawSync(packed, { maxOutputLength: sizeBytes + 1 });
     if (content.length !== sizeBytes || zlib.crc32(content) !== bytes.readUInt32LE(at + 16) || files.has(name))
       throw new Error(`${name} is damaged`);

@@ -200,6 +200,7 @@ export function addServiceAccount(
   return (before, context) => {
     const { nowMs } = context;
     const owner = { user, userId: requireUser(before, user).id };
+    if (accessKey === ROOT_USER) refuse("NameInUse", `${ROOT_USER} is reserved for the owner of the root key's service accounts`);
     requireUnusedAccessKey(before, accessKey, context);
     const blank = { accessKey, secretKey: "", ...owner, isEnabled: true, name: "", description: "", expiresAtMs: 0 };
     const account = withSettings({ ...blank, createdAtMs: nowMs, updatedAtMs: nowMs }, settings, nowMs);
@@ -230,9 +231,7 @@ export function unknownSecret(random: Random): { readonly secretKey: string; rea
 function withSettings(account: ServiceAccount, settings: ServiceAccountSettings, nowMs: number): ServiceAccount {
   const { secretKey, policy, expiresAtMs } = settings;
   const { isEnabled = account.isEnabled, name = account.name, description = account.description } = settings;
-  if (name !== "") checkedName("service account", name);
-  if (description.length > DESCRIPTION_CHARS_MAX || /[\p{Cc}\p{Cs}]/u.test(description))
-    refuse("InvalidArgument", `a description has at most ${DESCRIPTION_CHARS_MAX} characters, and no control characters`);
+  checkLabels({ name, description });
   if (expiresAtMs !== undefined && expiresAtMs !== 0 && !(expiresAtMs > nowMs && new Date(expiresAtMs).getTime() === expiresAtMs))
     refuse("InvalidArgument", "the expiry of a service account must be a time in the future");
   if (typeof policy === "string") checkPolicy(policy);
@@ -245,6 +244,12 @@ function withSettings(account: ServiceAccount, settings: ServiceAccountSettings,
     ...(secretKey !== undefined && { secretKey: checkedSecret(secretKey), needsSecret: undefined }),
     ...(policy !== undefined && { policy: policy ?? undefined }),
   };
+}
+
+export function checkLabels({ name, description }: Pick<ServiceAccount, "name" | "description">): void {
+  if (name !== "") checkedName("service account", name);
+  if (description.length > DESCRIPTION_CHARS_MAX || /[\p{Cc}\p{Cs}]/u.test(description))
+    refuse("InvalidArgument", `a description has at most ${DESCRIPTION_CHARS_MAX} characters, and no control characters`);
 }
 
 function changePolicies(holder: Holder, names: readonly string[], next: (attached: readonly string[]) => string[]): Change {

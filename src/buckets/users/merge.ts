@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { parseJson } from "../../base/json.ts";
 import type { UserImportResult } from "../../client/user-types.ts";
 import { ATTACHED_POLICIES_MAX, USERS_MAX } from "../../limits.ts";
-import { type ChangeContext, checkedName, checkedSecret, requireUnusedAccessKey, unknownSecret } from "./changes.ts";
+import { type ChangeContext, checkedName, checkedSecret, checkLabels, requireUnusedAccessKey, unknownSecret } from "./changes.ts";
 import { type Group, holdersOf, membershipsOf, type NamedPolicy, type ServiceAccount, type User, type Users } from "./model.ts";
 import { BUILT_IN_POLICIES, checkPolicy, policyNamed } from "./named-policies.ts";
 import { UsersError } from "./users-error.ts";
@@ -113,7 +113,7 @@ class Merge {
       throw differs();
     }
     requireUnusedAccessKey(this.#result, user.name, this.#context);
-    this.#result.users.set(user.name, { ...user, ...this.#secretOf(user), id: this.#context.random.hex(32) });
+    this.#result.users.set(user.name, { ...user, ...this.#secretOf(user), id: this.#context.random.hex(32), sessionEpoch: 0 });
   }
 
   #addServiceAccount(account: ServiceAccount, users: ReadonlySet<string>): void {
@@ -126,6 +126,7 @@ class Merge {
       throw differs();
     }
     requireUnusedAccessKey(this.#result, account.accessKey, this.#context);
+    checkLabels(account);
     if (account.policy !== undefined) checkPolicy(account.policy);
     this.#result.serviceAccounts.set(account.accessKey, { ...account, ...this.#secretOf(account), userId: owner.id });
   }

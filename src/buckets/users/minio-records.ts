@@ -63,7 +63,8 @@ export function fromMinio(records: MinioRecords, rootUser: string | undefined, n
   const leftOut: string[] = [];
   const serviceAccounts = new Map<string, ServiceAccount>();
   for (const [accessKey, record] of records.serviceAccounts) {
-    const { parent, secretKey, status, name, description } = record;
+    const { parent, secretKey, status, name } = record;
+    const description = record.description.replace(/\p{Cc}+/gu, " "); // MinIO allows line breaks
     const isOfRoot = parent === rootUser && !records.users.has(parent) && !records.users.has(ROOT_USER);
     const limits = isOfRoot || records.users.has(parent) ? limitsOf(record) : unknownParent(parent);
     if (typeof limits === "string") {

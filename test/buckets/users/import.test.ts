@@ -1,7 +1,8 @@
 /** Importing users: from MinIO's ZIP file, and from an export of qdfs. */
 import { expect, test } from "bun:test";
 import { crc32, deflateRawSync } from "node:zlib";
-import { addToGroup, addUser, attachPolicies, inOrder, putPolicy } from "../../../src/buckets/users/changes.ts";
+import { unzip } from "../../../src/base/zip.ts";
+import { addToGroup, addUser, attachPolicies, inOrder, putPolicy, setUserEnabled } from "../../../src/buckets/users/changes.ts";
 import { decodeUsers, encodeUsers } from "../../../src/buckets/users/encoding.ts";
 import { exportFile, parseExportFile } from "../../../src/buckets/users/export-file.ts";
 import { listingOf } from "../../../src/buckets/users/listing.ts";
@@ -136,6 +137,27 @@ test("a damaged or incomplete file is refused, or gives the same users", () => {
     }
     expect(outcome).toMatchObject(outcome instanceof Error ? { code: "BAD_USAGE" } : expected);
   }
+});
+
+test("entries of a ZIP file cannot share their compressed bytes, which would multiply the work", () => {
+  const good = zip({ a: "x".repeat(40) + runtime.random.hex(2_000) });
+  const [start, end] = [good.readUInt32LE(good.length - 6), Buffer.from(good.subarray(-22))];
+  const entry = good.subarray(start, -22);
+  const entries = [..."abc"].map((name) => Buffer.from(entry.toString("latin1").replace("/a.json", `/${name}.json`), "latin1"));
+  end.writeUInt16LE(entries.length, 10);
+  expect(() => unzip(Buffer.concat([good.subarray(0, start), ...entries, end]), 1e6)).toThrow("overlap");
+});
+
+test("an imported user cannot make the register unreadable, and a service account has the usual limits", () => {
+  const file = JSON.parse(Buffer.from(exportFile(imported(zip(MINIO)).all)).toString());
+  file.users[0].sessionEpoch = Number.MAX_SAFE_INTEGER;
+  const [plain] = file.serviceAccounts;
+  file.serviceAccounts.push({ ...plain, accessKey: "long", description: "x".repeat(1e5) });
+  file.serviceAccounts.push({ ...plain, accessKey: "lines", name: "a\nb" });
+  const { all, leftOut } = imported(Buffer.from(JSON.stringify(file)));
+  const bytes = encodeUsers(setUserEnabled("anna", false)(all, CONTEXT), undefined, runtime.random);
+  expect(decodeUsers(bytes, undefined, runtime.random).users.users.get("anna").isEnabled).toBe(false);
+  expect(leftOut).toEqual(["long", "lines"]);
 });
 
 test("sealed users cannot be changed without the key", () => {
