@@ -80,12 +80,17 @@ class SecurityOpenCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Turns authentication off in a mixed cluster. Restart the servers one at a time afterwards, so that they stop using TLS.
+
+      S3 users lose their secret keys. To keep these, see docs/guides/users.md first.
     `,
     examples: [["Stop using tokens and TLS", "$0 security open"]],
   });
 
   override async run(output: Output): Promise<Exit> {
-    await this.withClient((client) => setMode(client, output, SecurityMode.OPEN));
+    await this.withClient(async (client) => {
+      await setMode(client, output, SecurityMode.OPEN);
+      await showUnadoptedUsers(client, output);
+    });
     output.row(
       { mode: "open" },
       "From now on, tokens are not used. Restart the servers one after the other: they then stop using TLS",
@@ -129,7 +134,7 @@ async function revokeOldKeys(client: Client, output: Output, secure: () => Promi
   output.notice(`whoever had the old keys may have changed the users, so review them with \`qdfs user ls\`${secrets}`);
 }
 
-/** The cluster is secure by now, so a failure to read the users is only a warning. */
+/** The mode has changed by now, so a failure to read the users is only a warning. */
 async function showUnadoptedUsers(client: Client, output: Output): Promise<void> {
   try {
     const unadopted = await (await usersOf(client)).unadopted();
