@@ -85,6 +85,11 @@ export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
  */
 export type UserAction = "Manage" | "ManageOwnServiceAccounts" | "AssumeRole";
 
+/** What the public ACL of a bucket allows. */
+export const LISTINGS: readonly Action[] = ["ListBucket", "ListBucketVersions", "ListBucketMultipartUploads"];
+/** What the public ACL of an object allows. */
+export const OBJECT_READS: readonly Action[] = ["GetObject", "GetObjectVersion"];
+
 export const ACTIONS: readonly Action[] = [...OF_OBJECTS, ...OF_BUCKETS];
 
 /** The action for a request that names a version, or lists them. */

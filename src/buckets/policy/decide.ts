@@ -54,6 +54,11 @@ export function bindsCaller({ principals, isNotPrincipal }: Statement, caller: C
   return (isNamed || principals.has(EVERYBODY)) !== isNotPrincipal;
 }
 
+/** Whether the statement applies to signed requests whatever the name of the caller. */
+export function bindsAllKeys({ principals, isNotPrincipal }: Statement): boolean {
+  return !isNotPrincipal && (principals.has(EVERYBODY) || principals.has(EVERY_KEY));
+}
+
 export function coversResource(statement: Statement, { caller, action, resource }: Omit<Question, "valuesOf">): boolean {
   const { effect, resources, isNotResource, matchesBucketAsFolder } = statement;
   let isInside = false;

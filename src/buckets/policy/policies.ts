@@ -33,8 +33,13 @@ const TRIES_MAX = 10;
 /** Parsed policies that are kept. Each has up to 20 KiB of text. */
 const PARSED_MAX = 2_000;
 
-export interface StoredPolicy extends Policy {
+export interface SentPolicy extends Policy {
   readonly text: string;
+  /** When the newest of the users that the policy names was added, or 0. Later users get nothing from it by their name. */
+  readonly newestUserMs: number;
+}
+
+export interface StoredPolicy extends SentPolicy {
   readonly author: Caller;
   /** The ID of the user that stored the policy. The author is then the account with which gateways act for users. */
   readonly userId: string | undefined;
@@ -167,6 +172,7 @@ export class Policies {
       stored,
       author: { name: userId === undefined ? stored.by : USERS_ACCOUNT, accessKey },
       userId,
+      newestUserMs: Number(stored.metadata.newestUserMs) || 0,
       grantsId: stored.metadata.grantsId,
       denies: statements.filter(({ effect }) => effect === "Deny"),
       forKeys: statements.filter((statement) => !allowsAnonymous(statement)),
@@ -187,12 +193,7 @@ export class Policies {
    * Replaces all that `shownPolicy` shows, and resolves when all gateways know. `sent`: undefined removes the policy.
    * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it. QdfsError ACCESS_DENIED, WRONG_STATE
    */
-  async replace(
-    bucket: string,
-    sent: (Policy & { readonly text: string }) | undefined,
-    author: Caller,
-    user?: ChangingUser,
-  ): Promise<void> {
+  async replace(bucket: string, sent: SentPolicy | undefined, author: Caller, user?: ChangingUser): Promise<void> {
     const all = sent?.statements ?? [];
     const statements = all.filter((statement) => !isPublicRead(bucket, statement));
     const publicRead = statements.length < all.length;
@@ -219,6 +220,7 @@ export class Policies {
       const metadata = {
         accessKey: author.accessKey,
         ...(user && { userId: user.id }),
+        ...(sent?.newestUserMs && { newestUserMs: String(sent.newestUserMs) }),
         ...(byPolicy && publicGrants && { grantsId: publicGrants.id }),
       };
       const by = user?.by ?? author.name;

@@ -25,7 +25,7 @@ class UserGroupCommand extends UserCommand {
     description: "USER add this member, and create the group if necessary; may be repeated",
   });
   readonly remove = Option.Array("--remove", { description: "USER remove this member; may be repeated" });
-  readonly disable = Option.Boolean("--disable", false, { description: "stop granting the group's permissions to its members" });
+  readonly disable = Option.Boolean("--disable", false, { description: "refuse all requests of the group's members" });
   readonly enable = Option.Boolean("--enable", false, { description: "enable a disabled group again" });
   readonly rm = Option.Boolean("--rm", false, { description: "remove the group, which must have no members" });
 

@@ -10,7 +10,7 @@ import type { Runtime } from "../../ports.ts";
  * Creates the account `s3-users`, because a gateway cannot, and the root key must be able to add the first user through it.
  *
  * At the first secure start, users from the open time are adopted without confirmation. The servers of `qdfs up` listen only on
- * loopback, even with --host, so nobody on another machine could have written the register.
+ * loopback, even with --host. From another machine, only managers could change the register, as they can in the secure cluster.
  */
 export async function prepareUsers(client: Client, runtime: Runtime, notice: (text: string) => void): Promise<void> {
   const isFirstStart = (await usersAccountKey(client)) === undefined;

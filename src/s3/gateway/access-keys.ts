@@ -24,6 +24,8 @@ export interface KnownKey extends Caller {
   readonly owner?: string;
   /** The key's permissions. Undefined in an open cluster, or if the SuperNode is too old to report them. */
   readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies" | "untilMs"> | undefined;
+  /** In an open cluster: a gateway was started with this key, whereas the others come from `qdfs key create`. */
+  readonly isOfGateway?: boolean;
   /** For an alias, the stored key that it stands for. Policies name that key as their author, so that they outlast the alias. */
   readonly aliasOf?: Caller;
 }

@@ -1,5 +1,6 @@
 /** The operations on access control lists (canned-acl.ts). */
 
+import { LISTINGS, OBJECT_READS } from "../../buckets/policy/actions.ts";
 import { aclsInForce, type BucketSettings, withGrants } from "../../buckets/settings.ts";
 import { PUBLIC_ACL } from "../attributes.ts";
 import { XmlNode } from "../parse-xml.ts";
@@ -48,7 +49,8 @@ export async function putBucketAcl(call: Call): Promise<S3Response> {
   const { buckets, request, by, random } = call;
   const settings = await buckets.require(request.bucket);
   const acl = await wantedAcl(call);
-  if (isPublicAcl(acl, settings)) await call.authorizer.requireMayPublish([{ action: "ListBucket", bucket: request.bucket }]);
+  if (isPublicAcl(acl, settings))
+    await call.authorizer.requireMayPublish(LISTINGS.map((action) => ({ action, bucket: request.bucket })));
   const changed = (old: BucketSettings) => withGrants(old, { isListed: isPublicAcl(acl, old) }, random.hex(16));
   const isSame = !isPublicAcl(acl, settings) && !(await buckets.readSettings(request.bucket))?.publicGrants?.isListed;
   if (!isSame) await buckets.changeEverywhere(request.bucket, changed, by);
@@ -60,15 +62,13 @@ export async function getObjectAcl(call: Call): Promise<S3Response> {
   return { body: aclXml(isPublicObject(await call.buckets.require(call.request.bucket), version)) };
 }
 
-/** What a public ACL of an object allows. */
-const READS = ["GetObject", "GetObjectVersion"] as const;
-
 export async function putObjectAcl(call: Call): Promise<S3Response> {
   const acl = await wantedAcl(call);
   await requiredVersion(call, targetOf(call));
   const { bucket, key } = call.request;
   const settings = await call.buckets.require(bucket);
-  if (isPublicAcl(acl, settings)) await call.authorizer.requireMayPublish(READS.map((action) => ({ action, bucket, key })));
+  if (isPublicAcl(acl, settings))
+    await call.authorizer.requireMayPublish(OBJECT_READS.map((action) => ({ action, bucket, key })));
   const headers = await aclHeaders(call, settings, acl);
   return { headers: await amendObject(call, { [PUBLIC_ACL]: "", ...headers }) };
 }

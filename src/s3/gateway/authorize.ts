@@ -12,8 +12,8 @@
  */
 import { assert, codeOf } from "../../base/errors.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
-import { type Action, isRead, POLICY_CHANGES } from "../../buckets/policy/actions.ts";
-import { decide, decidingStatement, isPublic, type Question } from "../../buckets/policy/decide.ts";
+import { type Action, isRead, LISTINGS, OBJECT_READS, POLICY_CHANGES } from "../../buckets/policy/actions.ts";
+import { bindsAllKeys, decide, decidingStatement, isPublic, type Question } from "../../buckets/policy/decide.ts";
 import type { Statement } from "../../buckets/policy/parse.ts";
 import { type StoredPolicy, statementsInForce } from "../../buckets/policy/policies.ts";
 import { type Grant, isDenied, ruleOn } from "../../buckets/policy/user-rights.ts";
@@ -33,7 +33,6 @@ import type { KnownUser } from "./user-directory.ts";
 
 /** A key that may change the policy is always allowed these actions, or a policy could lock everybody out permanently. */
 const NEVER_DENIED: readonly Action[] = ["GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"];
-const LISTINGS: readonly Action[] = ["ListBucket", "ListBucketVersions", "ListBucketMultipartUploads"];
 const LISTING_KEYS: readonly string[] = ["s3:prefix", "s3:delimiter", "s3:max-keys"];
 
 const GATEWAY = "gateway";
@@ -260,7 +259,10 @@ export class Authorizer {
     if (policy === undefined || author === undefined || !hasRight(author, need)) return undefined;
     const statements = statementsInForce(policy, settings, true);
     if (isRestricted && statements.some(isPublic)) return undefined;
-    const statement = decidingStatement(statements, question);
+    const caller = this.#conditionContext.signer?.caller;
+    // A user that was added after the policy was stored is not the one that the policy names.
+    const isNamesake = caller?.kind === "user" && caller.user.createdAtMs > policy.newestUserMs;
+    const statement = decidingStatement(isNamesake ? statements.filter(bindsAllKeys) : statements, question);
     return statement?.effect === "Allow" ? { grantor: author, title: BUCKET_POLICY, statement } : undefined;
   }
 
@@ -299,7 +301,7 @@ export class Authorizer {
     const acls = aclsInForce(settings);
     if (LISTINGS.includes(need.action)) return acls?.isListed === true;
     if (need.action === "GetObject" && settings.publicRead && !isRestricted) return true;
-    if (!acls?.byObjects || (need.action !== "GetObject" && need.action !== "GetObjectVersion")) return false;
+    if (!acls?.byObjects || !OBJECT_READS.includes(need.action)) return false;
     const version = await this.#loadVersionOnce(need);
     return version !== undefined && isPublicObject(settings, version);
   }

@@ -1,8 +1,9 @@
 /** Shows and changes who has access to a bucket: its policy, its public access block and its ownership controls. */
 import { isUtf8 } from "node:buffer";
 import { assert } from "../../base/errors.ts";
-import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
-import { type StoredPolicy, shownPolicy } from "../../buckets/policy/policies.ts";
+import { LISTINGS, OBJECT_READS } from "../../buckets/policy/actions.ts";
+import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, parsePolicy } from "../../buckets/policy/parse.ts";
+import { type SentPolicy, type StoredPolicy, shownPolicy } from "../../buckets/policy/policies.ts";
 import { type BucketSettings, OWNERSHIPS } from "../../buckets/settings.ts";
 import { gathered } from "../piece-reader.ts";
 import { S3Error } from "../s3-error.ts";
@@ -32,6 +33,8 @@ export async function putBucketPolicy(call: Call): Promise<S3Response> {
   const { owners, callers, authorizer, payload } = call;
   const { bucket } = call.request;
   const bytes = await gathered(payload().body, POLICY_BYTES_MAX);
+  // A user may have held back the body until it lost its rights.
+  if (call.signer?.caller.kind === "user") await (await call.currentAuthorizer()).permit();
   if (!isUtf8(bytes)) throw new S3Error("MalformedPolicy", "The policy is not UTF-8.");
   const text = new TextDecoder().decode(bytes);
   const policy = parsePolicy(text, bucket);
@@ -43,14 +46,15 @@ export async function putBucketPolicy(call: Call): Promise<S3Response> {
   if (unknown !== undefined)
     throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}, and no user of that name.`);
   requireMayGrant(authorizer.context, grantsOf(bucket, policy));
-  return await replacePolicy(call, { ...policy, text });
+  const newestUserMs = Math.max(0, ...others.map((name) => users?.get(name)?.createdAtMs ?? 0));
+  return await replacePolicy(call, { ...policy, text, newestUserMs });
 }
 
 export function deleteBucketPolicy(call: Call): Promise<S3Response> {
   return replacePolicy(call, undefined);
 }
 
-async function replacePolicy(call: Call, policy: (Policy & { readonly text: string }) | undefined): Promise<S3Response> {
+async function replacePolicy(call: Call, policy: SentPolicy | undefined): Promise<S3Response> {
   const { policies, owners, signer, authorizer, request, by } = call;
   assert(signer !== undefined, "only a signed request may change a policy");
   const { caller } = signer;
@@ -70,7 +74,7 @@ async function replacePolicy(call: Call, policy: (Policy & { readonly text: stri
 async function requireMayUnblock({ authorizer, policies, request: { bucket } }: Call): Promise<void> {
   if (limitedUser(authorizer.context) === undefined) return;
   const policy = await policies.of(bucket);
-  const byAcls = (["GetObject", "GetObjectVersion", "ListBucket"] as const).map((action) => ({ action, bucket }));
+  const byAcls = [...OBJECT_READS, ...LISTINGS].map((action) => ({ action, bucket }));
   requireMayGrant(authorizer.context, [...byAcls, ...grantsOf(bucket, policy)]);
   requireMayRemove(authorizer.context, policy);
 }

@@ -1,6 +1,7 @@
 /** Creates, lists and deletes buckets. */
 
 import { compareUtf8 } from "../../base/utf8-order.ts";
+import { LISTINGS } from "../../buckets/policy/actions.ts";
 import { OWNERSHIPS } from "../../buckets/settings.ts";
 import { OWNER } from "../attributes.ts";
 import { XmlNode } from "../parse-xml.ts";
@@ -25,7 +26,8 @@ export async function createBucket(call: Call): Promise<S3Response> {
   const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));
   const tags = (await call.document(new XmlNode(""))).first("Tags");
   if (tags?.first("Tag") !== undefined) await call.authorizer.require({ action: "TagResource", bucket, key: "" });
-  if (isListed) requireMayGrant(call.authorizer.context, [{ action: "ListBucket", bucket }]);
+  const opened = isListed ? LISTINGS.map((action) => ({ action, bucket })) : [];
+  requireMayGrant(call.authorizer.context, opened);
   const publicGrants = isListed ? { id: call.random.hex(16), isListed } : undefined;
   await buckets.create(bucket, by, hasLock, { ownership, publicGrants, tags: tags && bucketTagsIn(tags) });
   return { headers: { location: `/${bucket}` } };

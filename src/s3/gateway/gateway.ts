@@ -309,6 +309,8 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   let reading: Promise<XmlNode> | undefined;
   const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
     const sent = await readXml(received.payload(), ifEmpty);
+    // A user may have been removed or disabled while it held back the body.
+    if (signer?.caller.kind === "user") await received.identifyAgain();
     if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
     return sent;
   };

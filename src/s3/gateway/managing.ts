@@ -8,8 +8,8 @@ import { hasExpired } from "./access-keys.ts";
 import { type CallerContext, conditionValues, contextFor } from "./condition-values.ts";
 
 /**
- * Managers are the users who are allowed `admin:*`, every key of an open cluster, and the key of `qdfs up` in a secure one.
- * Service accounts and sessions manage nobody, so that they cannot create credentials that outlast or exceed their own.
+ * Managers are the users who are allowed `admin:*`, the key of `qdfs up`, and in an open cluster the key of any gateway. Other
+ * keys, service accounts and sessions manage nobody, so that they cannot create credentials that outlast or exceed their own.
  */
 export function isManager(context: CallerContext): boolean {
   const { signer, nowMs } = context;
@@ -17,7 +17,7 @@ export function isManager(context: CallerContext): boolean {
   const { caller } = signer;
   if (caller.kind === "user")
     return caller.serviceAccount === undefined && ruleOn(caller.policies, questionFor("Manage", context))?.isAllowed === true;
-  if (caller.owner === undefined) return true;
+  if (caller.owner === undefined) return caller.isOfGateway === true;
   const { rights } = caller;
   const hasAllRights = rights?.role === "writer" && rights.policies === true && rights.prefixes.includes("/");
   return caller.owner === ROOT_ACCOUNT && hasAllRights && !hasExpired(caller, nowMs);

@@ -43,7 +43,9 @@ function withKey(keys: readonly OpenKey[], given: AccessKey, use: KeyUse): reado
 }
 
 /** An open cluster has no accounts, so a key without a secret stands in for the account of the users. */
-function known(keys: readonly AccessKey[]): ReadonlyMap<string, KnownKey> {
-  const stored = keys.map(({ accessKey, secretKey }): KnownKey => ({ accessKey, name: accessKey, secret: secretKey }));
+function known(keys: readonly OpenKey[]): ReadonlyMap<string, KnownKey> {
+  const stored = keys.map(({ accessKey, secretKey, name }): KnownKey => {
+    return { accessKey, name: accessKey, secret: secretKey, isOfGateway: name === undefined };
+  });
   return new Map([...stored, { ...OPEN_USERS_AUTHOR, secret: new Map() }].map((key) => [key.accessKey, key]));
 }

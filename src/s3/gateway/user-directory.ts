@@ -28,7 +28,7 @@ export interface KnownUser extends Caller {
 
 /** Parsed policies that are kept. Each has up to 20 KiB of text. */
 const PARSED_MAX = 2_000;
-const DENY_EVERYTHING = JSON.stringify({ Statement: { Effect: "Deny", Action: "*", Resource: "*" } });
+const DENY_EVERYTHING = parseUserPolicy('{"Statement": {"Effect": "Deny", "Action": "*", "Resource": "*"}}').statements;
 
 /** By text, so that a change of the users does not make the gateway parse their policies again. */
 const parsed = new BoundedCache<string, readonly Statement[]>(PARSED_MAX);
@@ -76,11 +76,10 @@ export class UserDirectory {
     return known;
   }
 
-  /** A disabled group grants nothing. It keeps its Deny statements, so that disabling it widens nobody's rights. */
+  /** As in MinIO, a disabled group locks its members out, whatever their other policies allow. */
   #policiesOf({ name, isEnabled, policies }: Group): readonly AttachedPolicy[] {
-    const all = policies.map((policy) => this.#policy(policy, `the group ${name}`));
-    if (isEnabled) return all;
-    return all.map(({ title, statements }) => ({ title, statements: statements.filter(({ effect }) => effect === "Deny") }));
+    if (!isEnabled) return [denyingEverything(`The group ${name}, which is disabled,`)];
+    return policies.map((policy) => this.#policy(policy, `the group ${name}`));
   }
 
   #policy(name: string, holder: string): AttachedPolicy {
@@ -120,6 +119,9 @@ function statementsOf(text: string | undefined): Attached {
 /** A policy that cannot be read may contain a Deny, so it denies everything. */
 function titled(statements: Attached, title: string): AttachedPolicy {
   if (statements !== undefined) return { title, statements };
-  const all = parseUserPolicy(DENY_EVERYTHING).statements;
-  return { title: `${title}, which this version of qdfs cannot enforce,`, statements: all };
+  return denyingEverything(`${title}, which this version of qdfs cannot enforce,`);
+}
+
+function denyingEverything(title: string): AttachedPolicy {
+  return { title, statements: DENY_EVERYTHING };
 }

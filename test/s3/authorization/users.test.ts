@@ -1,10 +1,12 @@
 /** The rules for users, groups and service accounts, in an open and in a secure cluster. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createHmac } from "node:crypto";
+import { S3Keys } from "../../../src/buckets/s3-keys.ts";
 import * as changes from "../../../src/buckets/users/changes.ts";
 import { realRuntime } from "../../../src/runtime/runtime.ts";
 import { explainAccess } from "../../../src/s3/gateway/explain.ts";
 import { isManager, mayManageOwnServiceAccounts } from "../../../src/s3/gateway/managing.ts";
+import { openKeys } from "../../../src/s3/gateway/open-keys.ts";
 import { OPERATIONS } from "../../../src/s3/gateway/operations.ts";
 import { xml } from "../../../src/s3/xml.ts";
 import { SAMPLES, World } from "./world.ts";
@@ -109,6 +111,56 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(changed.map(({ who }) => who)).toEqual([`user:${user.accessKey}`, `user:${user.accessKey}`]);
   });
 
+  test("a member of a disabled group may do nothing, whatever its other policies allow", async () => {
+    const { get } = await scene();
+    const user = await world.user([ALL, ADMIN]);
+    const account = await world.serviceAccount(user);
+    const rights = async () => [await status(user, get), await status(account, get), isManager(await contextOf(user))];
+    await world.changeUsers(changes.setGroupEnabled(`group-of-${user.accessKey}`, false));
+    expect(await rights()).toEqual([403, 403, false]);
+    await world.changeUsers(changes.setGroupEnabled(`group-of-${user.accessKey}`, true));
+    expect(await rights()).toEqual([200, 200, true]);
+  });
+
+  test("a new user does not inherit what a bucket policy allows to an earlier one with the same name", async () => {
+    const { bucket, get } = await scene();
+    const [user, other] = [await world.user(), await world.user()];
+    const named = { ...allow("s3:GetObject", `${bucket}/*`), Principal: { AWS: [user.accessKey, other.accessKey] } };
+    const ofAll = { ...allow("s3:ListBucket", bucket), Principal: { AWS: "arn:aws:iam::qdfs:root" } };
+    await world.must(world.keys.root, policyOf(bucket, named, ofAll));
+    await world.changeUsers(changes.removeUser(user.accessKey), changes.addUser(user.accessKey, user.secretKey));
+    const list = { method: "GET", path: `/${bucket}` };
+    expect([await status(user, get), await status(other, get), await status(user, list)]).toEqual([403, 200, 200]);
+    await world.must(world.keys.root, policyOf(bucket, named));
+    expect(await status(user, get)).toBe(200);
+  });
+
+  test("a user that is removed while it holds back the body of a request changes nothing", async () => {
+    const { bucket, object, get } = await scene();
+    const requests = [
+      policyOf(bucket, { ...allow("s3:GetObject", `${bucket}/*`), Principal: "*" }),
+      { method: "POST", path: `/${bucket}`, query: { delete: "" }, body: xml("Delete", { Object: { Key: object.key } }) },
+      { ...get, method: "PUT", query: { tagging: "" }, ...SAMPLES.PutObjectTagging },
+    ];
+    for (const request of requests) {
+      const user = await world.user([ALL]);
+      async function* late() {
+        await world.changeUsers(changes.removeUser(user.accessKey));
+        yield Buffer.from(request.body);
+      }
+      expect(await status(user, { ...request, peer: { body: late() } })).toBe(403);
+    }
+    expect([await status(undefined, get), await status(world.keys.root, get)]).toEqual([403, 200]);
+  });
+
+  test.if(kind === "open")("a key from `qdfs key create` is no manager, so it cannot add users that outlast it", async () => {
+    const [{ client }, runtime] = [world.served, realRuntime("quiet")];
+    const added = await new S3Keys(client, runtime).create({ name: "app", role: "writer", prefixes: ["/"], untilMs: 0 });
+    const { keys } = await openKeys(client, runtime, undefined);
+    const manages = ({ accessKey }) => isManager({ signer: { caller: keys.get(accessKey) }, nowMs: Date.now() });
+    expect([added, world.keys.root].map(manages)).toEqual([false, true]);
+  });
+
   test("policies have MinIO's wider meanings, except where that would destroy versions", async () => {
     const { bucket, object, get } = await scene();
     const user = await world.user([allow(["s3:GetObject", "s3:ListBucket", "s3:PutObject", "s3:Delete*t"], `${bucket}/*`)]);
@@ -135,6 +187,9 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     for (const request of [open, { ...acl, path: get.path }, { ...acl, path: `/${bucket}` }, unblock])
       expect(await status(limited, request)).toBe(403);
     expect(await status(undefined, get)).toBe(403);
+    const withoutVersions = await world.user([ALL, deny("s3:ListBucketVersions", "*")]);
+    for (const request of [{ ...acl, path: `/${bucket}` }, { ...acl, query: {}, path: `/${bucket}-new` }, unblock])
+      expect(await status(withoutVersions, request)).toBe(403);
 
     const owner = await world.user([allow("s3:*", bucket, `${bucket}/*`)]);
     expect(await status(await world.session(owner, [ALL]), open)).toBe(403);
@@ -153,6 +208,9 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     const contexts = await Promise.all([world.keys.root, admin, narrow, denied, ...derived].map(contextOf));
     expect(contexts.map(isManager)).toEqual([true, true, false, false, false, false]);
     expect(contexts.map(mayManageOwnServiceAccounts)).toEqual([false, true, true, false, false, false]);
+
+    const takeName = changes.addServiceAccount(narrow.accessKey, changes.ROOT_USER, { secretKey: "a-secret-key" });
+    await expect(world.changeUsers(takeName)).rejects.toThrow("reserved");
 
     const scrape = async ({ accessKey, secretKey }) => {
       const parts = [{ alg: "HS512" }, { sub: accessKey, iss: "prometheus", exp: 4e9 }];

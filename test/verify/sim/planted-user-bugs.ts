@@ -47,8 +47,8 @@ export const USER_PART_BUGS: readonly PartBug[] = [
     "unknown-policy-skipped",
     "a policy that the gateway cannot parse is ignored, with its Deny",
     `${GATEWAY}/user-directory.ts`,
-    "parseUserPolicy(DENY_EVERYTHING).statements",
-    "[]",
+    "statements: DENY_EVERYTHING",
+    "statements: []",
   ),
   bug(
     "users-aged-from-the-answer",
