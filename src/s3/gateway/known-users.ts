@@ -73,6 +73,11 @@ export class KnownUsers {
     try {
       const snapshot = await this.#register.read(known?.snapshot, READ_TIMEOUT_MS);
       const { users } = snapshot;
+      // What is stored is not sealed with this gateway's key, so it would not learn of a removal.
+      if (users === NO_USERS && snapshot.version !== undefined && this.#serial > 0) {
+        this.#copy = undefined;
+        return "they were stored with other keys. If the cluster is becoming secure, restart the gateway with a token";
+      }
       if (users.serial < this.#serial)
         return `they are older than those that it has seen. If a snapshot was restored, restart the gateway`;
       this.#serial = users.serial;

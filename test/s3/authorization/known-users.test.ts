@@ -10,7 +10,7 @@ function gateway() {
     const users = { ...NO_USERS, serial: state.serial };
     state.nowMs += state.tookMs;
     if (state.isCutOff) throw new QdfsError("QUORUM_UNAVAILABLE", "nobody answers");
-    return { users };
+    return state.isSealed ? { users: NO_USERS, version: {} } : { users };
   };
   const known = new KnownUsers({ read }, { monotonicMs: () => state.nowMs });
   const serial = () =>
@@ -38,4 +38,11 @@ test.each([{ isCutOff: true }, { serial: 4 }])("with %j, the last users stay for
   expect(await serial()).toBe("ServiceUnavailable");
   Object.assign(state, { isCutOff: false, serial: 7 });
   expect(await serial()).toBe(7);
+});
+
+test("a gateway from the open time refuses all users at once when they have been adopted, and it cannot read them", async () => {
+  const { state, serial } = gateway();
+  await serial();
+  Object.assign(state, { isSealed: true, nowMs: 1_000 });
+  expect(await serial()).toBe("ServiceUnavailable");
 });
