@@ -62,7 +62,10 @@ const Listed = v.looseObject({
 const Secrets = v.object({ hash: v.string(), secrets: Names });
 const Sealed = v.object({ sealedBy: v.string(), sealed: v.string() });
 
-/** `account`: the key of the account `s3-users`, or undefined in an open cluster. @throws UsersError LimitExceeded */
+/**
+ * `account`: the key of the account `s3-users`, or undefined in an open cluster.
+ * @throws UsersError InvalidArgument, LimitExceeded
+ */
 export function encodeUsers(all: Users, account: AccessKey | undefined, random: Random): Uint8Array {
   const [users, serviceAccounts] = [[...all.users.values()], [...all.serviceAccounts.values()]];
   const listed = JSON.stringify({
@@ -73,6 +76,8 @@ export function encodeUsers(all: Users, account: AccessKey | undefined, random: 
     serviceAccounts: serviceAccounts.map(({ secretKey, ...serviceAccount }) => serviceAccount),
   });
   const secrets = JSON.stringify({ hash: hashOf(listed), secrets: [...users, ...serviceAccounts].map((one) => one.secretKey) });
+  requireReadable(Listed, listed);
+  requireReadable(Secrets, secrets);
   const seal = (key: AccessKey): string => {
     const bytes = sealed(secrets, sealingKey(key), Buffer.from(random.hex(2 * NONCE_BYTES), "hex"));
     return JSON.stringify({ sealedBy: key.accessKey, sealed: bytes.toString("base64") });
@@ -104,6 +109,14 @@ export function decodeUsers(bytes: Uint8Array, account: AccessKey | undefined, r
     ),
   };
   return { users, origin, fingerprint: hashOf(bytes).slice(0, 24) };
+}
+
+/** The library can be called with values of any type, and one such value would make all users unreadable. */
+function requireReadable(schema: v.GenericSchema, text: string): void {
+  const [issue] = v.safeParse(schema, JSON.parse(text), { abortEarly: true }).issues ?? [];
+  if (issue === undefined) return;
+  const field = issue.path?.findLast(({ key }) => typeof key === "string")?.key;
+  throw new UsersError("InvalidArgument", `nothing was changed, because the value for ${field} is missing or has the wrong type`);
 }
 
 function secretsIn(
