@@ -77,12 +77,31 @@ function s3Statement(source: StatementSource, hasVariables: boolean): Statement 
     if (unknown === undefined) return kept;
     throw malformed(`Policy has invalid resource: ${unknown} does not begin with arn:aws:s3:::.`);
   };
-  const plain = { ...source, Principal: undefined, Resource: ofS3(source.Resource), NotResource: ofS3(source.NotResource) };
+  const isDeny = source.Effect === "Deny";
+  const plain = {
+    ...source,
+    Principal: undefined,
+    Action: withoutCorsDeletion(source.Action, isDeny),
+    NotAction: withoutCorsDeletion(source.NotAction, !isDeny),
+    Resource: ofS3(source.Resource),
+    NotResource: ofS3(source.NotResource),
+  };
   const statement = parseStatement(plain, undefined, hasVariables);
   const actions = new Set(statement.actions);
   if (source.Effect === "Allow" && source.Action !== undefined)
     for (const [action, also] of ALSO_ALLOWED) if (actions.has(action)) actions.add(also);
   return { ...statement, actions, matchesBucketAsFolder: true, source };
+}
+
+/**
+ * Only MinIO has the action `DeleteBucketCors`. Here, as in S3, deleting the rules needs `PutBucketCORS`, so the name stands for
+ * that action where it takes a right away, and for nothing elsewhere.
+ */
+function withoutCorsDeletion(names: string | string[] | undefined, takesAway: boolean): string[] | undefined {
+  if (names === undefined) return undefined;
+  return listOf(names).flatMap((name) =>
+    name.toLowerCase() !== "s3:deletebucketcors" ? name : takesAway ? "s3:PutBucketCORS" : [],
+  );
 }
 
 function userActionsOf({ Effect, Action }: StatementSource, spelled: readonly string[], isEverywhere: boolean): Set<UserAction> {

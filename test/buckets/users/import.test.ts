@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { crc32, deflateRawSync } from "node:zlib";
 import { unzip } from "../../../src/base/zip.ts";
+import { parseUserPolicy } from "../../../src/buckets/policy/user-dialect.ts";
 import { addToGroup, addUser, attachPolicies, inOrder, putPolicy, setUserEnabled } from "../../../src/buckets/users/changes.ts";
 import { decodeUsers, encodeUsers } from "../../../src/buckets/users/encoding.ts";
 import { exportFile, parseExportFile } from "../../../src/buckets/users/export-file.ts";
@@ -166,4 +167,13 @@ test("sealed users cannot be changed without the key", () => {
   expect(decodeUsers(bytes, key, runtime.random).origin).toBe("current");
   const changed = deflateRawSync(Buffer.from(Bun.inflateSync(bytes)).toString().replace('["photos"]', '["readwrite"]'));
   expect(() => decodeUsers(changed, key, runtime.random)).toThrow("cannot be read");
+});
+
+test("MinIO's action for deleting CORS rules is accepted, and never widens a policy", () => {
+  const coversCors = (Effect, field) => {
+    const Statement = { Effect, [field]: "s3:DeleteBucketCors", Resource: "*" };
+    return parseUserPolicy(JSON.stringify({ Statement })).statements[0].actions.has("PutBucketCORS");
+  };
+  expect([coversCors("Allow", "Action"), coversCors("Allow", "NotAction")]).toEqual([false, false]);
+  expect([coversCors("Deny", "Action"), coversCors("Deny", "NotAction")]).toEqual([true, true]);
 });
