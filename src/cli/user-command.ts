@@ -1,10 +1,12 @@
 /** The base classes of the subcommands of `qdfs user`. */
 import { Option } from "clipanion";
+import { QdfsError } from "../base/errors.ts";
 import type { UserAdministration } from "../buckets/users/administration.ts";
 import type { Client } from "../client/connect.ts";
 import { author } from "../local/author.ts";
 import { readSecretFile, STDIN } from "../local/small-file.ts";
 import { ClientCommand } from "./base-command.ts";
+import type { Output } from "./output/output.ts";
 
 export async function usersOf(client: Client): Promise<UserAdministration> {
   const [{ UserAdministration }, { realRuntime }] = await Promise.all([
@@ -32,7 +34,11 @@ export abstract class UserSecretCommand extends UserCommand {
     description: "FILE read the secret key from this file, or from standard input if FILE is - (default: generate one)",
   });
 
-  protected givenSecret(): string | undefined {
-    return this.secretKeyFile === undefined ? undefined : readSecretFile(fileOrStdin(this.secretKeyFile));
+  /** Returns undefined if a secret key is to be generated. */
+  protected givenSecret({ options }: Output): string | undefined {
+    if (this.secretKeyFile !== undefined) return readSecretFile(fileOrStdin(this.secretKeyFile));
+    if (!options.quiet || options.json) return undefined;
+    const hint = "Leave out -q, or add --json or --secret-key-file";
+    throw new QdfsError("BAD_USAGE", "-q would hide the generated secret key, which is shown only once", { hint });
   }
 }

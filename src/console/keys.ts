@@ -5,7 +5,7 @@ import { parseDuration } from "../base/units.ts";
 import { Recent } from "../buckets/recent.ts";
 import { type ListedKey, S3Keys } from "../buckets/s3-keys.ts";
 import { shareLink } from "../buckets/share-link.ts";
-import { createS3Key } from "../buckets/users/account.ts";
+import { createS3Key, requireKeepsUserSecrets } from "../buckets/users/account.ts";
 import type { Client } from "../client/client.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import type { Runtime } from "../ports.ts";
@@ -44,6 +44,7 @@ export async function createKey(asked: ConsoleRequest, name: string, role: strin
 export async function revokeKey(asked: ConsoleRequest, name: string): Promise<object> {
   if ((await managedKeys(asked)).some((key) => key.name === name && key.accessKey === asked.gateway?.accessKey))
     throw new QdfsError("WRONG_STATE", "You are signed in with this key. To end it, start qdfs with another one.");
+  await requireKeepsUserSecrets(asked.client, asked.runtime, name);
   await keysOf(asked).revoke(name);
   return {};
 }

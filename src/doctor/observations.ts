@@ -84,7 +84,9 @@ export interface Observations {
   /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
   readonly accounts?: readonly KnownAccount[] | undefined;
   /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */
-  readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string }[] | undefined;
+  readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string; readonly isOfUser?: boolean }[] | undefined;
+  /** Why no S3 user can sign in. Undefined: the users are in force, there are none, or they were not checked. */
+  readonly usersProblem?: "unadopted" | "corrupt" | undefined;
   /** The notifications that webhooks refuse. Undefined: unknown. */
   readonly refusals?: readonly WebhookRefusals[] | undefined;
 }

@@ -1,11 +1,20 @@
-/** Findings about bucket policies. */
+/** Findings about bucket policies and S3 users. */
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
-export function policyFindings({ lapsedPolicies = [] }: Observations): readonly DoctorFinding[] {
-  return lapsedPolicies.map(({ what, fix }) =>
-    finding("policy-without-author", "warning", what, {
-      fix: [`${fix}   # with a secret in QDFS_S3_SECRET_KEY; or replace or delete the policy with another key`],
-    }),
-  );
+const USERS_FINDINGS = {
+  unadopted: finding("users-not-adopted", "warning", "no S3 user can sign in, because the users wait for adoption", {
+    fix: ["qdfs user adopt   # lists them for review"],
+  }),
+  corrupt: finding("users-unreadable", "warning", "no S3 user can sign in, because the stored users are damaged", {
+    fix: ["qdfs user adopt --discard   # deletes all users, groups and named policies", "qdfs user import FILE"],
+  }),
+} as const;
+
+export function policyFindings({ lapsedPolicies = [], usersProblem }: Observations): readonly DoctorFinding[] {
+  const lapsed = lapsedPolicies.map(({ what, fix, isOfUser }) => {
+    const remark = "with a secret in QDFS_S3_SECRET_KEY; or replace or delete the policy with another key";
+    return finding("policy-without-author", "warning", what, { fix: [isOfUser ? fix : `${fix}   # ${remark}`] });
+  });
+  return usersProblem === undefined ? lapsed : [USERS_FINDINGS[usersProblem], ...lapsed];
 }

@@ -17,6 +17,13 @@ test.if(LONG)("`qdfs up --secure` adopts the users that it had while it was open
   await guide.run(ADD);
   await guide.serve("qdfs up --data cluster --nodes 1 --secure");
   expect(await guide.run(`qdfs login TOKEN; ${EXPORT}`)).toContain("annas-secret");
+
+  for (const kind of ["key", "token"])
+    await expect(guide.run(`qdfs ${kind} revoke s3-users`)).rejects.toThrow("destroy the secret keys");
+  await expect(guide.run("qdfs user secret anna -q")).rejects.toThrow("would hide the generated secret key");
+  await expect(guide.run("qdfs user key --update anna")).rejects.toThrow("--update needs");
+  expect(await guide.run(EXPORT)).toContain("annas-secret");
+  expect(await guide.run("qdfs key revoke s3-users --force; qdfs doctor || true")).toContain("no S3 user can sign in");
 });
 
 test.if(LONG)("users survive securing after a confirmation, and new cluster keys without their secrets", async () => {

@@ -56,6 +56,17 @@ export async function readSnapshot(client: Client, runtime: UsersRuntime): Promi
   return await new UserRegister(client, runtime, key).read();
 }
 
+/** For `qdfs doctor`. Undefined: there is no problem, or the client cannot find out. */
+export async function usersProblem(client: Client, runtime: UsersRuntime): Promise<"unadopted" | "corrupt" | undefined> {
+  if (!hasFeature(client.map, "users")) return undefined;
+  try {
+    return (await readSnapshot(client, runtime)).unadopted && "unadopted";
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return codeOf(error) === "CORRUPT" ? "corrupt" : undefined;
+  }
+}
+
 /**
  * Like `S3Keys.create`, but refuses the name of a user or a service account, because bucket policies could not tell them apart.
  * @throws QdfsError ALREADY_EXISTS
@@ -68,4 +79,18 @@ export async function createS3Key(client: Client, runtime: UsersRuntime, wanted:
       throw new QdfsError("ALREADY_EXISTS", `a user or a service account is called ${taken}. See qdfs user ls`);
   }
   return await new S3Keys(client, runtime).create(wanted, pair);
+}
+
+/**
+ * Call this before revoking the token or S3 key `name`. The account of the users is listed like any other key, but the secret keys
+ * of all users are lost with it. @throws QdfsError WRONG_STATE, and as `readSnapshot`
+ */
+export async function requireKeepsUserSecrets(client: Client, runtime: UsersRuntime, name: string): Promise<void> {
+  if (name !== USERS_ACCOUNT || isOpen(await client.refreshMap())) return;
+  const count = (await readSnapshot(client, runtime)).users.users.size;
+  if (count === 0) return;
+  const loss = `revoking it would permanently destroy the secret keys of all S3 users (${count})`;
+  throw new QdfsError("WRONG_STATE", `${name} is the account with which gateways act for users, and ${loss}`, {
+    hint: `\`qdfs user disable NAME\` locks out one user. To proceed anyway, run \`qdfs key revoke ${name} --force\``,
+  });
 }

@@ -90,13 +90,18 @@ export class DoctorCommand extends ClientCommand {
 /** Skipped during an outage, when listing the buckets would only wait for a timeout. */
 async function examineBuckets(client: Client, observations: Observations): Promise<Partial<Observations>> {
   if (ledStatus(observations) === undefined || answering(observations).size < observations.nodes.size) return {};
-  const [{ lapsedPolicies }, { webhookRefusals }, { realRuntime }] = await Promise.all([
+  const [{ lapsedPolicies }, { usersProblem }, { webhookRefusals }, { realRuntime }] = await Promise.all([
     import("../../buckets/policy/authors.ts"),
+    import("../../buckets/users/account.ts"),
     import("../../s3/webhooks/refusals.ts"),
     import("../../runtime/runtime.ts"),
   ]);
   const runtime = realRuntime("quiet");
-  return { lapsedPolicies: await lapsedPolicies(client, runtime), refusals: await webhookRefusals(client, runtime) };
+  return {
+    lapsedPolicies: await lapsedPolicies(client, runtime),
+    usersProblem: await usersProblem(client, runtime),
+    refusals: await webhookRefusals(client, runtime),
+  };
 }
 
 /** Adds `-c NAME` to the suggested commands, which would otherwise change the default cluster. Server commands take addresses. */

@@ -73,9 +73,15 @@ class KeyRevokeCommand extends ClientCommand {
   });
 
   readonly name = Option.String({ name: "NAME" });
+  readonly force = Option.Boolean("--force", false, {
+    description: "revoke the account s3-users although all S3 users lose their secret keys",
+  });
 
   override async run(output: Output): Promise<Exit> {
-    await this.withClient(async (client) => (await keysOf(client)).revoke(this.name));
+    await this.withClient(async (client) => {
+      if (!this.force) await protectUserSecrets(client, this.name);
+      await (await keysOf(client)).revoke(this.name);
+    });
     output.notice(`the key ${this.name} is revoked`);
     output.row({ name: this.name, revoked: true });
     return Exit.DONE;
@@ -110,4 +116,12 @@ export async function createKey(client: Client, wanted: WantedKey, pair: AccessK
     import("../../runtime/runtime.ts"),
   ]);
   return await createS3Key(client, realRuntime("quiet"), wanted, pair);
+}
+
+export async function protectUserSecrets(client: Client, revoked: string): Promise<void> {
+  const [{ requireKeepsUserSecrets }, { realRuntime }] = await Promise.all([
+    import("../../buckets/users/account.ts"),
+    import("../../runtime/runtime.ts"),
+  ]);
+  await requireKeepsUserSecrets(client, realRuntime("quiet"), revoked);
 }

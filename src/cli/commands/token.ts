@@ -11,7 +11,7 @@ import { CreateAccountCommand } from "../flags/account-flags.ts";
 import { forDataNodes, newToken } from "../locations/new-token.ts";
 import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../output/account-rows.ts";
 import type { Output } from "../output/output.ts";
-import { createKey, keysOf } from "./key.ts";
+import { createKey, keysOf, protectUserSecrets } from "./key.ts";
 
 class TokenCreateCommand extends CreateAccountCommand {
   static override paths = [["token", "create"]];
@@ -148,6 +148,7 @@ async function tokensOf(client: Client): Promise<readonly ListedAccount[]> {
 
 /** Returns the role that the token had. */
 async function revoke(client: Client, name: string): Promise<Account["role"]> {
+  await protectUserSecrets(client, name);
   const keys = await keysOf(client);
   if (await keys.canLimit()) return (await client.removeAccount(name)).role;
   await keys.revoke(name);

@@ -31,7 +31,7 @@ class UserAddCommand extends UserSecretCommand {
   });
 
   override async run(output: Output): Promise<Exit> {
-    const options = { secretKey: this.givenSecret(), policies: this.policy, groups: this.group };
+    const options = { secretKey: this.givenSecret(output), policies: this.policy, groups: this.group };
     const credentials = await this.withUsers((users) => users.add(this.name, options));
     const isBare = this.policy === undefined && this.group === undefined;
     output.notice(`the user ${this.name} is added${isBare ? ". It has no policy yet: see qdfs help user attach" : ""}`);
@@ -153,7 +153,7 @@ class UserSecretKeyCommand extends UserSecretCommand {
   readonly name = Option.String({ name: "NAME" });
 
   override async run(output: Output): Promise<Exit> {
-    const given = this.givenSecret();
+    const given = this.givenSecret(output);
     const credentials = await this.withUsers((users) => users.setSecret(this.name, given));
     output.notice(`the secret key of ${this.name} is set`);
     printCredentials(output, credentials, given === undefined);
@@ -189,11 +189,13 @@ class UserKeyCommand extends UserSecretCommand {
       throw new QdfsError("BAD_USAGE", "--update cannot change the keys. `qdfs user secret` replaces the secret key");
     const options = this.options();
     if (this.update) {
+      if (Object.values(options).every((value) => value === undefined))
+        throw new QdfsError("BAD_USAGE", "--update needs --policy-file, --inherit, --ttl, --name or --description");
       await this.withUsers((users) => users.updateServiceAccount(owner, options));
       output.row({ accessKey: owner, updated: true }, `the service account ${owner} is updated`);
       return Exit.DONE;
     }
-    const secretKey = this.givenSecret();
+    const secretKey = this.givenSecret(output);
     const credentials = await this.withUsers((users) => users.addServiceAccount(owner, { ...options, accessKey, secretKey }));
     output.notice(`the service account ${credentials.accessKey} of ${owner} is added`);
     printCredentials(output, credentials, secretKey === undefined);

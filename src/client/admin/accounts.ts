@@ -11,7 +11,10 @@ export async function accounts(superNodes: SuperNodes): Promise<readonly KnownAc
   const { map, grant, lastSeen, wallMs } = await superNodes.call((server) => server.getMap());
   if (isOpen(map)) throw openCluster();
   if (grant?.role !== "admin")
-    throw new QdfsError("ACCESS_DENIED", `${grant?.name} is not an admin, and may not see who has access`);
+    throw new QdfsError(
+      "ACCESS_DENIED",
+      `${grant?.name ?? "a client without a token"} is not an admin, and may not see who has access`,
+    );
   const { sinceMs = wallMs, accounts: all = [] } = lastSeen ?? {};
   const seen = new Map(all.map(({ keyId, atMs }) => [keyId, atMs]));
   return (map.accounts ?? []).map((account) => {

@@ -3,7 +3,13 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { inflateRawSync } from "node:zlib";
 import { USERS } from "../../../src/base/register-name.ts";
 import { S3Keys } from "../../../src/buckets/s3-keys.ts";
-import { createS3Key, requireUsersAccount, usersAccountKey } from "../../../src/buckets/users/account.ts";
+import {
+  createS3Key,
+  requireKeepsUserSecrets,
+  requireUsersAccount,
+  usersAccountKey,
+  usersProblem,
+} from "../../../src/buckets/users/account.ts";
 import { readUsers, UserAdministration } from "../../../src/buckets/users/administration.ts";
 import { addUser, attachPolicies, putPolicy, removePolicy, removeUser } from "../../../src/buckets/users/changes.ts";
 import { UserRegister } from "../../../src/buckets/users/register.ts";
@@ -12,6 +18,7 @@ import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { connect } from "../../../src/client/connect.ts";
 import { USERS_ACCOUNT } from "../../../src/cluster/accounts.ts";
 import { hasFeature } from "../../../src/cluster/features.ts";
+import { policyFindings } from "../../../src/doctor/policies.ts";
 import { USERS_KNOWN_MS } from "../../../src/limits.ts";
 import { realRuntime } from "../../../src/runtime/runtime.ts";
 import { ServedS3 } from "../../s3/served.ts";
@@ -45,6 +52,23 @@ test("in an open cluster, only a stored change raises the store level, and racin
   expect(raced.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
   const { users } = await manager().read(first);
   expect([users.serial, users.users.get("anna").policies.length]).toEqual([6, users.policies.size]);
+});
+
+test("a value of the wrong type is refused, and leaves the users readable", async () => {
+  await using s3 = await ServedS3.start();
+  const users = new UserAdministration(s3.client, runtime);
+  await users.add("anna");
+  const before = await users.export();
+  const calls = [
+    () => users.setEnabled("anna", "false"),
+    () => users.setEnabled("anna"),
+    () => users.changeGroup("staff", { add: ["anna"], isEnabled: 0 }),
+    () => users.addServiceAccount("anna", { expiresAtMs: new Date(4e12) }),
+    () => users.addServiceAccount("anna", { name: 5 }),
+    () => users.add("bert", { secretKey: 123456789012 }),
+  ];
+  for (const call of calls) await expect(call()).rejects.toMatchObject({ code: "BAD_USAGE" });
+  expect(await users.export()).toEqual(before);
 });
 
 test("in a secure cluster, only admins and the account of the users reach the register, and its secrets are sealed", async () => {
@@ -90,7 +114,10 @@ test("users from the open time are in force only after exactly they were confirm
   await using s3 = await ServedS3.start({}, (token) => serveUpS3(realRuntime("quiet"), token, 0));
   const users = new UserAdministration(s3.client, runtime);
   const asIfOpen = new UserRegister(s3.client, runtime, undefined);
+  const diagnosis = async () => policyFindings({ usersProblem: await usersProblem(s3.client, runtime) }).map(({ kind }) => kind);
+  await requireKeepsUserSecrets(s3.client, runtime, USERS_ACCOUNT);
   await asIfOpen.change(addUser("anna", "annas-secret"), OPTIONS);
+  expect(await diagnosis()).toEqual(["users-not-adopted"]);
   const reviewed = await users.unadopted();
   await asIfOpen.change(addUser("intruder", "planted-secret"), OPTIONS);
   await expect(users.list()).rejects.toThrow("qdfs user adopt");
@@ -99,6 +126,9 @@ test("users from the open time are in force only after exactly they were confirm
   const secrets = async () =>
     JSON.parse(Buffer.from(await users.export()).toString()).users.map((one) => [one.name, one.secretKey]);
   expect([await secrets(), await users.unadopted()]).toEqual([[["anna", "annas-secret"]], undefined]);
+  expect(await diagnosis()).toEqual([]);
+  await expect(requireKeepsUserSecrets(s3.client, runtime, USERS_ACCOUNT)).rejects.toThrow("destroy the secret keys");
+  await requireKeepsUserSecrets(s3.client, runtime, "s3-of-up");
   expect(await s3.client.versions(USERS)).toHaveLength(1);
   await expect(users.discardUnadopted()).rejects.toThrow("no users are waiting");
   await expect(users.add("s3-of-up")).rejects.toThrow("already an S3 key");
@@ -115,6 +145,7 @@ test("users from the open time are in force only after exactly they were confirm
 
   await s3.client.put(USERS, Buffer.from("garbage"));
   await expect(users.list()).rejects.toMatchObject({ code: "CORRUPT" });
+  expect(await diagnosis()).toEqual(["users-unreadable"]);
   await users.discardUnadopted();
   expect((await users.list()).users).toEqual([]);
 });
