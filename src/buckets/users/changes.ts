@@ -72,6 +72,7 @@ export function addUser(name: string, secretKey: string | undefined): Change {
   return (before, context) => {
     const { nowMs, random } = context;
     requireUnusedAccessKey(before, name, context);
+    if (name === ROOT_USER && secretKey !== undefined) refuseRootName();
     const secret = secretKey === undefined ? unknownSecret(random) : { secretKey: checkedSecret(secretKey) };
     const user = { name, id: random.hex(32), ...secret, isEnabled: true, sessionEpoch: 0, policies: [] };
     return { ...before, users: withEntry(before.users, name, { ...user, createdAtMs: nowMs, updatedAtMs: nowMs }, "users") };
@@ -90,6 +91,10 @@ export function putUser(name: string, secretKey: string, isEnabled = true): Chan
 export function ensureRootUser(): Change {
   const add = inOrder(addUser(ROOT_USER, undefined), attachPolicies({ user: ROOT_USER }, ["readwrite"]));
   return (before, context) => (before.users.has(ROOT_USER) ? before : add(before, context));
+}
+
+function refuseRootName(): never {
+  return refuse("NameInUse", `${ROOT_USER} is reserved for the owner of the root key's service accounts`);
 }
 
 export function setUserSecret(name: string, secretKey: string): Change {
@@ -200,7 +205,7 @@ export function addServiceAccount(
   return (before, context) => {
     const { nowMs } = context;
     const owner = { user, userId: requireUser(before, user).id };
-    if (accessKey === ROOT_USER) refuse("NameInUse", `${ROOT_USER} is reserved for the owner of the root key's service accounts`);
+    if (accessKey === ROOT_USER) refuseRootName();
     requireUnusedAccessKey(before, accessKey, context);
     const blank = { accessKey, secretKey: "", ...owner, isEnabled: true, name: "", description: "", expiresAtMs: 0 };
     const account = withSettings({ ...blank, createdAtMs: nowMs, updatedAtMs: nowMs }, settings, nowMs);

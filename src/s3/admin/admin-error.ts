@@ -4,6 +4,8 @@ import type { S3Response } from "../gateway/call.ts";
 import { asS3Error } from "../s3-error.ts";
 
 const STATUS = {
+  /** MinIO has no such code. The status is not 503, which `mc` would retry for minutes without showing the reason. */
+  ClusterUnreachable: 424,
   XMinioAdminConfigBadJSON: 400,
   XMinioAdminGroupNotEmpty: 400,
   XMinioAdminInvalidAccessKey: 400,

@@ -1,11 +1,12 @@
 /** The calls of `mc quota` and `mc admin info`, and the sizes that `mc stat` shows for a bucket. */
 import * as v from "valibot";
-import { messageOf } from "../../base/errors.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { several } from "../../base/parallel.ts";
 import { NodeState, type NodeStatus } from "../../wire/messages.ts";
 import { asS3Error, refused, S3Error } from "../s3-error.ts";
 import { type AdminCall, bodyOf, parameter, type Routes, timeOf } from "./admin-call.ts";
+import { AdminError } from "./admin-error.ts";
 
 const Amount = v.nullish(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
 const Quota = v.object({ quota: Amount, size: Amount, rate: Amount, requests: Amount, quotatype: v.nullish(v.string(), "") });
@@ -45,7 +46,9 @@ async function info(call: AdminCall): Promise<object> {
     client.serverMetrics(),
     client.usage("/").catch(failed),
     buckets.list().then(({ length }) => ({ count: length }), failed),
-  ]);
+  ]).catch((error: unknown) => {
+    throw codeOf(error) === "CLUSTER_UNREACHABLE" ? new AdminError("ClusterUnreachable", messageOf(error)) : error;
+  });
   const network = Object.fromEntries(status.nodes.map((each) => [each.node.grpc, stateOf(each)]));
   const onlineDisks = status.nodes.filter((each) => stateOf(each) === "online").length;
   const { files = 0, sizeBytes = 0, incomplete } = "error" in usage ? { incomplete: usage.error } : usage;

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { RequestSigner } from "aws4";
+import { QdfsError } from "../../../src/base/errors.ts";
 import { usersAccountKey } from "../../../src/buckets/users/account.ts";
 import { addServiceAccount, addUser, attachPolicies, inOrder, setPolicies } from "../../../src/buckets/users/changes.ts";
 import { UserRegister } from "../../../src/buckets/users/register.ts";
@@ -35,7 +36,26 @@ describe("encrypted bodies", () => {
   });
 });
 
+test("without a SuperNode, `mc admin info` gets the reason with a status that is not retried", async () => {
+  const fail = () => Promise.reject(new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode answers"));
+  const cluster = () => ({ client: { status: fail, serverMetrics: fail, usage: fail }, buckets: { list: fail } });
+  const refusal = await ROUTES.get("GET info")
+    .handler({ cluster })
+    .catch((error) => adminRefusal(error, "", ""));
+  expect(refusal).toMatchObject({ status: 424, body: expect.stringContaining("no SuperNode answers") });
+});
+
 describe("service accounts", () => {
+  test("an ordinary user cannot become the owner of those of the root key", async () => {
+    const adding = new UsersInMemory().call(
+      "root-key",
+      "PUT add-user",
+      { accessKey: "s3-root" },
+      { secretKey: "a-secret-key", status: "enabled" },
+    );
+    await expect(adding).rejects.toThrow("reserved");
+  });
+
   test("a user can neither see nor change those of another user", async () => {
     const store = new UsersInMemory();
     const { users } = store;
