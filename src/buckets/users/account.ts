@@ -82,8 +82,8 @@ export async function createS3Key(client: Client, runtime: UsersRuntime, wanted:
 }
 
 /**
- * Call this before revoking the token or S3 key `name`. The account of the users is listed like any other key, but the secret keys
- * of all users are lost with it. @throws QdfsError WRONG_STATE, and as `readSnapshot`
+ * Call this before revoking the token or S3 key `name`. The account of the users is listed like any other key, but the secret
+ * keys of all users are lost with it. @throws QdfsError WRONG_STATE, and as `readSnapshot`
  */
 export async function requireKeepsUserSecrets(client: Client, runtime: UsersRuntime, name: string): Promise<void> {
   if (name !== USERS_ACCOUNT || isOpen(await client.refreshMap())) return;

@@ -4,6 +4,7 @@ import { USERS } from "../../base/register-name.ts";
 import type { Client } from "../../client/client.ts";
 import type * as Api from "../../client/user-types.ts";
 import { isOpen, USERS_ACCOUNT } from "../../cluster/accounts.ts";
+import { hasFeature } from "../../cluster/features.ts";
 import { drawKey } from "../open-keys.ts";
 import { S3Keys } from "../s3-keys.ts";
 import { readSnapshot, requireUsersAccount, usersAccountKey } from "./account.ts";
@@ -172,6 +173,26 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
     await requireUsersAccount(this.#client, this.#runtime);
     if (isEmpty(before.users)) return undefined;
     return await this.#replace(before.version, keepSecrets ? before.users : withoutSecrets(before.users));
+  }
+
+  /**
+   * Runs `open`, which makes the cluster open, and then stores the users again with unsealed secrets, because an open cluster has
+   * no account to unseal them with. Returns false if no users were in force.
+   */
+  async carryOverToOpen(open: () => Promise<void>): Promise<boolean> {
+    const map = await this.#client.refreshMap();
+    const before = isOpen(map) || !hasFeature(map, "users") ? undefined : await readSnapshot(this.#client, this.#runtime);
+    await open();
+    if (before === undefined || isEmpty(before.users)) return false;
+    try {
+      await new UserRegister(this.#client, this.#runtime, undefined).replace(before.version, before.users, this.#by);
+      return true;
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      throw new QdfsError(error.code, `the cluster is open now, but its S3 users could not be stored again: ${error.message}`, {
+        hint: "`qdfs user adopt` recovers them without their secret keys",
+      });
+    }
   }
 
   async #replace(version: UsersSnapshot["version"], source: Users): Promise<Api.UserImportResult> {

@@ -81,14 +81,18 @@ class SecurityOpenCommand extends ClientCommand {
     details: `
       Turns authentication off in a mixed cluster. Restart the servers one at a time afterwards, so that they stop using TLS.
 
-      S3 users lose their secret keys. To keep these, see docs/guides/users.md first.
+      S3 users keep their secret keys, which everybody who reaches the cluster can then read.
     `,
     examples: [["Stop using tokens and TLS", "$0 security open"]],
   });
 
   override async run(output: Output): Promise<Exit> {
     await this.withClient(async (client) => {
-      await setMode(client, output, SecurityMode.OPEN);
+      const users = await usersOf(client);
+      if (await users.carryOverToOpen(() => setMode(client, output, SecurityMode.OPEN)))
+        output.notice(
+          "the S3 users keep their secret keys, which everybody who reaches the cluster can now read. Restart the gateways",
+        );
       await showUnadoptedUsers(client, output);
     });
     output.row(

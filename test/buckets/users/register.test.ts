@@ -21,6 +21,7 @@ import { hasFeature } from "../../../src/cluster/features.ts";
 import { policyFindings } from "../../../src/doctor/policies.ts";
 import { USERS_KNOWN_MS } from "../../../src/limits.ts";
 import { realRuntime } from "../../../src/runtime/runtime.ts";
+import { SecurityMode } from "../../../src/wire/messages.ts";
 import { ServedS3 } from "../../s3/served.ts";
 import { POLICY, runtime, waits } from "./fixtures.ts";
 
@@ -148,4 +149,9 @@ test("users from the open time are in force only after exactly they were confirm
   expect(await diagnosis()).toEqual(["users-unreadable"]);
   await users.discardUnadopted();
   expect((await users.list()).users).toEqual([]);
+
+  await users.add("bert", { secretKey: "berts-secret" });
+  await s3.client.setSecurity(SecurityMode.MIXED);
+  await users.carryOverToOpen(async () => void (await s3.client.setSecurity(SecurityMode.OPEN)));
+  expect((await asIfOpen.read()).users.users.get("bert").secretKey).toBe("berts-secret");
 });
