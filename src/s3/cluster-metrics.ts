@@ -46,7 +46,7 @@ const REFUSED: TextAnswer = {
   status: 403,
   text:
     "The metrics need a bearer token: the gateway's QDFS_METRICS_TOKEN, or one from `mc admin prometheus generate`. " +
-    "In a secure cluster, mc needs a key from `qdfs key create --signature-v2` for that.",
+    "In a secure cluster, mc needs a manager of users, or a key from `qdfs key create --signature-v2`, for that.",
 };
 
 const NOT_SERVED: TextAnswer = { status: 404, text: "qdfs serves all its metrics at /minio/v2/metrics/cluster." };

@@ -17,6 +17,11 @@ export const DIFFERENCES = [
     difference: /^outcome: 1 (AccessDenied|XMinioInvalidIAMCredentials) \| 0$/,
   },
   {
+    why: "qdfs does not tell a user whether an access key is the service account of another user, or does not exist.",
+    command: /^admin user svcacct info boris backup$/,
+    difference: /^outcome: 1 XMinioInvalidIAMCredentials \| 1 AccessDenied$/,
+  },
+  {
     why: "MinIO hides the policies of a disabled group, although they are still attached.",
     command: /^admin group info /,
     difference: /^groupPolicy: "readonly" \| none$/,

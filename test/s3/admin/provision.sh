@@ -18,12 +18,12 @@ for round in install upgrade; do
 done
 
 # The new credentials have exactly the rights of their policies.
-refused() { if "$@" 2> error; then exit 1; else grep -i 'insufficient permissions\|denied\|access key' error; fi; }
+refused() { if "$@" > error 2>&1; then exit 1; else grep -i 'insufficient permissions\|denied\|access key' error; fi; }
 mc cp photos.json anna/photos/a/one
 mc cp photos.json anna/photos/b/two
 mc cat backup/photos/a/one | cmp - photos.json
 refused mc cat backup/photos/b/two
-refused mc mb anna/other
+refused mc --json mb anna/other
 mc admin accesskey info store backup --json | grep '"parentUser":"anna"'
 mc admin accesskey disable store backup
 refused mc cat backup/photos/a/one
