@@ -425,9 +425,14 @@ export class Client implements FileClient {
     return (await command(this.#ports, (server, ticket) => server.addAccount({ account, secretKey, ticket }))).account;
   }
 
-  /** The secrets for verifying S3 signatures. Admins get only one. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
+  /** The secrets for verifying S3 signatures. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
   async signingKeys(timeoutMs?: number, ports: readonly GatewayPort[] = []): Promise<readonly SigningKey[]> {
     return (await this.#ports.superNodes.call((server) => server.signingKeys({ ports }), { reachMs: timeoutMs })).entries;
+  }
+
+  /** The signing key that seals the S3 users, which admins may read, too. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
+  async usersSigningKeys(): Promise<readonly SigningKey[]> {
+    return (await this.#ports.superNodes.call((server) => server.signingKeys({ usersOnly: true }))).entries;
   }
 
   /** Returns the account as it was before. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */

@@ -360,8 +360,9 @@ export class SuperNode implements SuperNodeCalls {
     return {};
   }
 
-  async signingKeys(_: SigningKeysRequest, caller?: Caller): Promise<SigningKeysReply> {
-    return { entries: signingKeysIn(this.map, this.#given.clusterKey, this.#given.runtime.clock.wallMs(), caller) };
+  async signingKeys({ usersOnly }: SigningKeysRequest, caller?: Caller): Promise<SigningKeysReply> {
+    const { clusterKey, runtime } = this.#given;
+    return { entries: signingKeysIn(this.map, clusterKey, runtime.clock.wallMs(), caller, usersOnly) };
   }
 
   /** @throws QdfsError like Members.remove */

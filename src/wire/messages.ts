@@ -1430,6 +1430,8 @@ export interface SigningKeysRequest {
   readonly known?: string;
   /** where the gateway listens */
   readonly ports?: readonly GatewayPort[];
+  /** only the key that seals the S3 users; an admin gets no others, and must say so */
+  readonly usersOnly?: boolean;
 }
 
 /** A port on which an S3 gateway, or the web console beside it, listens. */

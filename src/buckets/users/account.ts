@@ -3,6 +3,7 @@
  * the users. Only gateways and admins can fetch the secret, and no command shows it.
  */
 import { codeOf, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/client.ts";
 import { isOpen, isUsersAccount, USERS_ACCESS_KEY_PREFIX, USERS_ACCOUNT } from "../../cluster/accounts.ts";
 import { hasFeature } from "../../cluster/features.ts";
@@ -34,7 +35,7 @@ export async function ensureUsersAccount(client: Client, runtime: UsersRuntime):
 export async function usersAccountKey(client: Client): Promise<AccessKey | undefined> {
   // Look at the accounts first, because an older SuperNode gives admins no signing keys.
   if (!(await client.accounts()).some(({ name, s3 }) => isUsersAccount(name, s3?.accessKey))) return undefined;
-  const found = (await client.signingKeys()).find(({ owner, accessKey }) => isUsersAccount(owner, accessKey));
+  const found = (await client.usersSigningKeys()).find(({ owner, accessKey }) => isUsersAccount(owner, accessKey));
   return found?.secretKey ? { accessKey: found.accessKey, secretKey: found.secretKey } : undefined;
 }
 
@@ -43,7 +44,7 @@ export async function requireUsersAccount(client: Client, runtime: UsersRuntime)
   const key = (await ensureUsersAccount(client, runtime)) ? await usersAccountKey(client) : undefined;
   if (key !== undefined) return key;
   throw new QdfsError("WRONG_STATE", `users need an account called ${USERS_ACCOUNT}, but a token or an S3 key has that name`, {
-    hint: `Create a replacement under another name, and then run \`qdfs token revoke ${USERS_ACCOUNT}\``,
+    hint: `Create a replacement under another name, and then run \`${shellCommand`qdfs token revoke ${USERS_ACCOUNT}`}\``,
   });
 }
 
@@ -91,6 +92,6 @@ export async function requireKeepsUserSecrets(client: Client, runtime: UsersRunt
   if (count === 0) return;
   const loss = `revoking it would permanently destroy the secret keys of all S3 users (${count})`;
   throw new QdfsError("WRONG_STATE", `${name} is the account with which gateways act for users, and ${loss}`, {
-    hint: `\`qdfs user disable NAME\` locks out one user. To proceed anyway, run \`qdfs key revoke ${name} --force\``,
+    hint: `\`qdfs user disable NAME\` locks out one user. To proceed anyway, run \`${shellCommand`qdfs key revoke ${name} --force`}\``,
   });
 }

@@ -217,18 +217,21 @@ export class Accounts {
 }
 
 /**
- * The secrets that a gateway needs to verify S3 signatures. An admin gets only the one that seals the users.
- * @throws QdfsError WRONG_STATE: the cluster is open
+ * The secrets that a gateway needs to verify S3 signatures. An admin may ask only for the one that seals the users, so a gateway
+ * with an admin's token fails at its start instead of running without keys.
+ * @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED
  */
 export function signingKeysIn(
   map: ClusterMap,
   holder: ClusterKeyHolder | undefined,
   wallMs: number,
   caller?: Caller,
+  usersOnly = false,
 ): readonly SigningKey[] {
   if (holder === undefined) throw openCluster();
+  if (caller?.grant?.role === "admin" && !usersOnly) throw new QdfsError("ACCESS_DENIED", "only gateways may read the signing keys");
   const keys = holder.s3.signingKeys(accountsIn(secure(map, caller)), wallMs);
-  return caller?.grant?.role === "admin" ? keys.filter(({ owner, accessKey }) => isUsersAccount(owner, accessKey)) : keys;
+  return usersOnly ? keys.filter(({ owner, accessKey }) => isUsersAccount(owner, accessKey)) : keys;
 }
 
 /**

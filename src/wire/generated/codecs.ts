@@ -2761,12 +2761,13 @@ function writeEnrollReply(w: DirectWriter, m: Message): void {
   if (m.certificate != null) w.uint32(18).string(m.certificate);
 }
 function readSigningKeysRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { known: "", ports: [] };
+  const m: Message = { known: "", ports: [], usersOnly: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.known = r.string(); break;
       case 18: m.ports.push(readGatewayPort(r, r.enter())); break;
+      case 24: m.usersOnly = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2776,6 +2777,7 @@ function readSigningKeysRequest(r: StrictReader, outer: number): Message {
 function writeSigningKeysRequest(w: DirectWriter, m: Message): void {
   if (m.known != null) w.uint32(10).string(m.known);
   if (m.ports != null) for (const value of m.ports) { w.uint32(18).fork(); writeGatewayPort(w, value); w.ldelim(); }
+  if (m.usersOnly != null) w.uint32(24).bool(m.usersOnly);
 }
 function readGatewayPort(r: StrictReader, outer: number): Message {
   const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0 };

@@ -83,7 +83,8 @@ test("in a secure cluster, only admins and the account of the users reach the re
   const [gateway, writer] = [await as("gw", "gateway"), await as("walt", "writer")];
   try {
     const key = await usersAccountKey(s3.client);
-    expect((await s3.client.signingKeys()).map(({ owner }) => owner)).toEqual([USERS_ACCOUNT]);
+    expect((await s3.client.usersSigningKeys()).map(({ owner }) => owner)).toEqual([USERS_ACCOUNT]);
+    await expect(s3.client.signingKeys()).rejects.toMatchObject({ code: "ACCESS_DENIED" });
     await new UserRegister(gateway.onBehalfOf(USERS_ACCOUNT), runtime, key).change(addUser("anna", "annas-secret"), OPTIONS);
     expect((await new UserRegister(s3.client, runtime, key).read()).users.users.get("anna").secretKey).toBe("annas-secret");
     expect(inflateRawSync((await s3.client.read(USERS)).bytes).toString()).not.toContain("annas-secret");
