@@ -19,7 +19,10 @@ test("counters, and only these, have names that end in _total", async () => {
     for (const [name, type] of types) expect([name, type === "counter"]).toEqual([name, name.endsWith("_total")]);
   }
   const shared = [...typesIn(superNode).keys()].filter((name) => typesIn(dataNode).has(name));
-  expect(shared).toEqual([]); // or sums over all servers would mean nothing
+  // Sums over all servers would mean nothing if both kinds had the same series. Those of workers differ in their label.
+  expect(shared.filter((name) => !name.startsWith("qdfs_worker_"))).toEqual([]);
+  const workersIn = (text) => new Set(text.match(/worker="[^"]+"/g));
+  expect([...workersIn(superNode).intersection(workersIn(dataNode))]).toEqual([]);
 });
 
 test("a histogram counts what is at or below each bound, in seconds", () => {

@@ -40,8 +40,8 @@ const LINES = [
   "key create --name scanner",
   "key ls",
   "key revoke scanner",
-  "user add anna --policy readwrite",
-  "user key anna",
+  "user add anna --policy readwrite --secret-key-file DIR/secret",
+  "user key anna --secret-key-file DIR/secret",
   "user ls",
   "user show anna",
   "user can anna s3:GetObject photos/a",
@@ -126,6 +126,7 @@ test.if(LONG).each(["--json", "-q"])("with %s, every command prints what the fla
   using dir = scratch();
   mkdirSync(join(dir.path, "tree"));
   writeFileSync(join(dir.path, "tree/a"), "text");
+  writeFileSync(join(dir.path, "secret"), "annas-secret-key");
   await putText(cluster, "/other", "other text");
   const { http, admin } = cluster.supernode.ready;
   const broken = [];

@@ -12,17 +12,17 @@ export const ROUTES: ReadonlyMap<string, Route> = new Map(
 
 /** The names of unsupported calls, and the qdfs command for the same purpose. */
 export const ALTERNATIVES: readonly (readonly [names: RegExp, command: string])[] = [
-  [/^export-iam/, "user export"],
-  [/^import-iam/, "user import"],
-  [/^(?:background-)?heal(?:\/|$)/, "repair"],
-  [/^pools\/(?:decommission|cancel)/, "drain"],
-  [/^(?:pools\/|rebalance\/|storageinfo)/, "status"],
-  [/^(?:healthinfo|obdinfo)/, "doctor"],
-  [/^accountinfo/, "du"],
-  [/^speedtest/, "bench"],
-  [/^(?:metrics|top\/)/, "top"],
-  [/^trace/, "audit"],
-  [/^log/, "events"],
+  [/^export-iam/, "qdfs user export"],
+  [/^import-iam/, "qdfs user import"],
+  [/^(?:background-)?heal(?:\/|$)/, "qdfs repair"],
+  [/^pools\/(?:decommission|cancel)/, "qdfs drain"],
+  [/^(?:pools\/|rebalance\/|storageinfo)/, "qdfs status"],
+  [/^(?:healthinfo|obdinfo)/, "qdfs doctor"],
+  [/^accountinfo/, "qdfs du"],
+  [/^speedtest/, "qdfs bench"],
+  [/^(?:metrics|top\/)/, "qdfs top"],
+  [/^trace/, "qdfs audit"],
+  [/^log/, "qdfs events"],
 ];
 
 /** `name`: the path after the version. @throws S3Error NotImplemented */
@@ -31,5 +31,5 @@ export function routeOf(method: string, name: string): Route {
   if (route !== undefined) return route;
   const command = ALTERNATIVES.find(([names]) => names.test(name))?.[1];
   const supported = " It supports `mc admin user`, `group`, `policy`, `accesskey` and `info`, and `mc quota`.";
-  throw refused(`the call ${method} ${name} of MinIO's admin API`, command ? ` Use \`qdfs ${command}\` instead.` : supported);
+  throw refused(`the call ${method} ${name} of MinIO's admin API`, command ? ` Use \`${command}\` instead.` : supported);
 }
