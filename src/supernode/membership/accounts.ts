@@ -229,7 +229,8 @@ export function signingKeysIn(
   usersOnly = false,
 ): readonly SigningKey[] {
   if (holder === undefined) throw openCluster();
-  if (caller?.grant?.role === "admin" && !usersOnly) throw new QdfsError("ACCESS_DENIED", "only gateways may read the signing keys");
+  if (caller?.grant?.role === "admin" && !usersOnly)
+    throw new QdfsError("ACCESS_DENIED", "only gateways may read the signing keys");
   const keys = holder.s3.signingKeys(accountsIn(secure(map, caller)), wallMs);
   return usersOnly ? keys.filter(({ owner, accessKey }) => isUsersAccount(owner, accessKey)) : keys;
 }
