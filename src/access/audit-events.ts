@@ -1,6 +1,6 @@
 /** Turns requests and their outcomes into events for the audit log (audit-log.ts). */
 import { codeOf } from "../base/errors.ts";
-import { isUpload, isWebhook } from "../base/register-name.ts";
+import { isMirror, isUpload, isWebhook } from "../base/register-name.ts";
 import { claimedAuthor } from "../cluster/user-authors.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
 import type { Mutate } from "../wire/messages.ts";
@@ -44,7 +44,7 @@ function changeOf(mutate: Mutate, { failure, mutated }: AnswerBody): AuditEvent 
   const { path, copy } = mutate;
   const outcome = failure?.code ?? (mutated?.outcome.refusal || "done");
   if (mutate.lease && outcome !== "ACCESS_DENIED") return undefined;
-  if (outcome === "done" && (isUpload(path) || isWebhook(path))) return undefined;
+  if (outcome === "done" && (isUpload(path) || isWebhook(path) || isMirror(path))) return undefined;
   const version = outcome === "done" ? mutated?.outcome.version : undefined;
   return { what: changeIn(mutate), path, source: copy?.from, version, outcome, by: claimedAuthor(mutate) };
 }

@@ -53,6 +53,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   list: { roles: READERS, audit: reading("list"), paging: taggedPages() },
   names: { roles: READERS, audit: reading("list"), paging: taggedPages() },
   watch: { roles: READERS, audit: reading("watch") },
+  revisions: { roles: READERS, forLeader: true, audit: reading("watch") }, // a position is valid at one SuperNode only
   usage: { roles: READERS, forLeader: ({ reclaimable = false }) => reclaimable, audit: reading("usage") },
   status: { roles: READERS, forLeader: true },
   history: { roles: READERS, forLeader: true },

@@ -223,9 +223,9 @@ export function validatePathAccess(grant: Grant, name: Path): string | undefined
   return covers(grant, name) ? undefined : `${grant.name} has no access to ${JSON.stringify(guardedPath(name))}`;
 }
 
-/** The file or directory to which a register belongs. The settings and the policy of a bucket belong to its directory. */
+/** The file or directory to which a register belongs. The settings, policy and mirror of a bucket belong to its directory. */
 export function guardedPath(name: Path): Path {
-  return fileOf(name).replace(/^(?:bucket|policy) /, "");
+  return fileOf(name).replace(/^(?:bucket|policy|mirror) /, "");
 }
 
 /**

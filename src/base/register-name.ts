@@ -13,6 +13,7 @@
  *     version /file 0000000017 an old version of a file that keeps them all
  *     bucket /name             the settings of an S3 bucket
  *     policy /name             its policy (store level 1)
+ *     mirror /name             how far the mirror has got that fills the bucket (store level 2)
  *     access keys              the access keys of the S3 gateways
  *     users                    the S3 users, with their groups and policies (store level 2)
  *     webhook name             how far the S3 gateways have got in notifying a webhook
@@ -23,7 +24,7 @@ import type { Path } from "./ids.ts";
 
 const UPLOAD = /^(?:upload [0-9a-f]{16} (\/.+)|multipart (\/.+) [0-9a-f]{16}|part (\/.+) [0-9a-f]{16} \d{5})$/s;
 const ARCHIVED = /^version (\/.+) \d{10}$/s;
-const BUCKET = /^(?:bucket|policy) \/[^/]+$/s;
+const BUCKET = /^(?:bucket|policy|mirror) \/[^/]+$/s;
 const WEBHOOK = /^webhook \w{1,32}$/;
 export const ACCESS_KEYS: Path = "access keys";
 export const USERS: Path = "users";
@@ -86,6 +87,15 @@ export function policyName(directory: Path): Path {
 
 export function isPolicy(name: Path): boolean {
   return name.startsWith("policy ");
+}
+
+/** The register with the state of the mirror that fills a bucket. `directory`: the bucket's directory. */
+export function mirrorName(directory: Path): Path {
+  return `mirror ${directory}`;
+}
+
+export function isMirror(name: Path): boolean {
+  return name.startsWith("mirror ");
 }
 
 /** The register in which the gateways record how far they have got in notifying a webhook. `name`: letters, digits and "_". */

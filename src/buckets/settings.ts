@@ -112,6 +112,12 @@ export interface BucketSettings {
   /** Objects are only written while the cluster is encrypted. As in S3, a bucket key changes nothing without a key service. */
   readonly encryption?: { readonly hasBucketKey: boolean };
   readonly tags?: readonly (readonly [name: string, value: string])[];
+  /** Gateways also find a version by the ID that it had at the service from which it was imported. */
+  readonly hasImportedIds?: boolean;
+  /** The address of the bucket that an import has copied into this one, which was empty, with the times of its versions. */
+  readonly importedFrom?: string;
+  /** The address of the bucket that a mirror copies into this one. Gateways refuse writes, and no current object expires. */
+  readonly copyOf?: string;
 }
 
 /** Limit on decompressed lifecycle rules. It exceeds 1,000 rules with the longest IDs, prefixes and tags. */
@@ -206,10 +212,20 @@ const Stored = v.looseObject({
   quotaBytes: maybe(v.number()),
   encryption: maybe(v.looseObject({ hasBucketKey: v.boolean() })),
   tags: maybe(v.array(v.tuple([v.string(), v.string()]))),
+  hasImportedIds: maybe(v.literal(true)),
+  importedFrom: maybe(v.string()),
+  copyOf: maybe(v.string()),
 });
 
 export function defaultSettings(createdAtMs: number): BucketSettings {
   return { createdAtMs, publicRead: false, cors: [], versioned: [], lifecycle: [], notifications: [] };
+}
+
+/** The enabled lifecycle rules. In the copy of a mirror, no current object expires, because the mirror would fetch it again. */
+export function rulesInForce({ lifecycle, copyOf }: BucketSettings): readonly LifecycleRule[] {
+  const enabled = lifecycle.filter(({ isOff }) => !isOff);
+  if (copyOf === undefined) return enabled;
+  return enabled.map((rule) => ({ ...rule, expireAfterMs: undefined, expireFromMs: undefined, expireMarkers: undefined }));
 }
 
 /** The headers that lock a version which is written now. Empty: the bucket has no default retention. */

@@ -22,6 +22,7 @@ import type {
   LeaveReply,
   LeaveRequest,
   NamePage,
+  RevisionsReply,
   SecurityMode,
   SetQuorumReply,
   SetQuorumRequest,
@@ -73,6 +74,7 @@ import type {
   ObjectMoveDirectoryOptions,
   ObjectMoveOptions,
   ObjectPutOptions,
+  ObjectRemoveOptions,
   VersionId,
 } from "./objects.ts";
 import { callersContext, traced, within } from "./traced.ts";
@@ -95,7 +97,6 @@ import type {
   PutResult,
   ReadOptions,
   ReadResult,
-  RemoveOptions,
   RestoreResult,
   VersionsOptions,
   WatchEvent,
@@ -260,7 +261,7 @@ export class Client implements FileClient {
     return await traced(this.#ports, "restore", path, (ports) => restore(ports, checkedName(path), version, this.#with(options)));
   }
 
-  async remove(path: string, options: RemoveOptions = {}): Promise<ChangeResult> {
+  async remove(path: string, options: ObjectRemoveOptions = {}): Promise<ChangeResult> {
     return await traced(this.#ports, "remove", path, (ports) => remove(ports, checkedName(path), this.#with(options)));
   }
 
@@ -328,6 +329,12 @@ export class Client implements FileClient {
 
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
     return watch(this.#ports, checkedDirectory(prefix), options);
+  }
+
+  /** The files of a top-level directory that have changed in any way after a position. Needs the leading SuperNode. */
+  async revisions(directory: string, after: string): Promise<RevisionsReply> {
+    const prefix = checkedDirectory(directory);
+    return await this.#ports.superNodes.call((server) => server.revisions({ prefix, after }));
   }
 
   /** Every file below a directory that exists now or existed at `atMs`, with what it was then. Needs the SuperNode. */

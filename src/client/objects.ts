@@ -1,6 +1,6 @@
 /** What the S3 gateway needs of a client besides types.ts. These types are not part of the npm package. */
 import type { Version } from "../wire/messages.ts";
-import type { ChangeOptions, CopyOptions, MoveDirectoryOptions, MoveOptions, PutOptions } from "./types.ts";
+import type { ChangeOptions, CopyOptions, MoveDirectoryOptions, MoveOptions, PutOptions, RemoveOptions } from "./types.ts";
 
 /** Everything that a caller may say about a version besides its content. */
 export interface ObjectAttributes {
@@ -12,7 +12,14 @@ export interface ObjectAttributes {
   readonly modifiedAtMs?: number;
 }
 
-export interface ObjectPutOptions extends PutOptions {
+export interface ImportedOptions {
+  /** The time at which the version was written elsewhere. It becomes its write time here. Raises the store level to 2. */
+  readonly originalAtMs?: number | undefined;
+}
+
+export interface ObjectRemoveOptions extends RemoveOptions, ImportedOptions {}
+
+export interface ObjectPutOptions extends PutOptions, ImportedOptions {
   /**
    * With `ifVersion`: the expected checksum of that version's attributes, so that the put also fails if they changed in place.
    */

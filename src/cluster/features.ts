@@ -41,6 +41,10 @@ const FEATURES = {
   directShards: { scale: "storeLevel", level: 2 },
   /** A cluster can have S3 users, in the register `users`. */
   users: { scale: "storeLevel", level: 2 },
+  /** An imported version can keep its write time (`Mutate.original_at_ms`). */
+  originalTimes: { scale: "storeLevel", level: 2 },
+  /** A bucket can be the copy of a bucket elsewhere, with the state of its mirror in the register `mirror /NAME`. */
+  mirrors: { scale: "storeLevel", level: 2 },
 } as const satisfies Record<string, { readonly scale: Scale; readonly level: number }>;
 
 export type Feature = keyof typeof FEATURES;

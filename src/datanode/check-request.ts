@@ -193,6 +193,7 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
     checkClaim(claimIn(mutate), mutate.path);
   }
   if (mutate.put?.replaces || mutate.put?.unclosed) checkFeature(map, "replacingVersions", "this change");
+  if (mutate.originalAtMs) checkOriginalTime(mutate, map);
   if (mutate.remove?.moved?.to) checkedName(mutate.remove.moved.to);
   if ((mutate.fence?.length ?? 0) > LEASES_MAX) throw bad(`a change can depend on at most ${LEASES_MAX} leases`);
   if (mutate.lease) checkLease(mutate.lease, mutate.path, map);
@@ -213,6 +214,12 @@ export function checkMutate(mutate: Mutate, map: ClusterMap): void {
 function checkFeature(map: ClusterMap, feature: StoreFeature, what: string): void {
   if (!hasFeature(map, feature))
     throw new QdfsError("WRONG_STATE", `${what} needs store level ${levelFor(feature)}: call RaiseStoreLevel first`);
+}
+
+function checkOriginalTime({ path, put, remove, originalAtMs = 0 }: Mutate, map: ClusterMap): void {
+  checkFeature(map, "originalTimes", "a version with its original time");
+  if (isInternalName(path) || !(put || remove)) throw bad("only a put or a removal of a file can have an original time");
+  if (originalAtMs < 0 || originalAtMs > DATE_MS_MAX) throw bad(`the original time ${originalAtMs} ms is not a valid date`);
 }
 
 function usesFileSystem({ put, remove, copy, attributes, claim }: Mutate): boolean {

@@ -190,7 +190,7 @@ export function decide(
     return { kind: "revised", outcome, head, content };
   }
 
-  const { version: next, content } = nextVersion(base, mutate, Math.max(nowMs, base.current.writtenAtMs));
+  const { version: next, content } = nextVersion(base, mutate, writeTimeOf(base, mutate, nowMs));
   const isReplaced =
     replacesCurrent(base, mutate) &&
     !mustStay(besides.periods ?? [], base.current, next.writtenAtMs) &&
@@ -210,6 +210,11 @@ export function decide(
     leases: leasesAfterVersion(base, mutate),
   };
   return { kind: "changed", outcome, version, head, content };
+}
+
+/** An imported version keeps its original time, unless that is in the future or before the time of the current version. */
+function writeTimeOf({ current }: Head, { originalAtMs }: Mutate, nowMs: number): number {
+  return Math.max(originalAtMs ? Math.min(originalAtMs, nowMs) : nowMs, current.writtenAtMs);
 }
 
 /** P49: a put may replace only the version that it names, and only if the same writer has made that for the same file. */

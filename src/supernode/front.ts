@@ -191,6 +191,10 @@ export class SuperNodeFront {
       requireListAccess(prefix, grant);
       return pass();
     },
+    revisions: ({ prefix }, { grant }, pass) => {
+      requireListAccess(prefix, grant);
+      return pass();
+    },
     usage: async ({ prefix }, { grant }, pass) => {
       requireListAccess(prefix, grant);
       return withoutNames(await pass(), grant);

@@ -45,6 +45,8 @@ import type {
   RemoveAccountRequest,
   RemoveSuperNodeReply,
   RemoveSuperNodeRequest,
+  RevisionsReply,
+  RevisionsRequest,
   SetQuorumReply,
   SetQuorumRequest,
   SetSecurityRequest,
@@ -249,6 +251,12 @@ export class SuperNode implements SuperNodeCalls {
   /** @throws QdfsError like Watching.watch */
   async watch(request: WatchRequest): Promise<WatchReply> {
     return await this.#parts.lists.watching.watch(request);
+  }
+
+  /** @throws QdfsError BAD_PATH */
+  async revisions(request: RevisionsRequest): Promise<RevisionsReply> {
+    const { catalogue, listingWait } = this.#parts.lists;
+    return await catalogue.revisions.read(request, () => listingWait.untilComplete());
   }
 
   /** Ends all `watch` requests, which would otherwise keep a stopping server from closing its connections. */

@@ -356,6 +356,11 @@ export interface Mutate {
   readonly lease?: SetLease | null;
   /** The change is refused with WRONG_STATE unless the head has the leases with these ids (P51, store level 2). */
   readonly fence?: readonly string[];
+  /**
+   * The write time of a put or a removal that is imported from elsewhere (store level 2). The version's time is never in the
+   * future, and never before that of the version before it. 0: the coordinator's clock.
+   */
+  readonly originalAtMs?: number;
 }
 
 export interface Put {
@@ -1894,6 +1899,26 @@ export interface WatchReply {
   readonly gap: string;
 }
 
+export interface RevisionsRequest {
+  /** a top-level directory */
+  readonly prefix: Path;
+  /** the position of an earlier answer; empty: from now on */
+  readonly after: string;
+}
+
+export interface RevisionsReply {
+  /** files and directory markers, each once */
+  readonly paths: readonly Path[];
+  /** ask again with this */
+  readonly position: string;
+  /** the changes before `position` are unknown, so the reader must compare everything */
+  readonly gap: boolean;
+  /** further changes are known already */
+  readonly more: boolean;
+  /** no change that was acknowledged before the request began lies after `position` */
+  readonly complete: boolean;
+}
+
 export interface UsageRequest {
   readonly prefix: Path;
   /** also report what is kept only for a while, and what is about to be freed */
@@ -2652,6 +2677,8 @@ export interface Messages {
   readonly WatchRequest: WatchRequest;
   readonly WatchedFile: WatchedFile;
   readonly WatchReply: WatchReply;
+  readonly RevisionsRequest: RevisionsRequest;
+  readonly RevisionsReply: RevisionsReply;
   readonly UsageRequest: UsageRequest;
   readonly UsageReply: UsageReply;
   readonly Reclaimable: Reclaimable;

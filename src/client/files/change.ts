@@ -1,12 +1,13 @@
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
-import type { ChangeResult, RemoveOptions } from "../types.ts";
+import type { ObjectRemoveOptions } from "../objects.ts";
+import type { ChangeResult } from "../types.ts";
 import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
 import { expectedVersion } from "./preconditions.ts";
 
 /** See FileClient.remove. */
-export async function remove(ports: MutatePorts & LevelPorts, path: Path, options: RemoveOptions): Promise<ChangeResult> {
+export async function remove(ports: MutatePorts & LevelPorts, path: Path, options: ObjectRemoveOptions): Promise<ChangeResult> {
   if (options.trash === false) await requireFeature(ports, "fileSystem", "files can be removed without the trash");
   return await change(ports, path, "remove", options);
 }
@@ -16,17 +17,21 @@ export async function change(
   ports: MutatePorts & LevelPorts,
   path: Path,
   what: "remove" | { readonly restore: number },
-  { ifVersion, by = "", always, trash = true, timeoutMs }: RemoveOptions,
+  { ifVersion, by = "", always, trash = true, timeoutMs, originalAtMs }: ObjectRemoveOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
   if (always) await requireFeature(ports, "versioning", "the deletion of a missing file can be recorded");
+  if (originalAtMs) await requireFeature(ports, "originalTimes", "imported versions can keep their times");
   const writtenAtMs = clock.wallMs();
   const mutation: Mutation = {
     path,
     change:
       what === "remove"
-        ? { remove: { writtenAtMs, by, ...(always && { always }), ...(!trash && { noTrash: true }) } }
+        ? {
+            remove: { writtenAtMs, by, ...(always && { always }), ...(!trash && { noTrash: true }) },
+            ...(originalAtMs && { originalAtMs }),
+          }
         : { restore: { version: versionNumber(what.restore), writtenAtMs, by } },
     precondition: ifVersion === undefined ? undefined : expectedVersion(ifVersion),
     ack: 0,

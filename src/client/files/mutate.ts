@@ -42,7 +42,7 @@ export interface Mutation {
   readonly path: Path;
   readonly change: Pick<
     Mutate,
-    "put" | "remove" | "restore" | "copy" | "amend" | "discard" | "attributes" | "claim" | "lease" | "fence"
+    "put" | "remove" | "restore" | "copy" | "amend" | "discard" | "attributes" | "claim" | "lease" | "fence" | "originalAtMs"
   >;
   readonly precondition?: Precondition;
   /** How many replicas must acknowledge the change. 0 means the policy's W. */

@@ -59,6 +59,7 @@ export async function checkPut(ports: PutPorts, path: Path, options: ObjectPutOp
   const feature = neededFeature(path, options);
   if (feature !== undefined && !hasFeature(ports.holder.map, feature))
     await requireFeature(ports, feature, `${path} can be stored`);
+  if (options.originalAtMs) await requireFeature(ports, "originalTimes", "imported versions can keep their times");
   if (options.owner || options.fileId) await requireFeature(ports, "fileSystem", "files can have owners and ids");
 }
 
@@ -101,6 +102,7 @@ export async function propose(
         ...(options.replaces && { replaces: true }),
         ...(options.unclosed && { unclosed: true }),
       },
+      ...(options.originalAtMs && { originalAtMs: options.originalAtMs }),
     },
     precondition: preconditionOf(options),
     ack: options.ack ?? 0,

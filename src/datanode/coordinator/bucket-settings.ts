@@ -10,7 +10,7 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { bucketName, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
-import { decodeSettings } from "../../buckets/settings.ts";
+import { decodeSettings, rulesInForce } from "../../buckets/settings.ts";
 import type { LifecycleRule } from "../../cluster/lifecycle.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
 import type { Periods } from "../../cluster/versioning.ts";
@@ -149,8 +149,8 @@ export class BucketSettings {
     const configuration = configurationOf(map, partitionOf(map, register));
     const { current } = head;
     const bytes = isInline(current) ? await this.#contents.inlineBytes(register, configuration, current) : NO_BYTES;
-    const { versioned, lifecycle, hasNoTrash = false } = decodeSettings(bytes);
-    return { periods: versioned, rules: lifecycle.filter(({ isOff }) => !isOff), hasNoTrash };
+    const settings = decodeSettings(bytes);
+    return { periods: settings.versioned, rules: rulesInForce(settings), hasNoTrash: settings.hasNoTrash ?? false };
   }
 }
 

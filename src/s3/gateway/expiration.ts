@@ -1,4 +1,5 @@
 /** The response headers that say when a lifecycle rule will delete an object or abort an upload, and which rule that is. */
+import { rulesInForce } from "../../buckets/settings.ts";
 import { dueAtMs, expiresAtMs, type LifecycleRule, ruleApplies } from "../../cluster/lifecycle.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
 import type { Version } from "../../wire/messages.ts";
@@ -31,8 +32,9 @@ async function firstRule(
 ): Promise<{ readonly date: string; readonly id: string } | undefined> {
   let first: LifecycleRule | undefined;
   let firstMs = DATE_MS_MAX;
-  for (const rule of (await buckets.settings(request.bucket))?.lifecycle ?? []) {
-    const atMs = rule.isOff ? undefined : timeOf(rule);
+  const settings = await buckets.settings(request.bucket);
+  for (const rule of settings === undefined ? [] : rulesInForce(settings)) {
+    const atMs = timeOf(rule);
     if (atMs !== undefined && atMs < firstMs) [first, firstMs] = [rule, atMs];
   }
   return first && { date: new Date(firstMs).toUTCString(), id: encodeURIComponent(first.id) };

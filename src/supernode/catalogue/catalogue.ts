@@ -23,6 +23,7 @@ import { type HeadSummary, summarizeHead } from "../../wire/head-summary.ts";
 import { type Ballot, type ChangeBatch, type ClusterMap, Kind } from "../../wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
+import { Revisions } from "./revisions.ts";
 
 /** Pause between two commits of the catalogue while no listing waits. */
 const CATALOGUE_COMMIT_MS = 400;
@@ -32,6 +33,7 @@ const PENDING_CHANGES_MAX = 32 * KIB;
 const RECENT_LISTED_MAX = 32 * KIB;
 
 export class Catalogue {
+  readonly revisions: Revisions;
   readonly #runtime: Runtime;
   readonly #store: CatalogueStore;
   readonly #map: () => ClusterMap;
@@ -59,6 +61,7 @@ export class Catalogue {
 
   constructor(runtime: Runtime, store: CatalogueStore, map: () => ClusterMap) {
     this.#runtime = runtime;
+    this.revisions = new Revisions(runtime.random);
     this.#committedMs = runtime.clock.monotonicMs();
     this.#store = store;
     this.#map = map;
@@ -93,6 +96,7 @@ export class Catalogue {
   /** @throws QdfsError like `commit` */
   #beginAnew(): void {
     this.#store.clear();
+    this.revisions.clear();
     this.#runtime.log.warn("this SuperNode makes a new list of all files", { why: this.#outdated });
     for (const held of [this.#logs, this.#pending, this.#ready, this.#erased, this.#recent, this.#moved]) held.clear();
     this.#outdated = "";
@@ -212,6 +216,7 @@ export class Catalogue {
       ];
       const atMs = Math.round(this.#runtime.clock.wallMs());
       this.#apply({ files, erased: erased.map((one) => ({ ...one, atMs })) });
+      this.revisions.note([...files, ...erased]);
       this.#ready.clear();
       for (const { path, ballot } of [...listed, ...erased]) this.#settledThrough(path, ballot);
       this.#erased.clear();

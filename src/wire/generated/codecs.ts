@@ -553,7 +553,7 @@ function writePrecondition(w: DirectWriter, m: Message): void {
   if (m.attributes != null) w.uint32(34).string(m.attributes);
 }
 function readMutate(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null, fence: [] };
+  const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null, fence: [], originalAtMs: 0 };
   let change = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
@@ -574,6 +574,7 @@ function readMutate(r: StrictReader, outer: number): Message {
       case 114: if (m.claim === undefined) change += 1; m.claim = m.claim == null && !r.merges ? readSetClaim(r, r.enter()) : r.merged(tag, m.claim, readSetClaim); break;
       case 122: if (m.lease === undefined) change += 1; m.lease = m.lease == null && !r.merges ? readSetLease(r, r.enter()) : r.merged(tag, m.lease, readSetLease); break;
       case 130: m.fence.push(r.string()); break;
+      case 136: m.originalAtMs = r.int64(); break;
       default: r.skip(tag);
     }
   }
@@ -599,6 +600,7 @@ function writeMutate(w: DirectWriter, m: Message): void {
   if (m.claim != null) { w.uint32(114).fork(); writeSetClaim(w, m.claim); w.ldelim(); }
   if (m.lease != null) { w.uint32(122).fork(); writeSetLease(w, m.lease); w.ldelim(); }
   if (m.fence != null) for (const value of m.fence) w.uint32(130).string(value);
+  if (m.originalAtMs != null) w.uint32(136).int64(m.originalAtMs);
 }
 function readPut(r: StrictReader, outer: number): Message {
   const m: Message = { version: null, content: NO_BYTES, upload: "", replaces: false, unclosed: false };
@@ -3604,6 +3606,46 @@ function writeWatchReply(w: DirectWriter, m: Message): void {
   if (m.position != null) w.uint32(18).string(m.position);
   if (m.gap != null) w.uint32(26).string(m.gap);
 }
+function readRevisionsRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { prefix: "", after: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.prefix = r.string(); break;
+      case 18: m.after = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRevisionsRequest(w: DirectWriter, m: Message): void {
+  if (m.prefix != null) w.uint32(10).string(m.prefix);
+  if (m.after != null) w.uint32(18).string(m.after);
+}
+function readRevisionsReply(r: StrictReader, outer: number): Message {
+  const m: Message = { paths: [], position: "", gap: false, more: false, complete: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.paths.push(r.string()); break;
+      case 18: m.position = r.string(); break;
+      case 24: m.gap = r.bool(); break;
+      case 32: m.more = r.bool(); break;
+      case 40: m.complete = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeRevisionsReply(w: DirectWriter, m: Message): void {
+  if (m.paths != null) for (const value of m.paths) w.uint32(10).string(value);
+  if (m.position != null) w.uint32(18).string(m.position);
+  if (m.gap != null) w.uint32(24).bool(m.gap);
+  if (m.more != null) w.uint32(32).bool(m.more);
+  if (m.complete != null) w.uint32(40).bool(m.complete);
+}
 function readUsageRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", reclaimable: false };
   while (r.pos < r.len) {
@@ -4909,6 +4951,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   WatchRequest: { read: readWatchRequest, write: writeWatchRequest },
   WatchedFile: { read: readWatchedFile, write: writeWatchedFile },
   WatchReply: { read: readWatchReply, write: writeWatchReply },
+  RevisionsRequest: { read: readRevisionsRequest, write: writeRevisionsRequest },
+  RevisionsReply: { read: readRevisionsReply, write: writeRevisionsReply },
   UsageRequest: { read: readUsageRequest, write: writeUsageRequest },
   UsageReply: { read: readUsageReply, write: writeUsageReply },
   Reclaimable: { read: readReclaimable, write: writeReclaimable },

@@ -8,6 +8,7 @@ export const RPCS = {
   list: { service: "SuperNode", method: "List", request: "ListRequest", answer: "ListReply" },
   names: { service: "SuperNode", method: "Names", request: "NamesRequest", answer: "NamePage" },
   watch: { service: "SuperNode", method: "Watch", request: "WatchRequest", answer: "WatchReply" },
+  revisions: { service: "SuperNode", method: "Revisions", request: "RevisionsRequest", answer: "RevisionsReply" },
   usage: { service: "SuperNode", method: "Usage", request: "UsageRequest", answer: "UsageReply" },
   status: { service: "SuperNode", method: "Status", request: "StatusRequest", answer: "StatusReply" },
   history: { service: "SuperNode", method: "History", request: "HistoryRequest", answer: "HistoryReply" },
