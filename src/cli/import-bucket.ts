@@ -1,7 +1,7 @@
 /** Connects `qdfs import` to the other service, and prints what the import does. */
 
 import { lookup } from "node:dns/promises";
-import type { Exit, QdfsError } from "../base/errors.ts";
+import { type Exit, QdfsError } from "../base/errors.ts";
 import { RUN_AGAIN } from "../base/reporter.ts";
 import { oneLine } from "../base/text.ts";
 import { formatCount, formatSize } from "../base/units.ts";
@@ -11,6 +11,7 @@ import { loadAwsProfile } from "../s3/import/aws-profile.ts";
 import { parseBucketUrl } from "../s3/import/bucket-url.ts";
 import { copyBucket, type ImportCounts, type ImportOptions, type Source } from "../s3/import/copy-bucket.ts";
 import { RemoteBucket } from "../s3/import/remote-bucket.ts";
+import type { Keep } from "../s3/import/settings.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import { BatchReport } from "./output/batch-report.ts";
 import type { Output } from "./output/output.ts";
@@ -19,6 +20,18 @@ import { REGION_DEFAULT } from "./serve/s3-access.ts";
 
 /** Retries are reported only after this many tries, because busy services refuse single requests all the time. */
 const TRIES_NOTICED = 4;
+
+const PRESERVED: readonly string[] = ["times", "ids", "policy", "quota", "tags", "all"];
+
+/** @throws QdfsError BAD_USAGE */
+export function parsePreserve(text: string | undefined): Keep {
+  const names = text?.split(",") ?? [];
+  const unknown = names.find((name) => !PRESERVED.includes(name));
+  if (unknown !== undefined)
+    throw new QdfsError("BAD_USAGE", `--preserve takes ${PRESERVED.join(", ")}, not ${JSON.stringify(unknown)}`);
+  const has = (name: string): boolean => names.includes(name) || names.includes("all");
+  return { times: has("times"), versionIds: has("ids"), policy: has("policy"), quota: has("quota"), tags: has("tags") };
+}
 
 /** Sends no request yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export async function openSource(

@@ -46,6 +46,23 @@ export const PUBLIC_ACL = "x-qdfs-public";
 /** Stored headers that are not sent as they are. */
 const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER];
 
+/** Where an imported version comes from: its ID and time at the other service. They are stored in the header UPLOAD. */
+export interface Origin {
+  readonly versionId: string;
+  readonly modifiedAt: string;
+}
+
+/** A null version can be replaced, so the ID alone does not identify a version. */
+export function formatOrigin({ versionId = "null", modifiedAt = "" }: Partial<Origin>): string {
+  return `${versionId} ${modifiedAt}`;
+}
+
+/** Undefined: the version was not imported, or was imported without its origin. */
+export function originIn(headers: FileVersion["headers"]): Origin | undefined {
+  const [, versionId, modifiedAt = ""] = /^(\S+) (.*)$/.exec(headers[UPLOAD] ?? "") ?? [];
+  return versionId === undefined ? undefined : { versionId, modifiedAt };
+}
+
 /** The ETag without quotes. A file that was not written through S3 has no MD5, so its ETag must not look like one. */
 export function etagOf({ headers, checksum, version }: Pick<FileVersion, "headers" | "checksum" | "version">): string {
   return headers.etag ?? `${checksum.replace("xxh3:", "")}-${version}`;

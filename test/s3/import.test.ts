@@ -1,11 +1,13 @@
 /** Imports from another S3 service. Here, both buckets are in one cluster. */
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { Buckets } from "../../src/buckets/buckets.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { copyBucket } from "../../src/s3/import/copy-bucket.ts";
 import { copyVersion, missingVersions } from "../../src/s3/import/objects.ts";
 import { pairsOf } from "../../src/s3/import/pairing.ts";
 import { RemoteBucket } from "../../src/s3/import/remote-bucket.ts";
-import { SettingsImport } from "../../src/s3/import/settings.ts";
+import { SettingsImport, uncarriedSettings } from "../../src/s3/import/settings.ts";
 import { LONG } from "../long.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -123,4 +125,53 @@ test("a bucket without objects is imported, too", async () => {
   expect(await copied.begin()).toBe(false);
   await copied.finish();
   expect((await s3.send("PUT", "/empty-too/a", "text")).status).toBe(200);
+});
+
+test("an import can keep times, version IDs, the policy, the quota and the tags", async () => {
+  const path = "/old/kept";
+  const ids = [];
+  for (const body of ["one", undefined, "two"])
+    ids.push((await s3.send(body ? "PUT" : "DELETE", path, body)).headers.get("x-amz-version-id"));
+  const Statement = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::kept/kept" };
+  const source = Object.assign(bucketOf("old"), {
+    policy: async () => JSON.stringify({ Statement }),
+    quotaBytes: async () => 1e9,
+  });
+  await s3.send("PUT", "/old?tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>");
+  const { accessKey } = s3.gateway;
+  const options = {
+    remote: source,
+    prefix: "",
+    runtime: realRuntime("warn"),
+    keep: { times: true, versionIds: true, policy: true, quota: true, tags: true },
+    policyAuthor: { client: s3.client, caller: { name: accessKey, accessKey } },
+  };
+  const context = { output: { row() {} }, report: { failed: 0, attempt: (_, work) => work(), guard: (_, work) => work() } };
+  const run = (directory: string) => copyBucket(s3.client, { ...options, directory }, { ...context, progress: { advance() {} } });
+  expect(s3.client.map.storeLevel ?? 0).toBeLessThan(2);
+  await run("/kept");
+  const times = async (bucket: string) => (await s3.send("GET", `/${bucket}?versions`)).text.match(/<LastModified>.*?</g);
+  expect(await times("kept")).toEqual(await times("old"));
+  const read = async (id: string, bucket = "kept") => await s3.send("GET", `/${bucket}/kept?versionId=${id}`);
+  await s3.send("PUT", "/kept/kept", "", { "x-amz-copy-source": `/kept/kept?versionId=${ids[0]}` });
+  expect([(await read(ids[0])).text, (await read(ids[2])).text]).toEqual(["one", "two"]);
+  expect([(await read("unknown")).status, (await read("unknown", "old")).status]).toEqual([404, 400]);
+  await s3.send("DELETE", `/kept/kept?versionId=${ids[0]}`);
+  expect((await read(ids[0])).status).toBe(404);
+  expect(await (await fetch(`${s3.gateway.endpoint}/kept/kept`)).text()).toBe("one");
+  expect(await new Buckets(s3.client, options.runtime).require("kept")).toMatchObject({ quotaBytes: 1e9, tags: [["a", "b"]] });
+  expect(await bucketOf("kept").quotaBytes()).toBe(1e9);
+  await expect(run("/new")).rejects.toMatchObject({ code: "WRONG_STATE" });
+  await expect(run("/new/below")).rejects.toMatchObject({ code: "BAD_USAGE" });
+
+  source.policy = async () => JSON.stringify({ Statement: { ...Statement, Principal: { AWS: "anna" } } });
+  expect(await uncarriedSettings(source, "kept")).toMatchObject([{ setting: "policy", why: expect.stringContaining("anna") }]);
+});
+
+test("a version's original time is never in the future, and never before that of the version before it", async () => {
+  const beganMs = Date.now();
+  for (const originalAtMs of [5_000, 1_000, beganMs + 1e9]) await s3.client.put("/times/a", Buffer.from("a"), { originalAtMs });
+  const [future, ...others] = (await s3.client.versions("/times/a")).map(({ writtenAtMs }) => writtenAtMs);
+  expect(others).toEqual([5_000, 5_000]);
+  expect(future).toBeWithin(beganMs - 1, Date.now() + 1);
 });

@@ -22,6 +22,11 @@ export class ImportCommand extends ClientCommand {
       If the source bucket has versioning, it is enabled for the bucket of TARGET, too, and the versions are copied in their
       order, with their locks. Lifecycle rules are copied last, unless the bucket has its own.
 
+      By default, versions get the time of the import and new IDs, and the bucket is private. --preserve keeps more. times: the
+      times of versions, from which lifecycle rules then count, so they may delete objects at once. ids: the old version IDs
+      still work, although listings show new ones. policy: the bucket's policy, which may make it public. quota: MinIO's quota.
+      tags: the tags of the bucket. With times, the servers cannot be downgraded to a release before 0.3.0 any more.
+
       Only new and changed objects are copied. To resume an interrupted import, run the same command again. To migrate with
       little downtime, run it while the old service is still in use, and once more after the last change there. Do not run it
       later, because it overwrites newer objects in the cluster.
@@ -31,6 +36,7 @@ export class ImportCommand extends ClientCommand {
     `,
     examples: [
       ["Copy a bucket from a MinIO server", "$0 import http://10.0.0.7:9000/photos"],
+      ["Keep times, version IDs, policy, quota and tags, too", "$0 import --preserve all http://10.0.0.7:9000/photos"],
       ["Copy what has changed, and delete what was deleted at the source", "$0 import --delete http://10.0.0.7:9000/photos"],
       ["Copy one directory of a bucket at Amazon", "$0 import --profile work s3://photos/2025/ /photos/2025"],
     ],
@@ -40,16 +46,25 @@ export class ImportCommand extends ClientCommand {
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
   readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the service that hosts s3://BUCKET" });
   readonly profile = Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
+  readonly preserve = Option.String("--preserve", {
+    description: "LIST also keep these, separated by commas: times, ids, policy, quota, tags, or all",
+  });
   readonly url = Option.String({ name: "URL" });
   readonly target = Option.String({ name: "TARGET", required: false });
 
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
-    const { importBucket, openSource } = await import("../import-bucket.ts");
+    const { importBucket, openSource, parsePreserve } = await import("../import-bucket.ts");
+    const keep = parsePreserve(this.preserve);
     const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
     const directory = parseDirectoryPath(this.target ?? `/${source.bucket}`);
-    const options = { ...source, directory, deletes: this.deletes, dryRun: this.dryRun };
-    return await this.withClient((client) => importBucket(client, output, options));
+    const options = { ...source, directory, deletes: this.deletes, dryRun: this.dryRun, keep };
+    return await this.withClient(async (client) => {
+      if (!keep.policy || this.dryRun) return await importBucket(client, output, options);
+      const { withPolicyAuthor } = await import("../policy-author.ts");
+      const cluster = { client, addresses: this.addresses(), runtime: source.runtime };
+      return await withPolicyAuthor(cluster, (policyAuthor) => importBucket(client, output, { ...options, policyAuthor }));
+    });
   }
 }

@@ -17,6 +17,7 @@ import {
   REDIRECT,
   STORAGE_CLASS,
   TAGGING,
+  UPLOAD,
 } from "../attributes.ts";
 import { checksumStream, headerOf, parseAlgorithm } from "../checksums.ts";
 import { withinLimit } from "../part-checksums.ts";
@@ -81,7 +82,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
       ...Object.entries(unlocked(version.headers)).filter((entry) => !comesFromRequest(entry) && !isOfContent(entry[0])),
       ...Object.entries(attributes.headers ?? {}).filter(comesFromRequest),
       ...Object.entries(await contentHeaders(call, from, version)),
-    ].filter(([name]) => name !== TAGGING && name !== PUBLIC_ACL),
+    ].filter(([name]) => name !== TAGGING && name !== PUBLIC_ACL && name !== UPLOAD),
   );
   const { contentType, metadata, modifiedAtMs } = newAttributes
     ? attributes

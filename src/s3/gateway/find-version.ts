@@ -6,13 +6,18 @@ import { currentVersion, hasBegun, idOf, keptVersions, NULL, storedVersions, typ
 import type { VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import type { Periods } from "../../cluster/versioning.ts";
+import { originIn } from "../attributes.ts";
 import { invalidValue } from "../s3-error.ts";
 import { nameOf, type Target } from "./target.ts";
+
+type WithBuckets = WithClient & { readonly buckets: Buckets };
+
+const OWN_ID = /^(\d{1,15})-([0-9a-f]{16})$/;
 
 /** Parses an S3 version ID. Returns undefined for the null version. @throws S3Error InvalidArgument */
 export function parseId(id: string, name = "versionId"): VersionId | undefined {
   if (id === NULL) return undefined;
-  const [, version, operationId] = /^(\d{1,15})-([0-9a-f]{16})$/.exec(id) ?? [];
+  const [, version, operationId] = OWN_ID.exec(id) ?? [];
   if (operationId === undefined) throw invalidValue(name, id);
   return { version: Number(version), random: operationId };
 }
@@ -55,22 +60,44 @@ export async function* shownVersions(
  * @throws S3Error InvalidArgument
  */
 export async function* storedAs(
-  store: WithClient,
+  store: WithBuckets,
   path: Path,
   periods: Periods,
   id: string,
 ): AsyncGenerator<FileVersion, undefined> {
+  let isFound = false;
+  if (id === NULL || OWN_ID.test(id))
+    for await (const version of withOwnId(store, path, periods, id)) {
+      isFound = true;
+      yield version;
+    }
+  if (isFound) return;
+  const [, bucket = ""] = path.split("/", 2);
+  if (!(await store.buckets.settings(bucket))?.hasImportedIds) return void parseId(id);
+  const imported = await withImportedId(store, path, periods, id);
+  if (imported !== undefined) yield imported;
+}
+
+async function* withOwnId(store: WithClient, path: Path, periods: Periods, id: string): AsyncGenerator<FileVersion, undefined> {
   const named = parseId(id);
   if (named === undefined) return yield* nullVersions(store, path, periods);
   const [found] = await keptVersions(store, path, { below: named.version + 1, limit: 1 });
   if (found?.version === named.version && found.operation.random === named.random) yield found;
 }
 
+/** The version that had this ID where it was imported from. A restored version has the same origin, so the oldest one counts. */
+async function withImportedId(store: WithClient, path: Path, periods: Periods, id: string): Promise<FileVersion | undefined> {
+  let found: FileVersion | undefined;
+  for await (const version of storedVersions(store, path)) {
+    if (originIn(version.headers)?.versionId !== id || idOf(periods, version) === NULL) continue;
+    if (id === NULL) return version; // a null version replaces the one before it
+    found = version;
+  }
+  return found;
+}
+
 /** Undefined: there is no such object or version, or it is a delete marker. */
-export async function versionIfAny(
-  store: WithClient & { readonly buckets: Buckets },
-  target: Target,
-): Promise<FileVersion | undefined> {
+export async function versionIfAny(store: WithBuckets, target: Target): Promise<FileVersion | undefined> {
   const path = nameOf(target);
   if (target.versionId === undefined) return await currentVersion(store, path);
   const { value } = await storedAs(store, path, await store.buckets.versioned(target.bucket), target.versionId).next();

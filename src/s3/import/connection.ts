@@ -127,6 +127,13 @@ export class Connection {
     throw wrongAnswer(`${what}: the answer is not the XML of an S3 service; is ${this.#options.endpoint.origin} its endpoint?`);
   }
 
+  /** One try of a GET whose answer is a short text. @throws QdfsError like `get` */
+  async getText(path: string, what: string): Promise<string> {
+    const text = await this.#textIn(await this.get(path, what));
+    if (text === undefined) throw wrongAnswer(`${what}: the answer is too large, or not text`);
+    return text;
+  }
+
   /** @throws TransientError NODE_SILENT */
   async *piecesOf(answer: IncomingMessage): AsyncGenerator<Uint8Array> {
     const cutOff = () => new TransientError("NODE_SILENT", `${this.#options.endpoint.origin} has cut off its answer`);
@@ -151,8 +158,18 @@ export class Connection {
   /** Undefined: it is not XML, or too large. */
   async #documentIn(answer: IncomingMessage): Promise<XmlNode | undefined> {
     try {
+      return parseXml((await this.#textIn(answer)) ?? "");
+    } catch (error) {
+      if (error instanceof S3Error) return undefined;
+      throw error;
+    }
+  }
+
+  /** Undefined: it is not UTF-8, or too large. */
+  async #textIn(answer: IncomingMessage): Promise<string | undefined> {
+    try {
       const bytes = await gathered(this.piecesOf(answer), DOCUMENT_BYTES_MAX);
-      return isUtf8(bytes) ? parseXml(bytes.toString()) : undefined;
+      return isUtf8(bytes) ? bytes.toString() : undefined;
     } catch (error) {
       if (error instanceof S3Error) return undefined;
       throw error;

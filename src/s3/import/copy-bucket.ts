@@ -12,14 +12,14 @@ import type { Client } from "../../client/connect.ts";
 import type { Runtime } from "../../ports.ts";
 import { copyVersion, missingVersions } from "./objects.ts";
 import { baseOf, keyOf, type Pair, pairsOf, type Scope } from "./pairing.ts";
-import type { RemoteBucket } from "./remote-bucket.ts";
-import { SettingsImport } from "./settings.ts";
+import { type ImportedSetting, type Keep, type PolicyAuthor, SettingsImport } from "./settings.ts";
+import type { SourceBucket } from "./source.ts";
 
 /** Limits for the objects in flight: their number, and the sum of their bytes. */
-const BOUNDS = { count: 16, weight: 256 * 1024 * 1024 };
+export const BOUNDS = { count: 16, weight: 256 * 1024 * 1024 };
 
 export interface Source {
-  readonly remote: RemoteBucket;
+  readonly remote: SourceBucket;
   readonly bucket: string;
   readonly prefix: string;
   readonly runtime: Runtime;
@@ -28,6 +28,11 @@ export interface Source {
 export interface ImportOptions extends Source, Scope {
   readonly deletes: boolean;
   readonly dryRun: boolean;
+  readonly keep?: Keep;
+  /** The S3 key that stores the policy. `keep.policy` needs it. */
+  readonly policyAuthor?: PolicyAuthor;
+  /** The number of objects that are copied at a time. */
+  readonly inFlight?: number;
 }
 
 /** Where an import reports to, and whom it records as the author. */
@@ -36,6 +41,10 @@ export interface ImportContext {
   readonly report: Batch;
   readonly progress: { advance(bytes: number): void };
   readonly by: string;
+  /** Called with each setting that cannot be copied. By default, a policy counts as a failure, and the others are notices. */
+  readonly onSkipped?: (setting: ImportedSetting, why: string) => void;
+  /** Called when all versions of an object are stored, or were there already. */
+  readonly onCopied?: (pair: Pair) => void;
 }
 
 export interface ImportCounts {
@@ -48,25 +57,35 @@ export interface ImportCounts {
 interface Job extends ImportOptions, ImportContext {
   readonly client: Client;
   readonly counts: ImportCounts;
+  /** No object can have a file yet, so nothing needs to be compared. */
+  readonly isFirstCopy: boolean;
 }
 
 /** An object that fails is reported, and the others continue; nothing is deleted then. */
 export async function copyBucket(client: Client, options: ImportOptions, context: ImportContext): Promise<ImportCounts> {
   const { output, report, by } = context;
-  const settings = new SettingsImport({ ...options, client, by, onSkipped: (what) => output.notice(oneLine(what)) });
+  const { remote, inFlight = BOUNDS.count } = options;
+  const onSkipped = (why: string, setting: ImportedSetting): void => {
+    if (context.onSkipped !== undefined) context.onSkipped(setting, why);
+    else if (setting === "policy") report.fail(options.directory, new QdfsError("NOT_ALLOWED", why));
+    else output.notice(oneLine(why));
+  };
+  const settings = new SettingsImport({ ...options, client, by, onSkipped });
   const hasVersions = await settings.begin();
-  const job = { ...options, ...context, client, counts: { copied: 0, copiedBytes: 0, same: 0, deleted: 0 } };
+  const isFirstCopy = remote.isListingExact === true && settings.wasEmpty;
+  const job = { ...options, ...context, client, isFirstCopy, counts: { copied: 0, copiedBytes: 0, same: 0, deleted: 0 } };
   const unlisted = options.deletes ? new Map<Path, number>() : undefined;
-  const pairs = pairsOf(client, options.remote.list(options.prefix, hasVersions), options, unlisted);
-  await inParallel(pairs, BOUNDS, weigh, (pair) => report.attempt(pair.path, () => copyObject(job, pair)));
-  if (hasVersions && report.failed === 0 && !options.dryRun) await copyOmitted(job, unlisted);
+  const pairs = pairsOf(client, remote.list(options.prefix, hasVersions), options, unlisted);
+  const bounds = { ...BOUNDS, count: inFlight };
+  await inParallel(pairs, bounds, weigh, (pair) => report.attempt(pair.path, () => copyObject(job, pair)));
+  if (hasVersions && !remote.isListingExact && report.failed === 0 && !options.dryRun) await copyOmitted(job, unlisted);
   if (unlisted !== undefined && unlisted.size > 0) await deleteUnlisted(job, unlisted);
   await settings.finish();
   return job.counts;
 }
 
 /** An object's weight is the size of its largest version, because its versions are copied one after the other. */
-function weigh({ versions }: Pair): number {
+export function weigh({ versions }: Pick<Pair, "versions">): number {
   return versions.reduce((most, { sizeBytes }) => Math.max(most, sizeBytes), 0);
 }
 
@@ -87,12 +106,13 @@ async function copyOmitted(job: Job, unlisted: Map<Path, number> | undefined): P
   );
 }
 
-async function copyObject({ client, remote, output, progress, counts, dryRun, by }: Job, pair: Pair): Promise<void> {
+async function copyObject(job: Job, pair: Pair): Promise<void> {
+  const { client, remote, output, progress, counts, dryRun, keep, by } = job;
   const { path } = pair;
-  const missing = await missingVersions(client, pair);
+  const missing = job.isFirstCopy ? pair.versions : await missingVersions(client, pair);
   if (missing.length === 0) counts.same += 1;
   for (const version of missing) {
-    if (!dryRun) await copyVersion(client, remote, version, path, by);
+    if (!dryRun) await copyVersion(client, remote, version, path, by, { keepsTime: keep?.times });
     const { sizeBytes, isDeleteMarker } = version;
     const action = isDeleteMarker ? "delete" : "copy";
     output.row({ path, action, sizeBytes }, dryRun ? `${action} ${typedName(path)}` : undefined);
@@ -100,6 +120,7 @@ async function copyObject({ client, remote, output, progress, counts, dryRun, by
     counts.copied += 1;
     counts.copiedBytes += sizeBytes;
   }
+  job.onCopied?.(pair);
 }
 
 /** Runs after the listing has ended. A listing can look whole and still lack objects, so each deletion is confirmed first. */

@@ -47,7 +47,6 @@ export function parseVersionsPage(page: XmlNode, prefix: string): Page {
   const objects = nodes.map((node) => ({
     ...objectIn(page, node, prefix),
     versionId: node.textOf("VersionId") || "null",
-    modifiedAt: node.textOf("LastModified") ?? "",
     isDeleteMarker: node.name === "DeleteMarker",
     isLatest: booleanIn(node, "IsLatest"),
   }));
@@ -114,7 +113,7 @@ function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
   if (!key.startsWith(prefix)) throw brokenListing(`${JSON.stringify(key)} does not begin with the prefix`);
   const size = node.name === "DeleteMarker" ? "0" : (node.textOf("Size")?.trim() ?? "");
   if (!/^\d{1,15}$/.test(size)) throw brokenListing(`${JSON.stringify(key)} has no size`);
-  return { key, sizeBytes: Number(size), etag: parseEtag(node.textOf("ETag")) };
+  return { key, sizeBytes: Number(size), etag: parseEtag(node.textOf("ETag")), modifiedAt: node.textOf("LastModified") ?? "" };
 }
 
 /** Decodes a key only if the page says that it is URL-encoded. Some services ignore the request to encode keys. */

@@ -1,22 +1,18 @@
 /** Imports objects from another S3 service. A second run imports only what has changed since the first. */
 import { createHash } from "node:crypto";
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { assert, codeOf, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { storedVersions } from "../../buckets/versions.ts";
 import type { Client } from "../../client/client.ts";
+import type { ObjectPutOptions, VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { LOCK } from "../../cluster/locks.ts";
-import { attributesIn, TAGGING, UPLOAD } from "../attributes.ts";
+import { attributesIn, formatOrigin, TAGGING, UPLOAD } from "../attributes.ts";
 import { hashed } from "../checksums.ts";
 import { wrongAnswer } from "./connection.ts";
 import type { RemoteObject } from "./listing.ts";
 import type { Pair } from "./pairing.ts";
-import type { OpenedObject, RemoteBucket } from "./remote-bucket.ts";
-
-/** Identifies a remote version in the file that was made from it. A null version can be replaced, so its time is included. */
-function originOf({ versionId, modifiedAt }: RemoteObject): string | undefined {
-  return versionId && `${versionId} ${modifiedAt}`;
-}
+import type { OpenedObject, SourceBucket } from "./source.ts";
 
 /**
  * The ETag of an encrypted object may look like an MD5 without being one. rclone and others would treat each download as damaged.
@@ -25,7 +21,7 @@ function originOf({ versionId, modifiedAt }: RemoteObject): string | undefined {
 const inOnePart = (etag: string) => `${etag}-1`;
 
 /** Whether a file with this ETag and size is a copy of the object. Always false if the object has no ETag. */
-function isCopy(etag: string | undefined, sizeBytes: number, object: RemoteObject): boolean {
+export function isCopy(etag: string | undefined, sizeBytes: number, object: RemoteObject): boolean {
   return object.etag !== "" && sizeBytes === object.sizeBytes && (etag === object.etag || etag === inOnePart(object.etag));
 }
 
@@ -33,13 +29,16 @@ function isCopy(etag: string | undefined, sizeBytes: number, object: RemoteObjec
 function sourceOf({ tombstone, headers, sizeBytes }: FileVersion, versions: readonly RemoteObject[]): number {
   if (tombstone) return -1;
   const origin = headers[UPLOAD];
-  if (origin !== undefined) return versions.findIndex((version) => originOf(version) === origin);
+  if (origin !== undefined) return versions.findIndex((version) => formatOrigin(version) === origin);
   // It was imported before there was versioning. If there are older versions, all must be copied in order.
   const [oldest] = versions;
   return oldest !== undefined && isCopy(headers.etag, sizeBytes, oldest) ? 0 : -1;
 }
 
-async function currentFile(client: Client, path: Path): Promise<Exclude<Pair["file"], "unknown">> {
+async function currentFile(
+  client: Client,
+  path: Path,
+): Promise<{ readonly etag: string; readonly sizeBytes: number } | undefined> {
   try {
     const { headers, sizeBytes } = (await client.get(path)).version;
     return { etag: headers.etag ?? "", sizeBytes };
@@ -76,19 +75,54 @@ export async function missingVersions(client: Client, { path, versions, file }: 
   return missing.length === 0 && !isCurrent ? [latest] : missing;
 }
 
+export interface CopyOptions extends Pick<ObjectPutOptions, "ifAbsent" | "ifVersion" | "signal"> {
+  /** The version keeps its time. It then also records its origin if the bucket has no versioning. */
+  readonly keepsTime?: boolean | undefined;
+}
+
+/** The time of a version at the source. Undefined: the source gives none. */
+export function timeOf({ modifiedAt = "" }: Pick<RemoteObject, "modifiedAt">): number | undefined {
+  const atMs = Date.parse(modifiedAt);
+  return atMs > 0 ? atMs : undefined;
+}
+
 /**
- * Copies one version with its metadata, headers, tags, lock and ETag, or repeats a deletion.
+ * Copies one version with its metadata, headers, tags, lock and ETag, or repeats a deletion. Returns the new version.
  * @throws QdfsError CORRUPT: the bytes do not match the ETag
  */
 export async function copyVersion(
   client: Client,
-  remote: RemoteBucket,
+  remote: SourceBucket,
   object: RemoteObject,
   path: Path,
   by: string,
-): Promise<void> {
-  if (object.isDeleteMarker) await client.remove(path, { by, always: true });
-  else await remote.read(object, (opened) => store(client, remote, object, opened, path, by));
+  { keepsTime = false, ...conditions }: CopyOptions = {},
+): Promise<VersionId> {
+  const options = { ...conditions, by, originalAtMs: keepsTime ? timeOf(object) : undefined };
+  if (object.isDeleteMarker) return await client.remove(path, { ...options, always: true });
+  let made: VersionId | undefined;
+  await remote.read(object, async (opened) => {
+    const added = await taggingAndLock(remote, object, opened.headers);
+    if (keepsTime || object.versionId !== undefined) added[UPLOAD] = formatOrigin(object);
+    made = await store(client, path, opened, added, { ...options, sizeHintBytes: object.sizeBytes });
+  });
+  assert(made !== undefined, "a source passes the object on, or throws");
+  return made;
+}
+
+/** The stored headers for the tags and the lock of a version, given the headers of a GET. Only versions can have a lock. */
+export async function taggingAndLock(
+  remote: SourceBucket,
+  object: RemoteObject,
+  headers: OpenedObject["headers"],
+): Promise<Record<string, string>> {
+  const found: Record<string, string> = {};
+  if (Number(headers.get("x-amz-tagging-count")) > 0) found[TAGGING] = await remote.tags(object);
+  for (const name of object.versionId === undefined ? [] : Object.values(LOCK)) {
+    const value = headers.get(name);
+    if (value !== undefined) found[name] = value;
+  }
+  return found;
 }
 
 /** Whether the ETag can be an MD5: true without encryption and with SSE-S3, false with SSE-KMS and SSE-C. */
@@ -99,31 +133,21 @@ function isEtagMd5(headers: OpenedObject["headers"]): boolean {
 
 async function store(
   client: Client,
-  remote: RemoteBucket,
-  object: RemoteObject,
-  { headers, etag, body }: OpenedObject,
   path: Path,
-  by: string,
-): Promise<void> {
+  { headers, etag, body, storedHeaders, isVerified }: OpenedObject,
+  added: Readonly<Record<string, string>>,
+  options: ObjectPutOptions,
+): Promise<VersionId> {
   const { headers: kept = {}, ...attributes } = attributesIn({ request: { headers } });
-  const added: Record<string, string> = {};
-  if (Number(headers.get("x-amz-tagging-count")) > 0) added[TAGGING] = await remote.tags(object);
-  const origin = originOf(object);
-  if (origin !== undefined) {
-    added[UPLOAD] = origin;
-    for (const name of Object.values(LOCK)) {
-      const value = headers.get(name);
-      if (value !== undefined) added[name] = value;
-    }
-  }
-  const md5 = createHash("md5");
-  const written = () => {
-    const digest = md5.digest("hex");
+  const md5 = isVerified ? undefined : createHash("md5");
+  const checkedEtag = (digest: string): string => {
     const isRight = !/^[0-9a-f]{32}$/i.test(etag) || digest === etag.toLowerCase();
     if (!isRight && isEtagMd5(headers)) throw wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
-    return { ...kept, ...added, etag: isRight ? etag || digest : inOnePart(etag) };
+    return isRight ? etag || digest : inOnePart(etag);
   };
+  const written = () => ({ ...kept, ...storedHeaders, ...added, etag: md5 ? checkedEtag(md5.digest("hex")) : etag });
   const modifiedAtMs = attributes.modifiedAtMs ?? (Date.parse(headers.get("last-modified") ?? "") || undefined);
-  const options = { ...attributes, modifiedAtMs, by, sizeHintBytes: object.sizeBytes, headers: written };
-  await client.put(path, hashed(body, md5), options);
+  if (body instanceof Uint8Array) md5?.update(body);
+  const content = md5 === undefined || body instanceof Uint8Array ? body : hashed(body, md5);
+  return await client.put(path, content, { ...attributes, ...options, modifiedAtMs, headers: written });
 }

@@ -33,7 +33,7 @@ export interface Pair {
   /** The object's versions, oldest first. Never empty. */
   readonly versions: readonly RemoteObject[];
   /** The matching file, if any. "unknown": the object came out of order, so the cluster's listing was already past its name. */
-  readonly file: Pick<NameEntry, "etag" | "sizeBytes"> | "unknown" | undefined;
+  readonly file: Pick<NameEntry, "etag" | "sizeBytes" | "writtenAtMs"> | "unknown" | undefined;
 }
 
 /**

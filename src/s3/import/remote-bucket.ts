@@ -1,5 +1,6 @@
 /** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
 import type { IncomingMessage } from "node:http";
+import * as v from "valibot";
 import { codeOf } from "../../base/errors.ts";
 import { uriEncoded } from "../../base/uri.ts";
 import { taggingIn } from "../attributes.ts";
@@ -14,34 +15,30 @@ import {
   parseVersionsPage,
   type RemoteObject,
 } from "./listing.ts";
-
-export interface OpenedObject {
-  /** Names in lower case. */
-  readonly headers: ReadonlyMap<string, string>;
-  /** Without quotes. It differs from the listed one if the object has been replaced since. */
-  readonly etag: string;
-  /** The object's content. The iteration throws if its size is wrong. */
-  readonly body: AsyncIterable<Uint8Array>;
-}
+import type { OpenedObject, SettingName, SourceBucket } from "./source.ts";
 
 const OBJECTS = { query: "list-type=2", root: "ListBucketResult", parse: parseObjectsPage };
 const VERSIONS = { query: "versions", root: "ListVersionsResult", parse: parseVersionsPage };
-const SETTINGS = {
+const SETTINGS: Readonly<Record<SettingName, readonly string[]>> = {
   versioning: ["VersioningConfiguration"],
   "object-lock": ["ObjectLockConfiguration"],
   lifecycle: ["LifecycleConfiguration", "BucketLifecycleConfiguration"],
-} as const;
-export type SettingName = keyof typeof SETTINGS;
+  tagging: ["Tagging"],
+};
+/** MinIO's older releases report the quota as `quota`, and newer ones as `size`. */
+const Quota = v.pipe(v.string(), v.parseJson(), v.object({ quota: v.optional(v.number()), size: v.optional(v.number()) }));
 
 /** Limit on consecutive pages with nothing new. S3 returns empty pages while it skips delete markers. */
 const IDLE_PAGES_MAX = 10_000;
 const S3_ETAG = /^[0-9a-f]{32}(-\d+)?$/i;
 
-export class RemoteBucket {
+export class RemoteBucket implements SourceBucket {
+  readonly address: string;
   readonly #bucket: string;
   readonly #connection: Connection;
 
   constructor(options: ConnectionOptions & { readonly bucket: string }) {
+    this.address = `${options.endpoint.origin}/${options.bucket}`;
     this.#bucket = options.bucket;
     this.#connection = new Connection(options);
   }
@@ -81,6 +78,32 @@ export class RemoteBucket {
       // A service that does not know the setting may list the bucket instead.
       const found = await this.#xml("", [...SETTINGS[name], OBJECTS.root], name);
       return found.name === OBJECTS.root ? undefined : found;
+    } catch (error) {
+      if (codeOf(error) === "NOT_FOUND") return undefined;
+      throw error;
+    }
+  }
+
+  async policy(): Promise<string | undefined> {
+    try {
+      const text = await this.#connection.retrying(() => this.#connection.getText(this.#pathOf("", "policy"), this.#bucket));
+      // A service that does not know policies may list the bucket instead.
+      return text.includes(`<${OBJECTS.root}`) && text.trimStart().startsWith("<") ? undefined : text;
+    } catch (error) {
+      if (codeOf(error) === "NOT_FOUND") return undefined;
+      throw error;
+    }
+  }
+
+  /** S3 has no quotas, so this asks MinIO's admin API, which qdfs has too. */
+  async quotaBytes(): Promise<number | undefined> {
+    const path = `/minio/admin/v3/get-bucket-quota?bucket=${uriEncoded(this.#bucket)}`;
+    try {
+      return await this.#connection.retrying(async () => {
+        const parsed = v.safeParse(Quota, await this.#connection.getText(path, "the admin API"));
+        if (!parsed.success) throw wrongAnswer("the answer of the admin API is not a quota");
+        return parsed.output.size || parsed.output.quota || undefined;
+      });
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;
       throw error;

@@ -1,79 +1,233 @@
-/** Copies the settings of a bucket of another S3 service: versioning, object lock and lifecycle rules. */
+/**
+ * Copies the settings of a bucket of another S3 service: versioning, object lock and lifecycle rules, and on request its policy,
+ * quota and tags. Settings that the target bucket has already are kept.
+ */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { ROOT } from "../../base/path.ts";
+import { markerOf } from "../../base/register-name.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
 import { Buckets } from "../../buckets/buckets.ts";
+import type { Caller } from "../../buckets/policy/decide.ts";
+import { EVERYBODY, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
+import { Policies } from "../../buckets/policy/policies.ts";
 import type { Client } from "../../client/client.ts";
 import type { LifecycleRule } from "../../cluster/lifecycle.ts";
 import type { Runtime } from "../../ports.ts";
 import { rulesIn } from "../gateway/lifecycle.ts";
 import { objectLockIn } from "../gateway/object-lock.ts";
-import type { XmlNode } from "../parse-xml.ts";
+import { bucketTagsIn } from "../gateway/tags.ts";
 import { S3Error } from "../s3-error.ts";
 import { refusalIn } from "./connection.ts";
 import { pathOf, type Scope } from "./pairing.ts";
-import type { RemoteBucket, SettingName } from "./remote-bucket.ts";
+import type { SettingName, SourceBucket } from "./source.ts";
+
+/** What an import keeps besides the objects, their versioning, object lock and lifecycle rules. */
+export interface Keep {
+  /** The times of versions and delete markers. Lifecycle rules then count from these. */
+  readonly times?: boolean;
+  /** The old IDs of versions still name them. */
+  readonly versionIds?: boolean;
+  readonly policy?: boolean;
+  readonly quota?: boolean;
+  /** The tags of the bucket. Those of objects are always kept. */
+  readonly tags?: boolean;
+}
+
+/** A policy grants with the rights of an S3 key. In a secure cluster, the client must act as that key. */
+export interface PolicyAuthor {
+  readonly client: Client;
+  readonly caller: Caller;
+}
+
+export type ImportedSetting = SettingName | "policy" | "quota";
 
 export interface SettingsImportParts extends Scope {
   readonly client: Client;
-  readonly runtime: Pick<Runtime, "clock" | "timers">;
-  readonly remote: RemoteBucket;
+  readonly runtime: Pick<Runtime, "clock" | "timers" | "random">;
+  readonly remote: SourceBucket;
   readonly by: string;
   /** Change nothing. */
   readonly dryRun: boolean;
+  readonly keep?: Keep;
+  readonly policyAuthor?: PolicyAuthor;
   /** Called with what cannot be copied, and why. */
-  readonly onSkipped: (what: string) => void;
+  readonly onSkipped: (what: string, setting: ImportedSetting) => void;
 }
 
+/** Versioning that has always been on keeps the versions of any time. */
+export const ALWAYS_VERSIONED = [{ fromMs: 0 }] as const;
+
 const WRONG_KEY_CODES: readonly unknown[] = ["InvalidAccessKeyId", "SignatureDoesNotMatch"];
+
+const IF_SKIPPED: Readonly<Record<ImportedSetting, string>> = {
+  versioning: "old versions are not copied",
+  "object-lock": "the default lock is not copied",
+  lifecycle: "the lifecycle rules are not copied",
+  tagging: "the tags of the bucket are not copied",
+  policy: "the policy is not copied",
+  quota: "the quota is not copied",
+};
+
+/** The settings of a source that qdfs cannot store, with the reasons. Needs no cluster. */
+export async function uncarriedSettings(
+  source: SourceBucket,
+  bucket: string,
+): Promise<readonly { readonly setting: ImportedSetting; readonly why: string }[]> {
+  const parsers = {
+    "object-lock": async () => ifSet(await source.setting("object-lock"), objectLockIn),
+    lifecycle: async () => ifSet(await source.setting("lifecycle"), rulesIn),
+    tagging: async () => ifSet(await source.setting("tagging"), (tagging) => bucketTagsIn(tagging.first("TagSet"))),
+    policy: async () => ifSet(await source.policy(), (text) => importablePolicy(text, bucket)),
+  };
+  const found = [];
+  for (const setting of ["object-lock", "lifecycle", "tagging", "policy"] as const) {
+    const why = await whyInvalid(parsers[setting]);
+    if (why !== undefined) found.push({ setting, why: `${IF_SKIPPED[setting]}: ${why}` });
+  }
+  return found;
+}
+
+/** @throws BucketError MalformedPolicy: qdfs cannot enforce it, or it would grant somebody more here than at the source */
+function importablePolicy(text: string, bucket: string): Policy {
+  const policy = parsePolicy(text, bucket);
+  const named = policy.statements.flatMap(({ effect, principals }) => (effect === "Allow" ? [...principals] : []));
+  const name = named.find((one) => one !== EVERYBODY);
+  if (name === undefined) return policy;
+  // MinIO ignores such a statement, and at other services the name stands for somebody else.
+  throw new BucketError("MalformedPolicy", `It grants rights to ${name}, which may be somebody else here.`);
+}
+
+function ifSet<Stored, Parsed>(stored: Stored | undefined, parse: (stored: Stored) => Parsed): Parsed | undefined {
+  return stored === undefined ? undefined : parse(stored);
+}
+
+/** Runs `work`, and returns why qdfs refuses the setting that it parses or stores. Undefined: it has succeeded. */
+export async function whyInvalid(work: () => Promise<unknown>): Promise<string | undefined> {
+  try {
+    await work();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof S3Error || error instanceof BucketError) && codeOf(error) !== "BAD_USAGE") throw error;
+    return messageOf(error);
+  }
+}
+
+/** Whether the service lacks a setting, or the access key may not read it. Any other failure would happen again. */
+export function isUnreadable(error: unknown): boolean {
+  const { status = 0, s3Code } = refusalIn(error);
+  return [403, 405, 501].includes(status) && !WRONG_KEY_CODES.includes(s3Code);
+}
 
 export class SettingsImport {
   readonly #parts: SettingsImportParts;
   readonly #buckets: Buckets;
   #versioning: string | undefined;
+  /** True if `begin` has found the target bucket without any version. It looks only if times are kept. */
+  wasEmpty = false;
 
   constructor(parts: SettingsImportParts) {
     this.#parts = parts;
     this.#buckets = new Buckets(parts.client, parts.runtime);
   }
 
-  /** Runs before the first object is copied. Returns whether all versions can be copied. @throws QdfsError BAD_USAGE */
+  /**
+   * Runs before the first object is copied. Returns whether all versions can be copied.
+   * @throws QdfsError BAD_USAGE; WRONG_STATE: the target bucket cannot keep the times
+   */
   async begin(): Promise<boolean> {
-    const { by, dryRun } = this.#parts;
-    this.#versioning = (await this.#read("versioning", "old versions are not copied"))?.textOf("Status");
-    if (this.#versioning !== "Enabled" && this.#versioning !== "Suspended") return false;
-    if (dryRun) return true;
+    const { by, dryRun, remote, keep = {} } = this.#parts;
+    if ((keep.policy || keep.quota || keep.tags) && !this.#isWholeBucket())
+      throw new QdfsError("BAD_USAGE", "a policy, a quota and the tags of a bucket can be kept only from a bucket to a bucket");
+    this.#versioning = (await this.#read("versioning", () => remote.setting("versioning")))?.textOf("Status");
+    const hasVersions = this.#versioning === "Enabled" || this.#versioning === "Suspended";
+    if (dryRun) return hasVersions;
+    if (keep.times) await this.#prepareForTimes(hasVersions);
+    if (!hasVersions) return false;
     const bucket = await this.#bucket();
-    await this.#buckets.setVersioning(bucket, true, by);
-    const lock = await this.#read("object-lock", "the default lock is not copied");
+    if (keep.versionIds) await this.#buckets.change(bucket, () => ({ hasImportedIds: true }), by);
+    if (keep.times) await this.#buckets.changeEverywhere(bucket, () => ({ versioned: ALWAYS_VERSIONED }), by);
+    else await this.#buckets.setVersioning(bucket, true, by);
+    const lock = await this.#read("object-lock", () => remote.setting("object-lock"));
     // Existing object lock settings of the target bucket are kept.
     if (lock !== undefined) await this.#buckets.setObjectLock(bucket, (own = objectLockIn(lock)) => own, by);
     return true;
   }
 
-  /** Runs after the last object. */
+  #isWholeBucket(): boolean {
+    return this.#parts.prefix === "" && /^\/[^/]+$/.test(this.#parts.directory);
+  }
+
+  /** Versioning must seem to have always been on. In a bucket with other content, that would turn its trash into versions. */
+  async #prepareForTimes(hasVersions: boolean): Promise<void> {
+    const { client, remote, directory, by } = this.#parts;
+    await client.requireFeature("originalTimes", "imported versions can keep their times");
+    if (directory === ROOT) return;
+    const bucket = await this.#bucket();
+    const { versioned, importedFrom } = await this.#buckets.requireCurrent(bucket);
+    const marker = markerOf(`/${bucket}`);
+    this.wasEmpty = !(await this.#buckets.hasVersions(hasVersions ? ALWAYS_VERSIONED : versioned, marker, marker));
+    if (this.wasEmpty && this.#isWholeBucket()) {
+      const { address = "", createdAtMs } = remote;
+      await this.#buckets.change(bucket, () => ({ importedFrom: address, ...(createdAtMs && { createdAtMs }) }), by);
+    }
+    const isAlwaysVersioned = versioned[0]?.fromMs === 0;
+    if (this.wasEmpty || importedFrom !== undefined || isAlwaysVersioned || (!hasVersions && versioned.length === 0)) return;
+    throw new QdfsError("WRONG_STATE", `the bucket ${bucket} is not empty, so versions with older times cannot be added to it`, {
+      hint: "import into a new bucket, or without the times",
+    });
+  }
+
+  /** Runs after the last object. The lifecycle rules come last, because they may delete objects at once. */
   async finish(): Promise<void> {
-    const { by, directory, dryRun } = this.#parts;
+    const { by, directory, dryRun, keep = {} } = this.#parts;
     if (dryRun) return;
     // The bucket must exist even if it has no objects.
     if (directory !== ROOT) await this.#bucket();
-    await this.#copyRules();
+    if (keep.tags) await this.#store("tagging", () => this.#copyTags());
+    if (keep.quota) await this.#store("quota", () => this.#copyQuota());
+    if (keep.policy) await this.#store("policy", () => this.#copyPolicy());
+    await this.#store("lifecycle", () => this.#copyRules());
     if (this.#versioning === "Suspended") await this.#buckets.setVersioning(await this.#bucket(), false, by);
   }
 
+  async #store(setting: ImportedSetting, copy: () => Promise<void>): Promise<void> {
+    const why = await whyInvalid(copy);
+    if (why !== undefined) this.#parts.onSkipped(`${IF_SKIPPED[setting]}: ${why}`, setting);
+  }
+
+  async #copyTags(): Promise<void> {
+    const { remote, by } = this.#parts;
+    const tags = bucketTagsIn((await this.#read("tagging", () => remote.setting("tagging")))?.first("TagSet"));
+    if (tags.length > 0) await this.#buckets.change(await this.#bucket(), (own) => ({ tags: own.tags ?? tags }), by);
+  }
+
+  async #copyQuota(): Promise<void> {
+    const { remote, by } = this.#parts;
+    const quotaBytes = await this.#read("quota", () => remote.quotaBytes());
+    if (quotaBytes === undefined) return;
+    await this.#buckets.change(await this.#bucket(), (own) => ({ quotaBytes: own.quotaBytes ?? quotaBytes }), by);
+  }
+
+  async #copyPolicy(): Promise<void> {
+    const { remote, runtime, policyAuthor } = this.#parts;
+    assert(policyAuthor !== undefined, "an import that keeps the policy names its author");
+    const text = await this.#read("policy", () => remote.policy());
+    if (text === undefined) return;
+    const bucket = await this.#bucket();
+    const { client, caller } = policyAuthor;
+    const policies = new Policies(client, runtime, new Buckets(client, runtime));
+    if ((await policies.of(bucket)) !== undefined) return;
+    // Only the users that exist by now can be those that the policy names.
+    await policies.replace(bucket, { ...importablePolicy(text, bucket), text, newestUserMs: runtime.clock.wallMs() }, caller);
+  }
+
   async #copyRules(): Promise<void> {
-    const { by, onSkipped } = this.#parts;
-    const why = "the lifecycle rules are not copied";
-    const stored = await this.#read("lifecycle", why);
+    const { remote, by } = this.#parts;
+    const stored = await this.#read("lifecycle", () => remote.setting("lifecycle"));
     if (stored === undefined) return;
-    try {
-      const lifecycle = this.#translated(rulesIn(stored));
-      await this.#buckets.changeEverywhere(await this.#bucket(), (own) => (own.lifecycle.length > 0 ? {} : { lifecycle }), by);
-    } catch (error) {
-      if (!(error instanceof S3Error || error instanceof BucketError) && codeOf(error) !== "BAD_USAGE") throw error;
-      onSkipped(`${why}: ${messageOf(error)}`);
-    }
+    const lifecycle = this.#translated(rulesIn(stored));
+    await this.#buckets.changeEverywhere(await this.#bucket(), (own) => (own.lifecycle.length > 0 ? {} : { lifecycle }), by);
   }
 
   /** The rules for the imported objects, with the names that the objects have here. */
@@ -95,14 +249,15 @@ export class SettingsImport {
   }
 
   /** A setting of the remote bucket. Undefined: it has none, or it cannot be read. */
-  async #read(name: SettingName, why: string): Promise<XmlNode | undefined> {
+  async #read<Value>(setting: ImportedSetting, read: () => Promise<Value | undefined>): Promise<Value | undefined> {
     try {
-      return await this.#parts.remote.setting(name);
+      return await read();
     } catch (error) {
-      // Some services lack this setting, and some access keys may not read it. Any other failure would happen again.
-      const { status = 0, s3Code } = refusalIn(error);
-      if (![403, 405, 501].includes(status) || WRONG_KEY_CODES.includes(s3Code)) throw error;
-      this.#parts.onSkipped(`${why}: ${messageOf(error)}`);
+      const { status } = refusalIn(error);
+      // Other services take the path of MinIO's admin API for that of an object, and refuse it in many ways.
+      if (!isUnreadable(error) && !(setting === "quota" && status !== undefined && status < 500)) throw error;
+      const isLacking = setting === "policy" && status !== 403; // the service has no policies, so none is lost
+      if (!isLacking) this.#parts.onSkipped(`${IF_SKIPPED[setting]}: ${messageOf(error)}`, setting);
       return undefined;
     }
   }
