@@ -1,8 +1,10 @@
 /** Makes the keys of a new secure cluster, and its first accounts. Keys and certificates are in PEM. */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
+import { SECRET_ACCOUNT } from "../cluster/accounts.ts";
 import type { Random, Runtime } from "../ports.ts";
 import type { Account, ClusterMap, Security, SecurityMode } from "../wire/messages.ts";
 import { makeCaCertificate, makeServerCertificate } from "./certificates.ts";
+import { adminSeedOf } from "./cluster-secret.ts";
 import { keyFromSeed, newTlsKey, pemOf, publicPartOf, SEED_BYTES } from "./keys.ts";
 import { formatRecoveryKey, RECOVERY_BYTES, sealedForRecovery } from "./recovery-key.ts";
 import { NONCE_BYTES } from "./sealing.ts";
@@ -82,5 +84,28 @@ export function found(
     admin,
     join,
     recoveryKey,
+  };
+}
+
+/**
+ * As `found`, for `qdfs server`: the cluster secret is the recovery key, and the administrator's account is derived from it. They
+ * replace those of an earlier secret. No token for DataNodes is made, because each machine makes its own.
+ */
+export function foundWithSecret(
+  { ca, key }: ClusterKeys,
+  secret: string,
+  { mode, address, before }: { mode: SecurityMode; address: string; before: Pick<ClusterMap, "security" | "accounts"> },
+  { random, clock }: Pick<Runtime, "random" | "clock">,
+): Founded {
+  const seed = adminSeedOf(secret);
+  const rights = { role: "admin", prefixes: ["/"], untilMs: 0 } as const;
+  const account = { name: SECRET_ACCOUNT, key: publicPartOf(keyFromSeed(seed)), ...rights, madeAtMs: clock.wallMs() };
+  const recovery = sealedForRecovery(key, secret, Buffer.from(random.hex(2 * NONCE_BYTES), "hex"));
+  return {
+    security: { ...before.security, recovery, mode },
+    accounts: [...(before.accounts ?? []).filter(({ name }) => name !== SECRET_ACCOUNT), account],
+    admin: formatToken({ fingerprint: fingerprintOf(ca), seed, addresses: [address] }),
+    join: "",
+    recoveryKey: secret,
   };
 }

@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { QdfsError } from "../base/errors.ts";
 import { unquoted } from "../base/text.ts";
+import { parseClusterSecret, SECRET_PREFIX } from "./cluster-secret.ts";
 import { sealed, unsealed } from "./sealing.ts";
 
 const PREFIX = "qdfs-recovery-";
@@ -16,11 +17,13 @@ export function formatRecoveryKey(secret: Uint8Array): string {
   return `${PREFIX}${Buffer.from(secret).toString("base64url")}`;
 }
 
-/** @throws QdfsError BAD_USAGE */
+/** The secret of `qdfs server` is a recovery key, too. @throws QdfsError BAD_USAGE */
 function cipherKey(recoveryKey: string): Buffer {
+  const hash = createHash("sha256").update("qdfs recovery\n");
+  if (unquoted(recoveryKey).startsWith(SECRET_PREFIX)) return hash.update(parseClusterSecret(recoveryKey)).digest();
   const [, secret] = KEY.exec(unquoted(recoveryKey)) ?? [];
   if (secret === undefined) throw new QdfsError("BAD_USAGE", `this is not a recovery key. It looks like ${PREFIX}…`);
-  return createHash("sha256").update("qdfs recovery\n").update(Buffer.from(secret, "base64url")).digest();
+  return hash.update(Buffer.from(secret, "base64url")).digest();
 }
 
 /** `clusterKey`: in PEM. `nonce`: as for `sealed`. @throws QdfsError BAD_USAGE */

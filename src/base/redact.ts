@@ -1,7 +1,7 @@
 /** Keeps secrets out of errors and logs. A message may quote any argument, and people paste a token in the wrong place. */
 
-/** Tokens (access/token.ts) and recovery keys (access/recovery-key.ts), even if they have lost a few characters. */
-const OWN_SECRETS = /(qdfs1-)[\w-]{35,}|(qdfs-recovery-)[\w-]{18,}/g;
+/** Tokens, recovery keys and cluster secrets (src/access), even if they have lost a few characters. */
+const OWN_SECRETS = /(qdfs1-)[\w-]{35,}|(qdfs-(?:recovery|secret)-)[\w-]{18,}/g;
 /** The user and the password in a URL. Secret keys of S3 have slashes, but `HOST:9000/a@b` is a path. */
 const USER = /(:\/\/)(?:[\w.+-]{1,128}:(?!\d{1,5}\/)[^\s"\\]{1,1024}|[^\s/"\\]{1,1024})@/g;
 

@@ -119,3 +119,6 @@ export function formatInsecure(insecure: Insecure | null | undefined): readonly 
 
 /** The account of the S3 key of a secure `qdfs up`. */
 export const ROOT_ACCOUNT = "s3-of-up";
+
+/** The administrator that is derived from the secret of `qdfs server`. A new machine uses it once, to create its own accounts. */
+export const SECRET_ACCOUNT = "cluster-secret";

@@ -1,6 +1,7 @@
 /** Findings about a secure cluster: tokens that expire soon, have expired or are not used, and ports without TLS. */
 import { shellCommand } from "../base/shell.ts";
 import { formatAddress, formatDuration, formatMany, isLoopback } from "../base/units.ts";
+import { SECRET_ACCOUNT } from "../cluster/accounts.ts";
 import type { GatewayPort } from "../wire/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { KnownAccount, Observations } from "./observations.ts";
@@ -14,7 +15,8 @@ export function accessFindings({ accounts = [], gatewayPorts = [] }: Observation
   const tokens = accounts.filter(({ role }) => role !== "newcomer" && role !== "datanode");
   const expired = tokens.filter(({ leftMs = 1 }) => leftMs <= 0);
   const valid = tokens.filter((token) => !expired.includes(token));
-  const unused = valid.filter(({ unusedMs }) => unusedMs >= DOCTOR_TOKEN_UNUSED_MS);
+  // The account of the cluster secret is rarely used, but no machine can join without it.
+  const unused = valid.filter(({ name, unusedMs }) => unusedMs >= DOCTOR_TOKEN_UNUSED_MS && name !== SECRET_ACCOUNT);
   const ending = valid.filter((token) => !unused.includes(token) && endsSoon(token));
   const unusedFor = formatDuration(DOCTOR_TOKEN_UNUSED_MS);
   return [

@@ -45,7 +45,7 @@ export interface SuperNodeParts extends RecordsParts {
   /** Number of DataNodes that must join before partitions are assigned. The default and the minimum are the policy's n. */
   readonly expect?: number | undefined;
   /** Default: the rebalancer's own values. */
-  readonly rebalance?: Pick<RebalancerParts, "calmMs" | "changingMax">;
+  readonly rebalance?: Pick<RebalancerParts, "calmMs" | "changingMax" | "awaitedCopies">;
   /**
    * Called when the process must end: another SuperNode has replaced it, its state is an older copy, or its disk fails.
    * From then on it answers no calls (requireNotReplaced).

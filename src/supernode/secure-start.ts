@@ -3,7 +3,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { makeCaCertificate } from "../access/certificates.ts";
 import { serverCredentials } from "../access/credentials.ts";
-import { certificateFor, certified, clusterKeysOf, type Founded, found } from "../access/founding.ts";
+import { certificateFor, certified, clusterKeysOf, type Founded, found, foundWithSecret } from "../access/founding.ts";
 import { newTlsKey, type ServerKeys, signatureOf } from "../access/keys.ts";
 import { type Sign, signedMap } from "../access/map-signature.ts";
 import { recoveredKey } from "../access/recovery-key.ts";
@@ -34,6 +34,8 @@ export interface KeyOptions {
   readonly becomeSecure?: boolean | undefined;
   /** Needed to join the SuperNodes of a secure cluster, or to replace a lost one. */
   readonly recoveryKey?: string | undefined;
+  /** Becomes the recovery key of the cluster, which must have this SuperNode alone (access/founding.ts). */
+  readonly clusterSecret?: string | undefined;
   /** For a join, in place of the recovery key: the cluster key itself, in PEM. */
   readonly clusterKey?: string | undefined;
   /** Replaces the cluster key and all tokens, if `keys.json` was deleted or renamed to `old-keys.json`. */
@@ -139,11 +141,20 @@ async function keysToJoin(options: StartOptions, addresses: readonly string[], d
 }
 
 /** The first accounts under new keys. Undefined: the cluster is open, or keeps its accounts. */
-export function foundedBy(start: KeysAtStart, map: ClusterMap, address: string, runtime: Runtime): Founded | undefined {
+export function foundedBy(
+  start: KeysAtStart,
+  map: ClusterMap,
+  address: string,
+  { runtime, clusterSecret }: Pick<StartOptions, "runtime" | "clusterSecret">,
+): Founded | undefined {
   const { keys, kept, wasOpen, replacesKeys, before } = start;
   const needsAccounts = replacesKeys || !map.security || (wasOpen && kept === undefined); // lost keys make accounts useless
-  if (keys === undefined || !needsAccounts) return undefined;
   const mode = wasOpen ? SecurityMode.MIXED : SecurityMode.SECURE;
+  if (keys !== undefined && clusterSecret !== undefined) {
+    const staying = needsAccounts ? {} : accessOf(map, start);
+    return foundWithSecret(keys, clusterSecret, { mode: staying.security?.mode ?? mode, address, before: staying }, runtime);
+  }
+  if (keys === undefined || !needsAccounts) return undefined;
   return found(keys, mode, address, runtime, replacesKeys ? before : undefined);
 }
 

@@ -17,7 +17,7 @@ import type { Runtime } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
 import { endProcess } from "../runtime/runtime.ts";
 import { sealedBackups } from "../storage/backup-file.ts";
-import { type DataDir, openDataDir } from "../storage/data-dir.ts";
+import { type DataDir, openDataDir, requireIdentity } from "../storage/data-dir.ts";
 import { openAuditLog } from "../storage/files/audit-files.ts";
 import type { KeyFiles } from "../storage/files/key-file.ts";
 import { lastSeenFile } from "../storage/files/last-seen-file.ts";
@@ -60,6 +60,10 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly quorum?: QuorumSpec | undefined;
   /** Number of DataNodes that must join before partitions are assigned; undefined: n. */
   readonly expect?: number | undefined;
+  /** Whether to refuse a directory without the data of a SuperNode. */
+  readonly existing?: boolean | undefined;
+  /** See RebalancerParts. */
+  readonly awaitedCopies?: number | undefined;
   /** Encrypts the directory and the backups. */
   readonly keyFiles?: KeyFiles | undefined;
   /** True if all disks of the cluster were restored from a snapshot. */
@@ -111,6 +115,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
   const { runtime, host, retention, recoveryTimeoutMs: timeoutMs = RECOVERY_TIMEOUT_MS } = options;
   const undo: (() => unknown)[] = [];
   try {
+    if (options.existing) requireIdentity(options.dataDir);
     const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
     undo.push(() => dataDir.close());
     const maps = new SqliteMapStore(dataDir.file("map.db"), dataDir.key);
@@ -169,7 +174,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       onMap: (map) => gate?.know(map),
       timeoutMs,
     });
-    const founded = foundedBy(keysNow, begun, at, runtime);
+    const founded = foundedBy(keysNow, begun, at, options);
     if (keys && keys !== kept) writeServerKeys(dataDir, keys);
     if (founded !== undefined) writeAdminToken(dataDir, founded.admin);
     const access = founded ?? accessOf(begun, keysNow);
@@ -205,6 +210,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       expect: options.expect,
       replaceAfterMs: options.replaceAfterMs,
       adaptive: options.adaptive,
+      rebalance: { awaitedCopies: options.awaitedCopies },
       onFatal: options.onFatal ?? endProcess,
       backups: options.keyFiles === undefined ? maps : sealedBackups(maps, options.keyFiles),
       isExposed: !isLoopback(host),

@@ -23,3 +23,6 @@ export interface Ready {
 export const PARENT_ENV = "QDFS_PARENT";
 
 export type ParentKind = "kept" | "temporary" | "chaos" | "gateway";
+
+/** The cluster secret, which `qdfs server` passes to a SuperNode that founds a cluster or joins one. */
+export const SECRET_ENV = "QDFS_PARENT_SECRET";

@@ -9,6 +9,7 @@ import { shellCommand } from "../../base/shell.ts";
 import { isLoopback, parseAddresses, parseCount, parseDuration, parseSeconds } from "../../base/units.ts";
 import { secretOfFlag } from "../../local/small-file.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
+import { SECRET_ENV } from "../../supervisor/child-protocol.ts";
 import { SecurityMode } from "../../wire/messages.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
@@ -159,6 +160,9 @@ export class SuperNodeCommand extends ServerCommand {
   readonly adaptiveDwell = Option.String("--adaptive-dwell", {
     description: "DURATION minimum time between two changes of an adaptive quorum (default: 1m)",
   });
+  /** Only `qdfs server` gives these two. */
+  readonly existing = Option.Boolean("--existing", false, { hidden: true });
+  readonly growTo = Option.String("--grow-to", { hidden: true });
 
   override async run(output: Output): Promise<Exit> {
     const { parseQuorumSpec } = await import("../../cluster/quorum-spec.ts");
@@ -174,7 +178,8 @@ export class SuperNodeCommand extends ServerCommand {
     const audit = auditOf(this);
     const keyFiles = keyFilesOf(this);
     const listening = this.listening(PORT_DEFAULT);
-    const recoveryKey = secretOfFlag("--recovery-key", this.recoveryKey, this.recoveryKeyFile);
+    const secret = process.env[SECRET_ENV];
+    const recoveryKey = secretOfFlag("--recovery-key", this.recoveryKey, this.recoveryKeyFile) ?? secret;
     const dataDir = parseDataDir(this.data);
     this.#checkWayIn(existsSync(join(dataDir, "map.db")));
     const { secretsFile } = this;
@@ -202,6 +207,9 @@ export class SuperNodeCommand extends ServerCommand {
       secure: this.#isSecure(),
       becomeSecure: this.secure,
       recoveryKey,
+      clusterSecret: (members ?? recoverFrom) === undefined ? secret : undefined,
+      existing: this.existing,
+      awaitedCopies: this.growTo === undefined ? undefined : parseCount(this.growTo, "--grow-to", 1, NODES_MAX),
       clusterKey: this.keysFrom === undefined ? undefined : await clusterKeyIn(this.keysFrom, keyFiles),
       replaceKeys: this.newKeys,
       audit,

@@ -25,7 +25,7 @@ function isSame(a: QuorumSpec, b: QuorumSpec): boolean {
   return a.n === b.n && a.w === b.w && a.r === b.r;
 }
 
-function newCluster(quorum: QuorumSpec, random: Random): ClusterMap {
+export function newCluster(quorum: QuorumSpec, random: Random): ClusterMap {
   return {
     clusterId: random.hex(16),
     generation: 1,

@@ -52,6 +52,8 @@ export interface RebalancerParts {
   /** How long the plan must be unchanged before a change begins, and how many partitions change at a time. */
   readonly calmMs?: number | undefined;
   readonly changingMax?: number | undefined;
+  /** Nothing moves until N has reached this number. Otherwise new DataNodes would take over the few copies, and not add more. */
+  readonly awaitedCopies?: number | undefined;
 }
 
 /** What the next map changes. */
@@ -90,8 +92,10 @@ export class Rebalancer {
   readonly #worker: Worker;
   /** Whether the last step left partitions changing, so that the next step follows sooner. */
   #isMoving = false;
+  #awaitedCopies: number;
 
-  constructor({ runtime, workers, nodes, maps, isHeard, totals, calmMs, changingMax }: RebalancerParts) {
+  constructor({ runtime, workers, nodes, maps, isHeard, totals, calmMs, changingMax, awaitedCopies = 0 }: RebalancerParts) {
+    this.#awaitedCopies = awaitedCopies;
     this.#calmMs = calmMs ?? REBALANCE_CALM_MS;
     this.#changingMax = changingMax ?? PARTITIONS_CHANGING_MAX;
     this.#runtime = runtime;
@@ -249,6 +253,7 @@ export class Rebalancer {
   /** Makes a new plan if the nodes, their places, the policy or the configurations have changed. */
   #plan(map: ClusterMap): void {
     const { n, w, r } = map.policy;
+    if (n >= this.#awaitedCopies) this.#awaitedCopies = 0; // an operator may lower N again
     const places = placeable(map).map(({ number, zone, hostId, weight }) => [number, zone, hostId, weight]);
     const basis = JSON.stringify([n, w, r, places, [...deadOf(map)]]);
     const known = this.#plannedFor;
@@ -286,6 +291,7 @@ export class Rebalancer {
    */
   #whyNot(map: ClusterMap, next: Configuration): string | undefined {
     if (next.sets.length === 1) return undefined; // taken back
+    if (map.policy.n < this.#awaitedCopies) return `N rises to ${this.#awaitedCopies} once all listed disks have joined`;
     const up = upIn(map);
     const steady = steadyIn(map);
     const writable = writableIn(map);
