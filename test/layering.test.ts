@@ -249,10 +249,14 @@ describe("imports", () => {
 
   test("commands load servers, storage and adapters only when they run, so that a client command starts fast", () => {
     const broken = offenders(({ file, loads }) => {
-      if (!["cli", ...HOST].includes(partOf(file)) || file.endsWith("/bench.ts")) return [];
+      // The code for `qdfs server` with a list is loaded as a whole, when that command runs.
+      const isOfMachines = (path: string) => /^src\/(cli|supervisor)\/machines\//.test(path);
+      if (!["cli", ...HOST].includes(partOf(file)) || file.endsWith("/bench.ts") || isOfMachines(file)) return [];
       return loads.filter(
         (loaded) =>
-          ["supernode", "datanode", "verify/bench", ...ADAPTERS].includes(partOf(loaded)) || loaded.endsWith("client/connect.ts"),
+          isOfMachines(loaded) ||
+          ["supernode", "datanode", "verify/bench", ...ADAPTERS].includes(partOf(loaded)) ||
+          loaded.endsWith("client/connect.ts"),
       );
     });
     expect(broken).toEqual([]);

@@ -14,7 +14,7 @@ import { supernodeOfVariable } from "./config/token-file.ts";
 import { adviceIfInterrupted } from "./entry/signals.ts";
 import type { CommandContext } from "./entry/verb.ts";
 import { parseLogFormat } from "./flags/log-format-flag.ts";
-import { addressesOf, type Location } from "./locations/clusters.ts";
+import { addressesOf, type Location, readClusters } from "./locations/clusters.ts";
 import { Output } from "./output/output.ts";
 import { withTracer } from "./tracing.ts";
 
@@ -59,7 +59,7 @@ export abstract class QdfsCommand extends Command<CommandContext> {
 /** A command that talks to a cluster. */
 export abstract class ClientCommand extends QdfsCommand {
   readonly supernode = Option.String("--supernode", {
-    description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first saved cluster, then ${DEFAULT_SUPERNODE})`,
+    description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first saved cluster, then this machine's \`qdfs server\`, then ${DEFAULT_SUPERNODE})`,
   });
   readonly cluster = Option.String("-c,--cluster", {
     description: "NAME use the cluster of this name (see `qdfs help cluster`)",
@@ -75,13 +75,40 @@ export abstract class ClientCommand extends QdfsCommand {
   /** True if the command changes the cluster's configuration rather than files. */
   protected readonly changesCluster: boolean = false;
 
+  /** The token of the `qdfs server` on this machine, if the command names no other cluster. */
+  #localToken: string | undefined;
+  /** Why this user cannot read that token. It is thrown only when the command needs the default cluster. */
+  #localRefusal: unknown;
+
+  override async execute(): Promise<Exit> {
+    const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
+    if (!(this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE) && this.#hasNoSavedCluster()) {
+      try {
+        this.#localToken = (await (await import("../supervisor/local-machine.ts")).findLocalMachine())?.token;
+      } catch (error) {
+        this.#localRefusal = error;
+      }
+    }
+    return await super.execute();
+  }
+
+  #hasNoSavedCluster(): boolean {
+    try {
+      return readClusters().size === 0;
+    } catch {
+      return false; // `addresses` reports this
+    }
+  }
+
   /**
    * The addresses of a cluster.
-   * @throws QdfsError BAD_USAGE, LOCAL_FILE
+   * @throws QdfsError BAD_USAGE, LOCAL_FILE; ACCESS_DENIED: this user may not use the server on this machine without a token
    */
   addresses(cluster = this.cluster): readonly string[] {
     const typed = this.supernode ?? (cluster === undefined ? supernodeOfVariable() : undefined);
-    return typed ? parseAddresses(typed) : (addressesOf(cluster) ?? [DEFAULT_SUPERNODE]);
+    const named = typed ? parseAddresses(typed) : addressesOf(cluster);
+    if (named === undefined && this.#localRefusal !== undefined) throw this.#localRefusal;
+    return named ?? parseAddresses(this.#localToken ?? DEFAULT_SUPERNODE);
   }
 
   /**

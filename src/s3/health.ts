@@ -18,7 +18,7 @@ const canReadAll: Condition = (map, answering) =>
 const canWriteAll: Condition = (map, answering) =>
   canReadAll(map, answering) && map.partitions.every(writableWith(map, answering));
 
-const LIVE: readonly string[] = ["/.healthz", "/minio/health/live"];
+export const LIVE: readonly string[] = ["/.healthz", "/minio/health/live"];
 const CLUSTER = "/minio/health/cluster";
 const CONDITIONS: ReadonlyMap<string, { readonly holds: Condition; readonly otherwise: string }> = new Map([
   ["/minio/health/ready", { holds: (_, answering) => answering.size > 0, otherwise: "no DataNode answers" }],

@@ -16,6 +16,15 @@ export const NODES_MAX = 32;
 /** Holds the number of DataNodes of the last start. No bucket can have this name. */
 const NODE_COUNT = "node_count";
 
+/** A directory with this file belongs to a machine of a cluster with several directories (machines/machine-record.ts). */
+export const MACHINE_FILE = "machine.json";
+
+/** Where the servers' directories are. In a directory that was MinIO's, they are apart from its files. */
+export function clusterRootOf(dataDir: string): string {
+  const inner = join(dataDir, ".qdfs");
+  return existsSync(inner) ? inner : dataDir;
+}
+
 /** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
 export function isServerDirectory(name: string): boolean {
   return /^(super\d*|dn\d+)$/.test(name);

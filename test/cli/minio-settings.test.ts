@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { verbFirst } from "../../src/cli/entry/arguments.ts";
 import { parseBucket } from "../../src/cli/flags/bucket-flag.ts";
-import { minioSettingsOf, onlyDirectory, parseListenAddress } from "../../src/cli/serve/minio-settings.ts";
+import { isDirectoryList, minioSettingsOf, parseListenAddress } from "../../src/cli/serve/minio-settings.ts";
 import { minioKey } from "../../src/cli/serve/s3-access.ts";
 import { frontOf } from "../../src/cli/serve/up-front.ts";
 import { parseRequest } from "../../src/s3/request.ts";
@@ -46,9 +46,9 @@ test("an address may lack its host, but not its port", () => {
     expect(() => parseListenAddress(text, "--address")).toThrow("--address takes");
 });
 
-test("several disks or machines are refused, and never taken for the name of a directory", () => {
-  for (const many of [["/a", "/b"], ["/data{1...4}"], ["http://minio1/data"]])
-    expect(() => onlyDirectory(many)).toThrow("one directory");
+test("several disks or machines are a list, and never taken for the name of a directory", () => {
+  for (const many of [["/a", "/b"], ["/data{1...4}"], ["http://minio1/data"]]) expect(isDirectoryList(many)).toBe(true);
+  expect([isDirectoryList([]), isDirectoryList(["/no/such/data"])]).toEqual([false, false]);
 });
 
 test("MinIO's older variables give the key, unless the newer ones do, and half a key is refused", () => {

@@ -7,7 +7,8 @@ import { canMount } from "../mount/harness.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { Receiver } from "../s3/receiver.ts";
 import { Collector } from "../telemetry/collector.ts";
-import { startCluster, until } from "./harness.ts";
+import { BINARY, startCluster, until } from "./harness.ts";
+import { type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 import { TypedDocument } from "./typed.ts";
 
@@ -23,16 +24,19 @@ test("README.md and the quick start work for a newcomer, line by line", async ()
   const killed = await readme.type("kill", { PID: String(pid) });
   for (const shown of ["still here", "exit code 11"]) expect(killed).toContain(shown);
   expect(await readme.type("bench")).toContain("all as promised");
-  expect(readme.left).toEqual([]);
+  expect(readme.left).toEqual(["machines"]);
 });
 
-test.if(LONG)("docs/start/cluster.md makes a secure cluster of three machines, which goes on without the first", async () => {
-  await using guide = await TypedDocument.open("docs/start/cluster.md");
-  for (const name of ["first", "others", "datanodes", "clients"]) await guide.type(name);
-  await guide.run("echo hello | qdfs put - /a --wait 1m");
-  for (const directory of ["/var/lib/qdfs/super", "/disk1/qdfs"]) await guide.kill(directory);
-  expect(await guide.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
-});
+test.if(LONG)(
+  "docs/operations/separate-servers.md makes a secure cluster of three machines, which goes on without the first",
+  async () => {
+    await using guide = await TypedDocument.open("docs/operations/separate-servers.md");
+    for (const name of ["first", "others", "datanodes", "clients"]) await guide.type(name);
+    await guide.run("echo hello | qdfs put - /a --wait 1m");
+    for (const directory of ["/var/lib/qdfs/super", "/disk1/qdfs"]) await guide.kill(directory);
+    expect(await guide.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
+  },
+);
 
 test("docs/operations/security.md works for an administrator", async () => {
   await using guide = await TypedDocument.open("docs/operations/security.md");
@@ -76,7 +80,7 @@ test.if(LONG)("docs/guides/files.md syncs, rolls back and undeletes a file", asy
 
 test.if(LONG)("the pages on operations work for an operator, from the first server to the last recovery", async () => {
   await using manual = await TypedDocument.open(
-    "docs/start/cluster.md",
+    "docs/operations/separate-servers.md",
     "docs/operations/monitoring.md",
     "docs/operations/scaling.md",
     "docs/operations/runbooks.md",
@@ -277,18 +281,49 @@ test.if(LONG)("the demo shows what it promises", async () => {
   expect({ exit, stdout: stdout.toString() }).toEqual({ exit: 0, stdout: expect.not.stringContaining("FAILED") });
 });
 
-test.if(LONG)("docs/start/one-machine.md turns one machine into three, with the same objects and the same key", async () => {
+test.if(LONG)("docs/start/one-machine.md starts a server with its buckets", async () => {
   await using guide = await TypedDocument.open("docs/start/one-machine.md");
   await guide.type("up", { "--nodes 1": "--nodes 1 --s3-port 0" });
-  await guide.run("echo hello | qdfs put - /photos/a.txt");
-  await guide.stop("/var/lib/qdfs");
-  for (const name of ["apart", "secure", "gateway", "three"]) await guide.type(name, { "--port 9000": "--port 0" });
-  await guide.kill("/var/lib/qdfs/dn1");
-  const key = { accessKeyId: "my-key", secretAccessKey: "my-secret" };
-  const photos = new Bun.S3Client({ ...key, endpoint: guide.ready("s3")[0]?.endpoint, bucket: "photos" });
-  expect(await photos.file("a.txt").text()).toBe("hello\n");
-  await photos.write("b.txt", "without the first DataNode");
+  expect(await guide.run("qdfs bucket ls")).toMatch(/photos.*site/s);
   expect(guide.left).toEqual([]);
+});
+
+test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on several machines, and let them grow", async () => {
+  await using network = await TestNetwork.create(4);
+  const [node1, , node3, node4] = network.machines;
+  const three = network.machines.slice(0, 3);
+  const texts = await Promise.all(["README.md", "docs/start/cluster.md"].map((page) => Bun.file(page).text()));
+  const blocks = new Map([...texts.join("").matchAll(/^```sh (\S+)\n(.*?)^```$/gms)].map(([, name, block]) => [name, block]));
+  const ours = (text: string) =>
+    text.replaceAll(/\/(?=data|disk)/g, `${network.mount}/`).replaceAll(/ cluster-secret/g, ` ${network.secretFile}`);
+  /** Types the block's other commands on the first of the machines, and its server's command on all of them. */
+  const type = async (name: string, machines: readonly TestMachine[]) => {
+    const [commands, server] = ours(blocks.get(name)).split(/^qdfs server (.*)$/m);
+    blocks.delete(name);
+    const typed = await machines[0].exec(["bash", "-ec", `qdfs() { "$0" "$@"; }\n${commands}`, BINARY]);
+    expect(typed).toMatchObject({ exit: 0 });
+    const env = Object.fromEntries([...commands.matchAll(/(MINIO_\w+)=(\S+)/g)].map(([, variable, value]) => [variable, value]));
+    if (server !== undefined) await Promise.all(machines.map((machine) => machine.start(server.split(" "), env).ready));
+    return typed.stdout.toString();
+  };
+  const startAgain = async () => {
+    for (const machine of network.machines) await machine.crash().then(() => machine.wipe());
+  };
+  await type("machines", three);
+  await startAgain();
+  await type("secret", [node1]);
+  await type("server", three);
+  expect(await type("status", [node3])).toMatch(/3 SuperNodes.*qdfs login /s);
+  await type("four", [node4]);
+  await until(async () => (await node4.rows(["nodes"])).length === 8, "the fourth machine has joined");
+  await startAgain();
+  await type("disks", [node4]);
+  await node1.start([`${network.mount}/data`]).ready;
+  await node1.ok(["put", "-", "/a"], { stdin: "hello" });
+  await node1.stop();
+  await type("three", three);
+  expect(await node3.ok(["cat", "/a"])).toBe("hello");
+  expect([...blocks.keys()]).toEqual(["start"]);
 });
 
 test.if(LONG)("the commands of docs/guides/users.md work", async () => {

@@ -72,6 +72,7 @@ const LINES = [
   "drain dn-2",
   "remove dn-2",
   "sim --ops 5",
+  "secret",
   "completion bash",
   "help ls",
 ];

@@ -3,7 +3,14 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { habitualFlag } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
-import { bucketDirectories, certificateIn, minioSettingsOf, onlyDirectory, parseListenAddress } from "../serve/minio-settings.ts";
+import {
+  bucketDirectories,
+  certificateIn,
+  isDirectoryList,
+  minioSettingsOf,
+  parseListenAddress,
+} from "../serve/minio-settings.ts";
+import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
 import { UpCommand } from "./up.ts";
 
 export class MinioServerCommand extends UpCommand {
@@ -13,6 +20,11 @@ export class MinioServerCommand extends UpCommand {
       Replaces \`minio server DIR\`. This is \`qdfs up --host\` with MinIO's arguments and defaults: one DataNode, S3 on port
       9000 and the web console on port 9001 of all addresses, and CORS for every origin.
 
+      With a list of directories or URLs, it runs one machine of a secure cluster: a DataNode for each of its directories, a
+      gateway, the web console and, on the first three machines, a SuperNode. Run the same command with the same secret on every
+      machine. A new cluster answers 503 until all machines have joined. To add disks or machines, extend the list and restart.
+      On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
+
       The access key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
       come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
 
@@ -21,10 +33,22 @@ export class MinioServerCommand extends UpCommand {
     examples: [
       ["As in a compose file", "$0 server /data --console-address :9001"],
       ["For this machine only", "$0 server ./data --address 127.0.0.1:9000"],
+      ["Three machines with two disks each", "$0 server http://node{1...3}/data{1...2} --cluster-secret-file cluster-secret"],
+      ["Six disks of one machine, with an erasure code", "$0 server /disk{1...6} --storage 4+2"],
     ],
   });
 
   readonly directories = Option.Rest({ name: "DIR" });
+  readonly volumes = Option.Array("--volumes", {
+    description: "LIST the directories or URLs, if they are not given as arguments; may be repeated (default: MINIO_VOLUMES)",
+  });
+  readonly clusterSecretFile = Option.String("--cluster-secret-file", {
+    description:
+      "FILE with a list of URLs, the secret from `qdfs secret`; needed until this machine has joined (default: QDFS_CLUSTER_SECRET)",
+  });
+  readonly machine = Option.String("--machine", {
+    description: "NAME which host of the list this machine is (default: found by its host name or addresses)",
+  });
   readonly address = Option.String("--address", { description: "[HOST]:PORT address of the S3 API (default: :9000)" });
   readonly consoleAddress = Option.String("--console-address", {
     description: "[HOST]:PORT address of the web console (default: the host of S3, and the next port)",
@@ -45,17 +69,14 @@ export class MinioServerCommand extends UpCommand {
     const minio = minioSettingsOf(process.env);
     const s3 = parseListenAddress(this.address ?? minio.address, "--address");
     const page = parseListenAddress(this.consoleAddress ?? minio.consoleAddress, "--console-address");
-    const data = onlyDirectory(this.directories) ?? this.data ?? onlyDirectory(minio.data?.split(/\s+/) ?? []);
-    if (data === undefined && !this.temp) throw new QdfsError("BAD_USAGE", "a directory is required, as in: qdfs server /data");
-    const { empty = [], filled = [] } = data === undefined ? {} : bucketDirectories(data);
+    const volumes = this.volumesOf(minio.data);
     const certsDir = this.certsDir ?? (this.configDir === undefined ? undefined : join(this.configDir, "certs"));
-    const flags = {
+    const wildcard = await everyAddress();
+    const front = {
       ...this,
       ...(this.tlsCert === undefined && this.tlsKey === undefined && certificateIn(certsDir)),
-      data,
-      nodesDefault: 1,
-      host: s3.host ?? this.host ?? (await everyAddress()),
-      s3Port: s3.port ?? this.s3Port ?? "9000",
+      host: s3.host ?? this.host ?? wildcard,
+      s3Port: s3.port ?? this.s3Port,
       consoleHost: page.host,
       consolePort: page.port ?? this.consolePort,
       noConsole: this.noConsole || minio.noConsole,
@@ -63,10 +84,28 @@ export class MinioServerCommand extends UpCommand {
       domain: this.domain ?? minio.domain,
       publicMetrics: this.publicMetrics || minio.publicMetrics,
       corsOrigin: this.corsOrigin ?? [minio.corsOrigin],
-      bucket: [...empty, ...minio.buckets, ...this.bucket],
+      bucket: [...minio.buckets, ...this.bucket],
     };
+    if (isDirectoryList(volumes)) {
+      const { runMachine } = await import("../machines/run-machine.ts");
+      const onEndpoint = (endpoint: string): void => this.noteHealth(output, endpoint, CLUSTER_HEALTH_ROUTE);
+      return await runMachine(output, { flags: this, volumes, front, wildcard, notices: minio.notices, onEndpoint });
+    }
+    const [data] = volumes;
+    if (data === undefined && !this.temp) throw new QdfsError("BAD_USAGE", "a directory is required, as in: qdfs server /data");
+    if (this.machine !== undefined)
+      throw new QdfsError("BAD_USAGE", "--machine needs a list of URLs, as in http://node{1...3}/data");
+    const { empty = [], filled = [] } = data === undefined ? {} : bucketDirectories(data);
+    const flags = { ...front, data, nodesDefault: 1, s3Port: front.s3Port ?? "9000", bucket: [...empty, ...front.bucket] };
     const unserved = filled.map((name) => `the files in ${data}/${name} are not served. \`qdfs sync\` copies them into a bucket`);
     return await this.up(output, flags, [...minio.notices, ...unserved]);
+  }
+
+  /** The directories or URLs from the first source that has any. One setting may hold several, separated by spaces. */
+  private volumesOf(ofMinio: string | undefined): readonly string[] {
+    if (this.directories.length > 0) return this.directories;
+    if (this.volumes !== undefined) return this.volumes.flatMap((text) => text.split(/\s+(?=\/|https?:\/\/)/));
+    return this.data === undefined ? (ofMinio?.trim().split(/\s+/) ?? []) : [this.data];
   }
 }
 

@@ -318,8 +318,14 @@ export const VERBS: readonly Verb[] = [
     name: "server",
     category: "Servers",
     summary: "run a cluster with the arguments and variables of `minio server`",
-    args: "[DIR]",
+    args: "[DIR|URL …]",
     load: async () => (await import("../commands/server.ts")).MinioServerCommand,
+  },
+  {
+    name: "secret",
+    category: "Servers",
+    summary: "create the secret that the machines of `qdfs server` share",
+    load: async () => (await import("../commands/secret.ts")).SecretCommand,
   },
   {
     name: "s3",

@@ -7,7 +7,7 @@ import { unquoted } from "../../base/text.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
 import { isMissing, localFailure } from "../../local/local-failure.ts";
 import type { Environment } from "../../local/small-file.ts";
-import { asDataDirFailure, isServerDirectory } from "../../supervisor/up-directory.ts";
+import { asDataDirFailure, clusterRootOf, isServerDirectory, MACHINE_FILE } from "../../supervisor/up-directory.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
@@ -22,7 +22,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
   [/^MINIO_NOTIFY_/, "qdfs notifies only webhooks, which QDFS_WEBHOOK names (see docs/guides/notifications.md)"],
   [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/buckets.md)"],
   [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/operations/audit.md)"],
-  [/^MINIO_(DISTRIBUTED|ETCD)_/, "this command runs one machine. docs/start/one-machine.md says how it becomes three"],
+  [/^MINIO_(DISTRIBUTED|ETCD)_/, "give the URLs of all directories in MINIO_VOLUMES instead (see docs/start/cluster.md)"],
   [/^MINIO_(CONFIG_ENV_FILE|CONFIG)$/, "qdfs does not read MinIO's files. Set the variables themselves, or use QDFS_CONFIG"],
 ];
 
@@ -113,12 +113,10 @@ export function parseListenAddress(text: string | undefined, flag: string): { ho
   throw new QdfsError("BAD_USAGE", `${flag} takes :PORT or HOST:PORT, as in :9000, not ${JSON.stringify(text)}`);
 }
 
-/** Returns the single data directory. @throws QdfsError BAD_USAGE if the arguments name several disks or machines */
-export function onlyDirectory(directories: readonly string[]): string | undefined {
-  const [first, ...more] = directories;
-  if (more.length === 0 && !/\{\w+\.{2,3}\w+\}|^https?:\/\//.test(first ?? "")) return first;
-  const hint = "`qdfs datanode` takes several disks, and docs/start/one-machine.md says how one machine becomes three";
-  throw new QdfsError("BAD_USAGE", `qdfs server takes one directory, not ${directories.join(" ")}`, { hint });
+/** Whether the arguments name several directories or machines, or one directory of a cluster that has several. */
+export function isDirectoryList([first, ...more]: readonly string[]): boolean {
+  if (first === undefined) return false;
+  return more.length > 0 || /\{\w+\.{2,3}\w+\}|^https?:\/\//i.test(first) || existsSync(join(clusterRootOf(first), MACHINE_FILE));
 }
 
 /** MinIO speaks HTTPS if it finds these files. @throws QdfsError LOCAL_FILE: only one of them is there */

@@ -64,7 +64,7 @@ async function inheritOpenPolicies(client: Client, runtime: Runtime, { accessKey
 }
 
 /** Stores the access key of a secure cluster. It takes over the policies of the key that it replaces. */
-async function putAccount(client: Client, runtime: Runtime, gatewayToken: string, key: AccessKey, notice: Notice) {
+export async function putAccount(client: Client, runtime: Runtime, gatewayToken: string, key: AccessKey, notice: Notice) {
   const [{ S3Keys }, { formatLapsed, handOverPolicies, lapsedPolicies }, { isAuthor }, { connect }] = await Promise.all([
     import("../../buckets/s3-keys.ts"),
     import("../../buckets/policy/authors.ts"),
@@ -100,7 +100,7 @@ function noteInherited(buckets: readonly string[], notice: Notice): void {
   if (buckets.length > 0) notice(`the new access key takes over the bucket policies of ${andList(buckets)}; they stay in force`);
 }
 
-async function makeBuckets(client: Client, runtime: Runtime, wanted: readonly WantedBucket[]): Promise<void> {
+export async function makeBuckets(client: Client, runtime: Runtime, wanted: readonly WantedBucket[]): Promise<void> {
   const { Buckets } = await import("../../buckets/buckets.ts");
   const buckets = new Buckets(client, runtime);
   for (const { name, publicRead } of wanted) {

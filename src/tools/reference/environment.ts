@@ -8,6 +8,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   "Commands and servers": {
     QDFS_SUPERNODE: "the cluster: addresses or a token, as for `--supernode`. The library reads it, too",
     QDFS_SUPERNODE_FILE: "a file that holds the same",
+    QDFS_SERVER_DIR: "a directory of this machine's `qdfs server`, whose token commands then use (default: ask port 7100)",
+    QDFS_CLUSTER_SECRET: "the [secret](../start/cluster.md#the-secret-and-the-root-key) of `qdfs server` on several machines",
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
     "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../internals/formats.md#files-of-a-client)",
     XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",
@@ -27,7 +29,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
       "the key that S3 clients use. `qdfs up` reads them, too",
     "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that have the same",
     "MINIO_KMS_SECRET_KEY_FILE MINIO_CONFIG_ENV_FILE": "refused, unless they have the value of MinIO's image and name no file",
-    "MINIO_VOLUMES MINIO_DATA_DIR": "the data directory",
+    "MINIO_VOLUMES MINIO_DATA_DIR": "the data directory, or a [list](../start/cluster.md#the-list) of directories or URLs",
     "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
     "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the web console",
     MINIO_BROWSER: "`off` turns the web console off",

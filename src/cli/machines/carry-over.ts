@@ -1,0 +1,50 @@
+/** Carries the S3 keys and users of an open cluster over into the secure one. It can be repeated after an interruption. */
+import { codeOf } from "../../base/errors.ts";
+import { type OpenKey, readOpenKeys } from "../../buckets/open-keys.ts";
+import { S3Keys } from "../../buckets/s3-keys.ts";
+import { ensureUsersAccount, readSnapshot } from "../../buckets/users/account.ts";
+import { UserAdministration } from "../../buckets/users/administration.ts";
+import type { Client } from "../../client/client.ts";
+import { ROOT_ACCOUNT, USERS_ACCOUNT, validateAccountName } from "../../cluster/accounts.ts";
+import type { Runtime } from "../../ports.ts";
+
+/** The rights that every key has in an open cluster. Bucket policies stay in force as long as their authors have them. */
+const OPEN_RIGHTS = { role: "writer", prefixes: ["/"], untilMs: 0, policies: true, signatureV2: true } as const;
+
+/**
+ * The cluster must be mixed, because only a client without a token can read the open keys. It has only ever listened on loopback,
+ * so its users are adopted without confirmation, as by `qdfs up --secure`.
+ */
+export async function carryOver(admin: Client, anonymous: Client, runtime: Runtime, say: (text: string) => void): Promise<void> {
+  const openKeys = (await readOpenKeys(anonymous)) ?? [];
+  for (const key of openKeys) {
+    const accounts = await admin.accounts();
+    if (accounts.some(({ s3 }) => s3?.accessKey === key.accessKey)) continue;
+    const taken = new Set([ROOT_ACCOUNT, USERS_ACCOUNT, ...accounts.map(({ name }) => name)]);
+    // The last key is the one with which the gateway was started.
+    const name = key === openKeys.at(-1) ? ROOT_ACCOUNT : freeName(key, taken);
+    await new S3Keys(admin, runtime).put({ ...OPEN_RIGHTS, name }, key);
+  }
+  await ensureUsersAccount(admin, runtime);
+  const { unadopted } = await readSnapshot(admin, runtime);
+  if (unadopted?.origin !== "open") return;
+  const { leftOut } = await new UserAdministration(admin, runtime).adopt(unadopted.fingerprint);
+  for (const reason of leftOut) say(`left out ${reason}`);
+}
+
+function freeName({ name, accessKey }: OpenKey, taken: ReadonlySet<string>): string {
+  const wanted = isAccountName(name ?? accessKey) ? (name ?? accessKey) : "key";
+  let free = wanted;
+  for (let number = 2; taken.has(free); number += 1) free = `${wanted.slice(0, 58)}-${number}`;
+  return free;
+}
+
+function isAccountName(name: string): boolean {
+  try {
+    validateAccountName(name);
+    return true;
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
+}

@@ -1,0 +1,105 @@
+/** Turns the flags of `qdfs server` with a list into the settings of this machine. */
+import { lookup } from "node:dns/promises";
+import { existsSync } from "node:fs";
+import { isIP } from "node:net";
+import { hostname } from "node:os";
+import { parseClusterSecret } from "../../access/cluster-secret.ts";
+import { QdfsError } from "../../base/errors.ts";
+import { unquoted } from "../../base/text.ts";
+import { isLoopback, parseCount } from "../../base/units.ts";
+import { whyCodeDoesNotFit } from "../../cluster/domains.ts";
+import { parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
+import { riskOf } from "../../cluster/storage-plan.ts";
+import { readSecretFile } from "../../local/small-file.ts";
+import { realRuntime } from "../../runtime/runtime.ts";
+import { newCluster } from "../../supernode/membership/first-map.ts";
+import {
+  copiesFor,
+  countDisks,
+  findOwnMachine,
+  type ListedMachine,
+  type MachineList,
+} from "../../supervisor/machines/machine-list.ts";
+import { ownHosts } from "../../transport/own-hosts.ts";
+import { NodeState, type SetStorageRequest } from "../../wire/messages.ts";
+import type { UpCommand } from "../commands/up.ts";
+import { storageFor } from "../flags/storage-flags.ts";
+
+const SECRET_VARIABLE = "QDFS_CLUSTER_SECRET";
+/** The highest --port. It leaves room for the other servers, which listen on higher ports. */
+const PORT_MAX = 65_000;
+
+export function findThisMachine(list: MachineList, chosen: string | undefined): Promise<ListedMachine> {
+  const isOwnAddress = async (name: string): Promise<boolean> => {
+    const found = await lookup(name, { all: true }).catch(() => []);
+    return found.some(({ address }) => isOwn(address));
+  };
+  return findOwnMachine(list, { chosen, hostName: hostname(), isOwnAddress });
+}
+
+/** The servers listen only on the address in the list. A name may resolve differently here and elsewhere, so it means all. */
+export function listenHostOf({ name }: ListedMachine, wildcard: string): string {
+  return isIP(name) !== 0 && isOwn(name) ? name : wildcard;
+}
+
+function isOwn(address: string): boolean {
+  return isLoopback(address) || ownHosts.all().includes(address);
+}
+
+/**
+ * Returns a function that reads the secret. A member does not need it, so a missing file counts as no secret.
+ * @throws QdfsError BAD_USAGE, LOCAL_FILE; so does the function
+ */
+export function secretReader(file: string | undefined): () => string | undefined {
+  const value = process.env[SECRET_VARIABLE] || undefined;
+  if (value !== undefined && file !== undefined)
+    throw new QdfsError("BAD_USAGE", `${SECRET_VARIABLE} cannot be combined with --cluster-secret-file`);
+  let known: string | undefined; // a pipe can be read only once
+  return () => {
+    const text = known ?? value ?? (file !== undefined && existsSync(file) ? readSecretFile(file) : undefined);
+    if (text === undefined) return undefined;
+    parseClusterSecret(text);
+    known = unquoted(text).trim();
+    return known;
+  };
+}
+
+export interface ClusterShape {
+  readonly port: number;
+  readonly quorum: string;
+  readonly storage: SetStorageRequest | undefined;
+}
+
+/** Checks the flags that describe the cluster against the list, before anything is created. @throws QdfsError BAD_USAGE */
+export function clusterShapeOf(flags: UpCommand, list: MachineList): ClusterShape {
+  const refused = {
+    "--temp": flags.temp,
+    "--nodes": flags.nodes !== undefined,
+    "--supernodes": flags.supernodes !== undefined,
+    "--no-restart-nodes": flags.restartNodes === false,
+  };
+  const [flag] = Object.entries(refused).find(([, isGiven]) => isGiven) ?? [];
+  if (flag !== undefined) throw usage(`${flag} cannot be combined with a list of directories, which decides what servers run`);
+  const disks = countDisks(list);
+  const quorum = flags.quorum ?? `majority,n=${copiesFor(list)}`;
+  const policy = parseQuorumSpec(quorum);
+  if (policy.n > disks) throw usage(`--quorum ${quorum} needs ${policy.n} disks, but the list has ${disks}`);
+  const storage = storageFor(flags, Number.POSITIVE_INFINITY);
+  if (storage !== undefined && storage.k > 0) requireFit(storage, policy, list);
+  return { port: parseCount(flags.port, "--port", 1, PORT_MAX), quorum, storage };
+}
+
+function requireFit({ k, m, acceptRisk }: SetStorageRequest, policy: QuorumSpec, list: MachineList): void {
+  const hostIds = list.flatMap(({ name, directories }) => directories.map(() => name));
+  const unset = { grpc: "", http: "", zone: "", diskId: "", weight: 1, state: NodeState.UP };
+  const nodes = hostIds.map((hostId, index) => ({ ...unset, number: index + 1, hostId }));
+  const planned = { ...newCluster(policy, realRuntime().random), nodes };
+  const why = whyCodeDoesNotFit(planned, { k, m });
+  if (why !== undefined) throw usage(`--storage ${k}+${m} does not fit the list: ${why}`);
+  const risk = acceptRisk ? "" : riskOf({ ...planned, storage: { k, m, dropCopiesAfterMs: 0, holders: [] } });
+  if (risk !== "") throw usage(`--storage ${risk}. Add --accept-risk to use it anyway`);
+}
+
+function usage(why: string): QdfsError {
+  return new QdfsError("BAD_USAGE", why);
+}

@@ -1,0 +1,178 @@
+/**
+ * The S3 gateway and the web console of one machine. The root key is an account of the cluster. The first machine stores the one
+ * from its variables, and all machines read it from the cluster.
+ */
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
+import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
+import { type AccessKey, drawKey, isSameKey } from "../../buckets/open-keys.ts";
+import { type Client, connect } from "../../client/connect.ts";
+import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
+import { type ServedConsole, serveSharedPage } from "../../console/serve.ts";
+import type { Runtime } from "../../ports.ts";
+import type { S3Server } from "../../s3/serve.ts";
+import { ensureGatewayAccount, parseToken } from "../../supervisor/machines/machine-accounts.ts";
+import { isLocalList, type ListedMachine, type MachineList } from "../../supervisor/machines/machine-list.ts";
+import { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
+import type { Output } from "../output/output.ts";
+import { groupOptionsOf } from "../serve/gateway-command.ts";
+import { serveGateways } from "../serve/gateway-group.ts";
+import { REGION_DEFAULT } from "../serve/s3-access.ts";
+import type { S3Access } from "../serve/serving.ts";
+import type { WantedFront } from "../serve/up-front.ts";
+import { makeBuckets, putAccount } from "../serve/up-s3.ts";
+import { prepareUsers } from "../serve/up-users.ts";
+import { serveWaitingS3 } from "./waiting-s3.ts";
+
+const RETRY_MS = 500;
+/** How often the web console checks whether the first machine has changed the root key. */
+const ROOT_KEY_MS = 5_000;
+
+export interface MachineFrontOptions {
+  readonly wanted: WantedFront;
+  readonly list: MachineList;
+  readonly own: ListedMachine;
+  readonly runtime: Runtime;
+  readonly output: Output;
+}
+
+export interface OpenFront {
+  /** The key is empty if the cluster has no root key. */
+  readonly s3: S3Access;
+  readonly page: string | undefined;
+}
+
+export class MachineFront {
+  readonly #options: MachineFrontOptions;
+  readonly #host: string;
+  #stopWaiting: (() => Promise<void>) | undefined;
+  #gateway: S3Server | undefined;
+  /** A client with the gateway's token, which may read the root key. */
+  #keyReader: Client | undefined;
+  #rootKey: AccessKey | undefined;
+  #page: ServedConsole | undefined;
+  #isStopped = false;
+
+  /** From now on, the S3 port answers 503. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE */
+  constructor(options: MachineFrontOptions) {
+    this.#options = options;
+    this.#host = options.wanted.s3.host ?? "127.0.0.1";
+    this.#wait();
+  }
+
+  /** Starts the gateway and the web console as soon as the cluster has a quorum. `token` returns the machine's current token. */
+  async open(token: () => string): Promise<OpenFront> {
+    const log = new WaitingLog((text) => this.#options.output.notice(text));
+    // The machine replaces a revoked token by itself, so a refusal is temporary, too.
+    const on = (error: unknown): boolean =>
+      !this.#isStopped && error instanceof QdfsError && (error.retry !== "never" || error.code === "ACCESS_DENIED");
+    const between = (tries: number, failure: unknown): Promise<void> => {
+      if (tries > 2) log.note("s3", `S3 is not available yet: ${messageOf(failure)}`);
+      return Bun.sleep(RETRY_MS);
+    };
+    const gateway = await retry({ limit: NEVER_GIVE_UP, on, between }, () => this.#startGateway(token()));
+    this.#startConsole(gateway, token());
+    void this.#followRootKey(gateway, token);
+    return { s3: { ...gateway, ...this.#rootKey }, page: this.#page?.link };
+  }
+
+  async drain(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all([this.#stopWaiting?.(), this.#gateway?.drain(), this.#page?.drain(), this.#keyReader?.close()]);
+  }
+
+  #wait(): void {
+    const { s3, s3Port } = this.#options.wanted;
+    if (s3Port.number !== 0 && !this.#isStopped) this.#stopWaiting = serveWaitingS3(this.#host, s3Port.number, s3.tls);
+  }
+
+  async #startGateway(token: string): Promise<S3Server> {
+    const { wanted, list, runtime, output } = this.#options;
+    const gatewayToken = await this.#prepare(token);
+    const { buckets: _, key: __, group: ___, notice: ____, ...settings } = wanted.s3;
+    const consoleAt = wanted.page && { host: wanted.page.host, port: wanted.page.port.number };
+    const listening = { host: this.#host, port: wanted.s3Port.number, consoleAt };
+    const options = { region: REGION_DEFAULT, ...settings, ...listening, addresses: [gatewayToken], runtime };
+    await this.#stopWaiting?.();
+    try {
+      const group = groupOptionsOf(wanted.gateways, wanted.log, output);
+      this.#gateway = await serveGateways({ ...options, isWholeCluster: isLocalList(list) }, group);
+      return this.#gateway;
+    } catch (error) {
+      this.#wait();
+      throw error;
+    }
+  }
+
+  /** Returns the gateway's token. The root key is stored last, because the other machines of a new cluster wait for it. */
+  async #prepare(token: string): Promise<string> {
+    const { wanted, list, own, runtime, output } = this.#options;
+    const { key: given, buckets = [] } = wanted.s3;
+    const notice = (text: string): void => output.notice(text);
+    const admin = await connect({ addresses: [token], runtime, cacheDir: null });
+    try {
+      const gatewayToken = await ensureGatewayAccount(admin, parseToken(token), own.name);
+      await this.#keyReader?.close();
+      this.#keyReader = await connect({ addresses: [gatewayToken], runtime, cacheDir: null });
+      await makeBuckets(admin, runtime, buckets);
+      let root = await this.#readRootKey();
+      if (own === list[0]) {
+        await prepareUsers(admin, runtime, notice);
+        const key = given ?? root ?? drawKey(runtime.random);
+        // A first key needs no notice about the keys of an open cluster, because those have been carried over.
+        if (root === undefined) await putAccount(admin, runtime, gatewayToken, key, () => {});
+        else if (!isSameKey(root, key)) await putAccount(admin, runtime, gatewayToken, key, notice);
+        root = { accessKey: key.accessKey, secretKey: key.secretKey };
+      } else if (given !== undefined && (root === undefined || !isSameKey(root, given))) {
+        const why = `the root key in the variables of this machine is ignored: the cluster uses that of ${list[0].name}`;
+        output.warning(why, { rootKeyIgnored: given.accessKey });
+      }
+      this.#rootKey = root;
+      return gatewayToken;
+    } finally {
+      await admin.close();
+    }
+  }
+
+  async #readRootKey(): Promise<AccessKey | undefined> {
+    const found = (await this.#keyReader?.signingKeys())?.find(({ owner }) => owner === ROOT_ACCOUNT);
+    return found?.secretKey ? { accessKey: found.accessKey, secretKey: found.secretKey } : undefined;
+  }
+
+  /** @throws QdfsError ADDRESS_IN_USE if the user has asked for that port */
+  #startConsole(gateway: S3Server, token: string): void {
+    const { wanted, runtime, output } = this.#options;
+    const { page, s3 } = wanted;
+    if (page === undefined || this.#rootKey === undefined || this.#isStopped) return;
+    const own = { endpoint: gateway.endpoint, region: gateway.region, ...this.#rootKey };
+    try {
+      this.#page = serveSharedPage({
+        runtime,
+        addresses: [token],
+        host: page.host,
+        port: page.port.number,
+        gateway: own,
+        tls: s3.tls,
+      });
+    } catch (error) {
+      if (codeOf(error) !== "ADDRESS_IN_USE" || page.port.isRequired) throw error;
+      output.notice(`there is no web console, because port ${page.port.number} is in use: choose another with --console-address`);
+    }
+  }
+
+  /** People sign in with the root key, so a new key restarts the web console, which ends the sessions of the old one. */
+  async #followRootKey(gateway: S3Server, token: () => string): Promise<void> {
+    if (this.#options.wanted.page === undefined) return;
+    for (await Bun.sleep(ROOT_KEY_MS); !this.#isStopped; await Bun.sleep(ROOT_KEY_MS)) {
+      const key = await this.#readRootKey().catch(ignoreFailure);
+      if (key === undefined || (this.#rootKey !== undefined && isSameKey(key, this.#rootKey))) continue;
+      this.#rootKey = key;
+      await this.#page?.drain();
+      this.#page = undefined;
+      try {
+        this.#startConsole(gateway, token());
+      } catch (error) {
+        this.#options.output.notice(`the web console could not be restarted with the new root key: ${messageOf(error)}`);
+      }
+    }
+  }
+}

@@ -1,0 +1,142 @@
+/** Runs `qdfs server` with a list of directories: this machine's servers, its S3 gateway and its web console. */
+import { resolve } from "node:path";
+import { Exit, QdfsError } from "../../base/errors.ts";
+import { formatAddress, formatMany } from "../../base/units.ts";
+import type { Client } from "../../client/client.ts";
+import { Machine } from "../../supervisor/machines/machine.ts";
+import { parseToken } from "../../supervisor/machines/machine-accounts.ts";
+import { countDisks, type ListedMachine, type MachineList, parseMachineList } from "../../supervisor/machines/machine-list.ts";
+import type { SetStorageRequest } from "../../wire/messages.ts";
+import { DataNodeCommand } from "../commands/datanode.ts";
+import { SuperNodeCommand } from "../commands/supernode.ts";
+import type { UpCommand } from "../commands/up.ts";
+import { flagsFor } from "../entry/arguments.ts";
+import { stopSignal } from "../entry/signals.ts";
+import { auditOf } from "../flags/audit-flags.ts";
+import { keyFilesOf } from "../flags/encryption-flags.ts";
+import { parseRebalanceRate } from "../flags/rebalance-rate-flag.ts";
+import { retentionOf } from "../flags/retention-flags.ts";
+import { parseScrubPeriod } from "../flags/scrub-period-flag.ts";
+import type { Output } from "../output/output.ts";
+import { accessOf, formatAccess } from "../serve/s3-access.ts";
+import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
+import { serverRuntime } from "../serve/server-runtime.ts";
+import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
+import { type FrontFlags, frontOf } from "../serve/up-front.ts";
+import { setStorage } from "../storage.ts";
+import { carryOver } from "./carry-over.ts";
+import { clusterShapeOf, findThisMachine, listenHostOf, secretReader } from "./machine-flags.ts";
+import { MachineFront, type OpenFront } from "./machine-front.ts";
+
+export interface MachineCommand {
+  readonly flags: UpCommand & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>>;
+  /** The list, as it was typed. */
+  readonly volumes: readonly string[];
+  /** Without `s3Port`, the port comes from this machine's URLs. */
+  readonly front: FrontFlags;
+  /** The address that stands for all interfaces. */
+  readonly wildcard: string;
+  /** These are shown once the flags have proved valid. */
+  readonly notices: readonly string[];
+  /** Called with the URL of the S3 port. */
+  readonly onEndpoint: (endpoint: string) => void;
+}
+
+export async function runMachine(output: Output, command: MachineCommand): Promise<Exit> {
+  const { flags } = command;
+  const list = parseMachineList(command.volumes);
+  const { port, quorum, storage } = clusterShapeOf(flags, list);
+  const own = await findThisMachine(list, flags.machine);
+  const wanted = frontOf({ ...command.front, s3Port: command.front.s3Port ?? own.s3Port ?? "9000" }, port);
+  if (wanted === undefined) throw new QdfsError("BAD_USAGE", "--no-s3 cannot be combined with a list of directories");
+  if (own.isHttps && wanted.s3.tls === undefined)
+    throw new QdfsError("BAD_USAGE", "the list has https URLs, but there is no certificate: give --certs-dir, or write http");
+  checkChildFlags(flags);
+  if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
+  const runtime = await serverRuntime(flags, "s3");
+  const say = (text: string, server?: string): void => output.notice(text, server);
+  // The servers get all flags that they know, except for those that the machine chooses.
+  const chosen = { host: undefined, data: undefined, port: undefined, restored: undefined, quorum: undefined, secure: undefined };
+  const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen };
+  const machine = new Machine({
+    list,
+    own,
+    listenHost: listenHostOf(own, command.wildcard),
+    port,
+    secret: secretReader(flags.clusterSecretFile),
+    keyFiles: keyFilesOf(flags),
+    quorum,
+    restored: flags.restored,
+    nodeFlags: flagsFor(DataNodeCommand, passedOn),
+    superFlags: flagsFor(SuperNodeCommand, passedOn),
+    carryOver: (admin, anonymous) => carryOver(admin, anonymous, runtime, say),
+    onComplete: storage && ((admin) => applyStorage(admin, storage, say)),
+    runtime,
+    say,
+  });
+  const front = new MachineFront({ wanted, list, own, runtime, output });
+  command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
+  for (const notice of command.notices) say(notice);
+  const stopped = stopSignal(() => machine.kill());
+  const serve = async (): Promise<void> => {
+    await machine.opened;
+    const opened = await front.open(() => machine.record?.token ?? "");
+    command.onEndpoint(opened.s3.endpoint);
+    const isKeyGenerated = own === list[0] && wanted.s3.key === undefined;
+    if (isKeyGenerated && flags.secretsFile !== undefined) writeSecrets(flags.secretsFile, opened.s3);
+    printReady(output, { machine, list, own, ...opened }, isKeyGenerated && flags.secretsFile === undefined);
+    await output.flush();
+  };
+  try {
+    await Promise.race([Promise.all([machine.run(), serve()]), stopped]);
+  } finally {
+    await front.drain();
+    await machine.stop();
+  }
+  return Exit.DONE;
+}
+
+/** Fails now, and not in each child. @throws QdfsError BAD_USAGE */
+function checkChildFlags(flags: UpCommand): void {
+  if (flags.scrubPeriod !== undefined) parseScrubPeriod(flags.scrubPeriod);
+  parseRebalanceRate(flags.rebalanceRate);
+  retentionOf(flags);
+  auditOf(flags);
+}
+
+async function applyStorage(admin: Client, storage: SetStorageRequest, say: (text: string) => void): Promise<void> {
+  // The plan is printed only once the change has succeeded, because a failure is retried.
+  const plan: string[] = [];
+  await setStorage(admin, storage, (text) => plan.push(text));
+  for (const text of plan) say(text);
+}
+
+interface Running extends OpenFront {
+  readonly machine: Machine;
+  readonly list: MachineList;
+  readonly own: ListedMachine;
+}
+
+function printReady(output: Output, { machine, list, own, s3, page }: Running, isSecretShown: boolean): void {
+  const { clusterId = "", token = "" } = machine.record ?? {};
+  const processes = machine.serving;
+  const size = `${formatMany(countDisks(list), "disk")} on ${formatMany(list.length, "machine")}`;
+  const words = [
+    `${list.length === 1 ? "This machine" : own.name} serves cluster ${clusterId}, which has ${size}. Press Ctrl-C to stop it.`,
+    ...processes.map(({ id, grpc, dataDir, pid }) => `  ${id.padEnd(10)} ${grpc.padEnd(22)} ${dataDir}  pid ${pid}`),
+    "On this machine, root and the owner of the data directories need no token: qdfs status",
+    ...(page === undefined ? [] : [`To see it in your browser: ${localUrl(page)} (sign in with the access key)`]),
+    ...formatAccess(s3, isSecretShown),
+  ];
+  const ready = {
+    event: "ready",
+    role: "cluster",
+    clusterId,
+    machine: own.name,
+    supernode: parseToken(token).addresses.join(","),
+    processes,
+    s3: { ...accessOf(s3), ...(!isSecretShown && { secretKey: undefined }) },
+    console: page,
+  };
+  output.row(ready, words.join("\n"));
+}

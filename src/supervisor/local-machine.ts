@@ -1,0 +1,73 @@
+/**
+ * Lets commands on a machine of `qdfs server` act as its administrator. The machine's token is in its data directories, so the
+ * file permissions decide who may do that: root and their owner. The server only tells local programs where the directories are.
+ */
+import { connect } from "node:net";
+import { QdfsError } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
+import { CONNECT_MS } from "../limits.ts";
+import { LOCAL_ROUTE, MACHINE_PORT_OFFSET } from "./machine-route.ts";
+import type { MachineRecord } from "./machines/machine-record.ts";
+
+const DEFAULT_PORT = 7000;
+const ANSWER_BYTES_MAX = 256 * 1024;
+
+/**
+ * The record of the `qdfs server` on this machine, or undefined if none runs on the default port. QDFS_SERVER_DIR names one of
+ * its directories instead, which also works while it is stopped.
+ * @throws QdfsError ACCESS_DENIED: this user may not read the record; BAD_USAGE: QDFS_SERVER_DIR has none
+ */
+export async function findLocalMachine(): Promise<MachineRecord | undefined> {
+  const named = process.env.QDFS_SERVER_DIR;
+  const paths = named ? [named] : await askForDirectories();
+  if (paths.length === 0 || (!named && (await hasOpenCluster()))) return undefined;
+  const [{ readMachineRecord }, { clusterRootOf }] = await Promise.all([
+    import("./machines/machine-record.ts"),
+    import("./up-directory.ts"),
+  ]);
+  let why = `${paths[0]} has no machine.json that this user can read`;
+  for (const path of paths) {
+    try {
+      const record = readMachineRecord(clusterRootOf(path), "recorded");
+      if (record !== undefined) return record;
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      why = error.message;
+    }
+  }
+  const hint = "run the command as root or as the owner of the data directories, or log in with a token: qdfs login TOKEN";
+  throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
+}
+
+/** This runs before every command that names no cluster, so it loads no HTTP client. */
+function askForDirectories(): Promise<readonly string[]> {
+  const { promise, resolve } = Promise.withResolvers<readonly string[]>();
+  const socket = connect({ host: "127.0.0.1", port: DEFAULT_PORT + MACHINE_PORT_OFFSET });
+  const late = setTimeout(() => resolve([]), CONNECT_MS);
+  let answer = "";
+  socket.setEncoding("utf8").on("error", () => resolve([]));
+  socket.on("close", () => resolve([]));
+  socket.on("data", (text: string) => {
+    answer += text;
+    const body = parseJson(answer.slice(answer.indexOf("\r\n\r\n")));
+    const listed = typeof body === "object" && body !== null && "directories" in body ? body.directories : undefined;
+    if (Array.isArray(listed)) resolve(listed.map(String));
+    else if (answer.length > ANSWER_BYTES_MAX) resolve([]);
+  });
+  socket.write(`GET ${LOCAL_ROUTE} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n`);
+  return promise.finally(() => {
+    clearTimeout(late);
+    socket.destroy();
+  });
+}
+
+/** Any user can listen on the machine port. That must not divert commands from an open cluster at the default address. */
+async function hasOpenCluster(): Promise<boolean> {
+  const { findHttpPort } = await import("../transport/server-hints.ts");
+  try {
+    const port = await findHttpPort(`127.0.0.1:${DEFAULT_PORT}`, AbortSignal.timeout(CONNECT_MS));
+    return port !== undefined && port.server === undefined;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,154 @@
+/** The list of directories that `qdfs server` takes, as in `http://node{1...3}/data{1...2}` or `/disk{1...6}`. Pure. */
+import { isAbsolute, resolve } from "node:path";
+import { assert, QdfsError } from "../../base/errors.ts";
+import { andList } from "../../base/text.ts";
+import { isLoopback } from "../../base/units.ts";
+import { isWildcard } from "../../cluster/hosts.ts";
+
+/** The name of the only machine in a list of plain directories. */
+export const LOCAL_MACHINE = "127.0.0.1";
+/** The number of copies, and of SuperNodes, in a cluster that is large enough. */
+export const REDUNDANCY = 3;
+const ENTRIES_MAX = 1_000;
+const RANGE = /\{(\d{1,9}|[a-z])\.\.\.(\d{1,9}|[a-z])\}/;
+const URL_ENTRY = /^(https?):\/\/(?:\[([\da-f:.]+)\]|([a-z\d_][\w.-]{0,252}))(?::(\d{1,5}))?(\/.+)$/i;
+
+export interface ListedMachine {
+  /** The host name or IP address at which the other machines reach this one. */
+  readonly name: string;
+  /** The port in the machine's URLs, which is that of S3. */
+  readonly s3Port: string | undefined;
+  readonly isHttps: boolean;
+  /** Absolute paths. */
+  readonly directories: readonly string[];
+}
+
+/** The first machine is the one that founds the cluster. */
+export type MachineList = readonly [ListedMachine, ...ListedMachine[]];
+
+/** @throws QdfsError BAD_USAGE */
+export function parseMachineList(words: readonly string[]): MachineList {
+  const texts = words.flatMap((word) => expanded(word));
+  if (texts.length > ENTRIES_MAX) throw tooLong();
+  if (new Set(texts.map((text) => text.includes("://"))).size > 1)
+    throw usage("the list mixes URLs and plain directories. Write each as http://HOST/DIR, or none");
+  const [first, ...others] = Map.groupBy(texts.map(parseEntry), ({ name }) => name)
+    .values()
+    .map(merged);
+  if (first === undefined) throw usage("the list of directories is empty");
+  const list: MachineList = [first, ...others];
+  if (new Set(list.map(({ name }) => isLoopback(name))).size > 1)
+    throw usage("the list has a loopback address, which the other machines cannot reach. Use the name of that machine");
+  return list;
+}
+
+export function countDisks(list: MachineList): number {
+  return list.reduce((sum, { directories }) => sum + directories.length, 0);
+}
+
+/** The number of copies that a cluster of these disks keeps by default. */
+export function copiesFor(list: MachineList): number {
+  return Math.min(REDUNDANCY, countDisks(list));
+}
+
+/** The machines that run a SuperNode. Two would be less available than one. */
+export function superNodeMachines(list: MachineList): readonly ListedMachine[] {
+  return list.slice(0, list.length < REDUNDANCY ? 1 : REDUNDANCY);
+}
+
+/** Whether the cluster is confined to this machine's loopback interface. */
+export function isLocalList(list: MachineList): boolean {
+  return list.length === 1 && list[0].name === LOCAL_MACHINE;
+}
+
+export interface OwnNames {
+  /** The value of --machine. */
+  readonly chosen: string | undefined;
+  readonly hostName: string;
+  /** Whether a name resolves to an address of this machine. */
+  readonly isOwnAddress: (name: string) => Promise<boolean>;
+}
+
+/** Finds this machine in the list: by --machine, else by its host name, else by its addresses. @throws QdfsError BAD_USAGE */
+export async function findOwnMachine(list: MachineList, { chosen, hostName, isOwnAddress }: OwnNames): Promise<ListedMachine> {
+  const names = (machines: readonly ListedMachine[]): string => andList(machines.map(({ name }) => name));
+  if (chosen !== undefined) {
+    const found = list.find(({ name }) => name === normalHost(chosen));
+    if (found !== undefined) return found;
+    throw usage(`--machine ${JSON.stringify(chosen)} is not in the list, which has ${names(list)}`);
+  }
+  const [named, alsoNamed] = list.filter(({ name }) => isSameHost(name, hostName.toLowerCase()));
+  if (named !== undefined && alsoNamed === undefined) return named;
+  const areOwn = await Promise.all(list.map(({ name }) => isOwnAddress(name)));
+  const own = list.filter((_, index) => areOwn[index]);
+  if (own[0] !== undefined && own.length === 1) return own[0];
+  if (own.length > 1) throw usage(`${names(own)} are all addresses of this machine. Choose one with --machine`);
+  const hint = "add its directories to the list, or say with --machine NAME which of the listed machines it is";
+  throw new QdfsError("BAD_USAGE", `this machine, ${hostName}, is not in the list, which has ${names(list)}`, { hint });
+}
+
+/** A short name matches the first label of a fully qualified one. */
+function isSameHost(a: string, b: string): boolean {
+  return a === b || (!/^[\d.]+$/.test(a) && (a.split(".")[0] === b || b.split(".")[0] === a));
+}
+
+function normalHost(host: string): string {
+  const name = host.toLowerCase().replace(/^\[|\]$/g, "");
+  return name === "localhost" ? LOCAL_MACHINE : name;
+}
+
+/** Expands ranges such as {1...4}, {01...12} and {a...d}. The first range changes most slowly. */
+function expanded(word: string): readonly string[] {
+  let texts = [word];
+  for (let range = RANGE.exec(word); range !== null; range = RANGE.exec(texts[0] ?? "")) {
+    const values = valuesOf(range[1] ?? "", range[2] ?? "");
+    if (texts.length * values.length > ENTRIES_MAX) throw tooLong();
+    texts = texts.flatMap((text) => values.map((value) => text.replace(RANGE, value)));
+  }
+  if (/\{\w*\.{2,}\w*\}/.test(texts[0] ?? ""))
+    throw usage(`${JSON.stringify(word)} has a malformed range. Write it with three dots, as in {1...4}`);
+  return texts;
+}
+
+function valuesOf(from: string, to: string): readonly string[] {
+  const isNumber = (text: string): boolean => /^\d/.test(text);
+  const rank = (text: string): number => (isNumber(text) ? Number(text) : text.charCodeAt(0));
+  const length = rank(to) - rank(from) + 1;
+  if (isNumber(from) !== isNumber(to) || length < 1) throw usage(`the range {${from}...${to}} is empty`);
+  if (length > ENTRIES_MAX) throw tooLong();
+  const format = (value: number): string =>
+    isNumber(from) ? String(value).padStart(from.length, "0") : String.fromCharCode(value);
+  return Array.from({ length }, (_, index) => format(rank(from) + index));
+}
+
+function parseEntry(text: string): ListedMachine {
+  if (text !== "" && !text.includes("://"))
+    return { name: LOCAL_MACHINE, s3Port: undefined, isHttps: false, directories: [resolve(text)] };
+  const [, scheme, bracketed, plain, s3Port, path = ""] = URL_ENTRY.exec(text) ?? [];
+  const name = normalHost(bracketed ?? plain ?? "");
+  const isPort = s3Port === undefined || (Number(s3Port) >= 1 && Number(s3Port) <= 65_535);
+  if (!isAbsolute(path) || resolve(path) === "/" || !isPort || isWildcard(name))
+    throw usage(`${JSON.stringify(text)} is not the URL of a directory, as in http://node1/data or http://node1:9000/data`);
+  return { name, s3Port, isHttps: scheme?.toLowerCase() === "https", directories: [resolve(path)] };
+}
+
+function merged(entries: readonly ListedMachine[]): ListedMachine {
+  const [first] = entries;
+  assert(first !== undefined, "a machine has an entry");
+  if (entries.some(({ s3Port, isHttps }) => s3Port !== first.s3Port || isHttps !== first.isHttps))
+    throw usage(`the URLs of ${first.name} differ in their port or scheme. A machine runs one server, on one port`);
+  const machine = { ...first, directories: entries.flatMap(({ directories }) => directories) };
+  for (const [index, path] of machine.directories.entries()) {
+    const other = machine.directories.find((one, at) => at !== index && `${path}/`.startsWith(`${one}/`));
+    if (other !== undefined) throw usage(other === path ? `${path} is in the list twice` : `${path} is inside ${other}`);
+  }
+  return machine;
+}
+
+function tooLong(): QdfsError {
+  return usage(`the list has more than ${ENTRIES_MAX} directories`);
+}
+
+function usage(why: string): QdfsError {
+  return new QdfsError("BAD_USAGE", why);
+}

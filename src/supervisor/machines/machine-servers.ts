@@ -1,0 +1,216 @@
+/**
+ * Keeps the servers of one machine running: a DataNode for each directory, and at most one SuperNode. Members start without
+ * asking anybody. An empty directory starts only when the cluster's map shows that it takes no member's place.
+ */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { ignoreFailure } from "../../base/errors.ts";
+import { nodeName } from "../../base/ids.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { isLoopback } from "../../base/units.ts";
+import type { Client } from "../../client/client.ts";
+import { hostOf } from "../../cluster/hosts.ts";
+import { parseQuorumSpec } from "../../cluster/quorum-spec.ts";
+import { standingOf } from "../../cluster/standing.ts";
+import { ZONE_CHARS_MAX } from "../../limits.ts";
+import { type ClusterMap, Standing } from "../../wire/messages.ts";
+import { type Ready, SECRET_ENV } from "../child-protocol.ts";
+import { clusterIdsOf, type Directory, isMember, type ServerDirectory } from "./directories.ts";
+import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
+import { vouchFor } from "./founding.ts";
+import { KeptServer } from "./kept-server.ts";
+import { addJoinAccount, parseToken } from "./machine-accounts.ts";
+import { copiesFor, countDisks, superNodeMachines } from "./machine-list.ts";
+import type { MachineOptions } from "./machine-options.ts";
+import type { MachineState } from "./machine-state.ts";
+import type { WaitingLog } from "./waiting-log.ts";
+
+export class MachineServers {
+  readonly #options: MachineOptions;
+  readonly #state: MachineState;
+  readonly #log: WaitingLog;
+  /** By the place of their directories. */
+  readonly #servers = new Map<string, KeptServer>();
+  /** Arguments for the next successful start of the SuperNode only. */
+  #onceArgs: readonly string[];
+  #isStopped = false;
+
+  constructor(options: MachineOptions, state: MachineState, log: WaitingLog) {
+    this.#options = options;
+    this.#state = state;
+    this.#log = log;
+    this.#onceArgs = options.restored ? ["--restored"] : [];
+  }
+
+  /** The ready lines of the servers that serve now. */
+  get serving(): readonly Ready[] {
+    return [...this.#servers.values()].flatMap(({ serving }) => serving ?? []);
+  }
+
+  /** Whether some server cannot start without `admitNewcomers`. */
+  get hasNewcomers(): boolean {
+    const { list, own } = this.#options;
+    const mayRunSuperNode = this.#state.record.superNodeIn !== undefined || superNodeMachines(list).includes(own);
+    const usable = this.#usable();
+    if (mayRunSuperNode && usable.every(({ superNode }) => !isMember(superNode))) return true;
+    return usable.some(({ dataNodes }) => dataNodes.some((directory) => this.#serverOf(directory).serving === undefined));
+  }
+
+  /** Inspects the directories whose servers do not run, and starts the members among them. */
+  startMembers(): void {
+    const mayChange = (one: ServerDirectory): boolean => !isMember(one) || !this.#serverOf(one).isRunning;
+    const hasSuperNode = ({ path, superNode }: Directory): boolean =>
+      isMember(superNode) || path === this.#state.record.superNodeIn;
+    this.#state.inspect((one) => one.dataNodes.some(mayChange) || (hasSuperNode(one) && mayChange(one.superNode)));
+    const usable = this.#usable();
+    const superNode = this.#superNodeAmong(usable);
+    if (superNode !== undefined && this.#isDue(superNode)) void this.#startSuperNode(superNode, ["--existing"]);
+    for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
+      if (isMember(directory) && this.#isDue(directory) && !this.#lacksKeys(directory)) void this.#startDataNode(directory);
+  }
+
+  /** Starts the servers that need the cluster's leader. `mayAddSuperNode` is asked last. @throws QdfsError as the client */
+  async admitNewcomers(client: Client, map: ClusterMap, mayAddSuperNode: () => Promise<boolean>): Promise<void> {
+    const dataNodes = this.#usable().flatMap((directory) => directory.dataNodes);
+    for (const directory of dataNodes) await this.#admitDataNode(client, map, directory);
+    const starting = dataNodes.filter((directory) => this.#serverOf(directory).serving === undefined);
+    const moved = map.nodes.filter(
+      ({ diskId, grpc }) => isLoopback(hostOf(grpc)) && starting.some(({ identity }) => identity?.diskId === diskId),
+    );
+    // Only a cluster that comes from one machine has addresses on loopback, and then its SuperNode is here.
+    if (!isLoopback(this.#options.own.name)) await vouchFor(client, moved);
+    await this.#admitSuperNode(map, mayAddSuperNode);
+  }
+
+  /** Restarts the SuperNode with further arguments. Resolves when the old process has ended. */
+  async restartSuperNode(onceArgs: readonly string[]): Promise<void> {
+    this.#onceArgs = onceArgs;
+    await Promise.all(this.#state.directories.map(({ superNode }) => this.#serverOf(superNode).end()));
+  }
+
+  /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    const dataNodes = this.#state.directories.flatMap((directory) => directory.dataNodes);
+    await Promise.all(dataNodes.map((directory) => this.#serverOf(directory).stop()));
+    await Promise.all([...this.#servers.values()].map((server) => server.stop()));
+  }
+
+  kill(): void {
+    this.#isStopped = true;
+    for (const server of this.#servers.values()) server.kill();
+  }
+
+  /** The directories that can be read, and that no other cluster owns. The others are reported. */
+  #usable(): readonly Directory[] {
+    const { clusterId } = this.#state.record;
+    return this.#state.directories.filter((directory) => {
+      const other = clusterIdsOf(directory).find((id) => id !== clusterId);
+      const problem = other === undefined ? directory.failure?.message : `it belongs to cluster ${other}, not to ${clusterId}`;
+      this.#log.note(directory.path, problem && `${directory.path} is not used: ${problem}`);
+      return problem === undefined;
+    });
+  }
+
+  /** If a disk comes back with a SuperNode that has been replaced, the record says which one is current. */
+  #superNodeAmong(directories: readonly Directory[]): ServerDirectory | undefined {
+    const holders = directories.filter(({ superNode }) => isMember(superNode));
+    return (holders.find(({ path }) => path === this.#state.record.superNodeIn) ?? holders[0])?.superNode;
+  }
+
+  async #admitDataNode(client: Client, map: ClusterMap, directory: ServerDirectory): Promise<void> {
+    const { own, port } = this.#options;
+    const { path, place, identity } = directory;
+    if (isMember(directory) || !this.#isDue(directory)) this.#log.note(place, undefined);
+    if (!this.#isDue(directory) || (isMember(directory) && !this.#lacksKeys(directory))) return;
+    const { slots, token } = this.#state.record;
+    const slot = slots[place] ?? 0;
+    if (isMember(directory)) {
+      const isRemoved = map.nodes.every((node) => node.diskId !== identity?.diskId || standingOf(node) === Standing.DEAD);
+      if (isRemoved) return;
+    } else {
+      const member = displacedBy(map, dataNodeAddress({ name: own.name, port }, slot), identity?.diskId);
+      this.#log.note(place, member && formatHeld(path, nodeName(member.number)));
+      if (member !== undefined) return;
+      if (existsSync(join(path, "keys.json")) && !this.#lacksKeys(directory)) return void this.#startDataNode(directory);
+    }
+    const account = await addJoinAccount(client, parseToken(token), own.name, slot);
+    // Whoever has such a token can add DataNodes, so it is revoked once it has been used. Otherwise it expires.
+    void this.#startDataNode(directory, account.token).then(async (ready) => {
+      if (ready !== undefined) await client.removeAccount(account.name).catch(ignoreFailure);
+    });
+  }
+
+  /** A new SuperNode starts once the DataNode on the same disk has joined, which shows that the right disk is mounted. */
+  async #admitSuperNode(map: ClusterMap, mayAdd: () => Promise<boolean>): Promise<void> {
+    const { list, own, port, secret } = this.#options;
+    const { directories, record } = this.#state;
+    const home = directories.find(({ path }) => path === record.superNodeIn) ?? directories[0];
+    if (home === undefined || this.#superNodeAmong(this.#usable()) !== undefined || !this.#isDue(home.superNode)) return;
+    if (!this.#usable().includes(home) || home.dataNodes.every((directory) => !this.#serverOf(directory).serving)) return;
+    if (!needsSuperNode(map, list, { name: own.name, port })) return;
+    const given = secret() ?? record.secret;
+    const lacking = "this machine should run a SuperNode, which needs the cluster secret to join: give --cluster-secret-file";
+    this.#log.note("secret", given === undefined ? lacking : undefined);
+    if (given === undefined || !(await mayAdd())) return;
+    this.#state.update({ superNodeIn: home.path });
+    void this.#startSuperNode(home.superNode, ["--join", map.supernodes.join(",")], { [SECRET_ENV]: given });
+  }
+
+  async #startDataNode(directory: ServerDirectory, joinToken?: string): Promise<Ready | undefined> {
+    if (this.#isStopped) return undefined;
+    const { own, port, nodeFlags } = this.#options;
+    const { slots, token } = this.#state.record;
+    // If the directory of a member is empty by the time the DataNode opens it, the disk has been unmounted.
+    const existing = isMember(directory) ? ["--existing"] : [];
+    return await this.#serverOf(directory).start(directory.identity?.diskId, {
+      role: "datanode",
+      port: dataNodePort(port, slots[directory.place] ?? 0),
+      args: [...this.#commonArgs(directory), "--host-id", hostIdFor(own.name), ...existing, ...nodeFlags],
+      supernode: joinToken ?? parseToken(token).addresses.join(","),
+    });
+  }
+
+  async #startSuperNode(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
+    if (this.#isStopped) return;
+    const { list, port, quorum, superFlags } = this.#options;
+    const onceArgs = isMember(directory) ? this.#onceArgs : [];
+    const growing = this.#state.record.copies < copiesFor(list) ? [`--grow-to=${parseQuorumSpec(quorum).n}`] : [];
+    const expect = ["--expect", String(countDisks(list))];
+    const args = [...this.#commonArgs(directory), ...wayIn, ...expect, ...growing, ...onceArgs, ...superFlags];
+    const ready = await this.#serverOf(directory).start(directory.identity?.diskId, { role: "supernode", port, args, env });
+    if (ready !== undefined && this.#onceArgs === onceArgs) this.#onceArgs = [];
+  }
+
+  #commonArgs({ path }: ServerDirectory): readonly string[] {
+    const { own, listenHost } = this.#options;
+    return ["--data", path, "--host", listenHost, ...(listenHost === own.name ? [] : ["--advertise", own.name])];
+  }
+
+  #isDue(directory: ServerDirectory): boolean {
+    return this.#serverOf(directory).isDue(directory.identity?.diskId);
+  }
+
+  /** Whether the DataNode has ended because its keys were revoked. */
+  #lacksKeys(directory: ServerDirectory): boolean {
+    return this.#serverOf(directory).failure?.code === "ACCESS_DENIED";
+  }
+
+  #serverOf({ place, path }: ServerDirectory): KeptServer {
+    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say);
+    this.#servers.set(place, server);
+    return server;
+  }
+}
+
+function formatHeld(path: string, member: string): string {
+  const way = `If its disk is not mounted, mount it. If the disk is new, run: ${shellCommand`qdfs replace ${member}`}`;
+  return `${path} is empty, but should hold ${member}. ${way}`;
+}
+
+/** The disks of one listed machine form one failure domain. A host name can be longer than a host ID. */
+function hostIdFor(name: string): string {
+  if (name.length <= ZONE_CHARS_MAX) return name;
+  return `${name.slice(0, ZONE_CHARS_MAX - 13)}-${createHash("sha256").update(name).digest("hex").slice(0, 12)}`;
+}

@@ -1,0 +1,119 @@
+/**
+ * Decides how a machine starts, from what its directories hold and what the other machines answer. Pure.
+ *
+ * A cluster is founded once: only by the first machine of the list, and only when every other machine has answered that it has
+ * the same list and empty directories. A machine that is a member waits for no answers.
+ */
+import { QdfsError } from "../../base/errors.ts";
+import { andList } from "../../base/text.ts";
+import type { MachineAnswer, MachineReport } from "./machine-port.ts";
+
+export interface OwnState {
+  readonly name: string;
+  /** The name of the first machine in the list. */
+  readonly first: string;
+  readonly list: string;
+  readonly listedCopies: number;
+  /** Empty if the directories belong to no cluster. */
+  readonly clusterId: string;
+  /**
+   * `empty`: there is no data. `standalone`: the directories hold a whole cluster that has run on loopback only. `member`: they
+   * have the machine's record. `unrecorded`: they hold servers of a larger cluster, but no record.
+   */
+  readonly holds: "empty" | "standalone" | "member" | "unrecorded";
+}
+
+export type Membership = NonNullable<MachineReport["member"]>;
+
+export type StartPlan =
+  | { readonly step: "found" }
+  | { readonly step: "resume"; readonly warnings: readonly string[] }
+  | { readonly step: "join"; readonly clusterId: string; readonly through: readonly [Membership, ...Membership[]] }
+  | { readonly step: "wait"; readonly why: string };
+
+/** The answers of the other machines, by their names in the list. */
+export type Answers = ReadonlyMap<string, MachineAnswer>;
+
+/** @throws QdfsError WRONG_CLUSTER, ACCESS_DENIED (the secret is wrong), BAD_USAGE */
+export function planStart(own: OwnState, answers: Answers): StartPlan {
+  const reports = reportsIn(answers);
+  const strangers = namesWith(answers, (answer) => answer === "other-secret");
+  const clusters = Map.groupBy(
+    [own, ...reports].filter(({ clusterId }) => clusterId !== ""),
+    ({ clusterId }) => clusterId,
+  );
+  const conflict = clusters.size > 1 ? formatClusters(clusters) : undefined;
+  if (own.holds === "member") {
+    // One machine with the wrong disks must not keep the majority from starting.
+    const isMajority = 2 * (clusters.get(own.clusterId)?.length ?? 0) > answers.size + 1;
+    if (conflict !== undefined && !isMajority) throw twoClusters(conflict);
+    return { step: "resume", warnings: [conflict ?? [], strangers.length > 0 ? formatStrangers(strangers) : []].flat() };
+  }
+  if (conflict !== undefined) throw twoClusters(conflict);
+  const isFirst = own.name === own.first;
+  if (own.holds === "standalone") {
+    if (!isFirst) throw notFirst(own);
+    if (strangers.length > 0) throw wrongSecret(strangers);
+    return { step: "found" };
+  }
+  const members = reports.flatMap(({ name, clusterId, member }) => (member ? [{ name, clusterId, ...member }] : []));
+  const [member, ...more] = members;
+  if (member !== undefined) {
+    // With fewer copies than disks, the cluster would move its only copies to the new disks instead of adding copies.
+    const outdated = members.find(({ name, listedCopies }) => name === own.first && listedCopies < own.listedCopies);
+    if (outdated !== undefined) return wait(`${outdated.name} still runs with a shorter list. Restart it with this one`);
+    return { step: "join", clusterId: member.clusterId, through: [member, ...more] };
+  }
+  // Before there is a cluster, the secret of the first machine counts.
+  if (strangers.includes(own.first) || (isFirst && strangers.length > 1 && strangers.length === answers.size))
+    throw wrongSecret(strangers);
+  if (strangers.length > 0) return wait(formatStrangers(strangers));
+  const silent = namesWith(answers, (answer) => answer === "silent");
+  if (silent.length > 0) return wait(`waiting for ${andList(silent)} to start`);
+  const confused = namesWith(answers, (answer, name) => typeof answer === "object" && answer.name !== name);
+  if (confused.length > 0) return wait(`another machine of the list answers at the address of ${andList(confused)}`);
+  if (own.holds === "unrecorded") return wait(`waiting for a machine that is a member of cluster ${own.clusterId}`);
+  const holder = reports.find(({ clusterId }) => clusterId !== "");
+  if (holder !== undefined) return wait(`waiting for ${holder.name} to start its cluster`);
+  const differing = reports.filter(({ list }) => list !== own.list).map(({ name }) => name);
+  if (differing.length > 0) return wait(`a new cluster needs the same list everywhere, but it differs on ${andList(differing)}`);
+  return isFirst ? { step: "found" } : wait(`waiting for ${own.first} to create the cluster`);
+}
+
+/** The reports that come from the machines that were asked. */
+export function reportsIn(answers: Answers): readonly MachineReport[] {
+  return [...answers].flatMap(([name, answer]) => (typeof answer === "object" && answer.name === name ? [answer] : []));
+}
+
+function namesWith(answers: Answers, holds: (answer: MachineAnswer, name: string) => boolean): readonly string[] {
+  return [...answers].flatMap(([name, answer]) => (holds(answer, name) ? [name] : []));
+}
+
+function wait(why: string): StartPlan {
+  return { step: "wait", why };
+}
+
+function formatClusters(clusters: ReadonlyMap<string, readonly { readonly name: string }[]>): string {
+  const parts = [...clusters].map(([id, machines]) => `cluster ${id} on ${andList(machines.map(({ name }) => name))}`);
+  return `the listed directories belong to different clusters: ${parts.join(", ")}`;
+}
+
+function formatStrangers(names: readonly string[]): string {
+  return `the cluster secret of this machine differs from that of ${andList(names)}`;
+}
+
+export function twoClusters(why: string): QdfsError {
+  const hint = "check the list, and which disks are mounted. A directory can join another cluster only after you have emptied it";
+  return new QdfsError("WRONG_CLUSTER", `${why}. Nothing was changed`, { hint });
+}
+
+function wrongSecret(names: readonly string[]): QdfsError {
+  const hint = "run `qdfs secret` only once, and copy the same file to all machines";
+  return new QdfsError("ACCESS_DENIED", `${formatStrangers(names)}. Nothing was changed`, { hint });
+}
+
+function notFirst({ name, first, clusterId }: OwnState): QdfsError {
+  const why = `the directories of ${name} hold a cluster of their own, ${clusterId}, but the list begins with ${first}`;
+  const hint = `to let that cluster grow, put ${name} first in the list. To join another cluster, use empty directories`;
+  return new QdfsError("WRONG_CLUSTER", `${why}. Nothing was changed`, { hint });
+}

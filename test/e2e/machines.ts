@@ -1,0 +1,285 @@
+/**
+ * Machines for tests of `qdfs server` with a list. Each has its own network, mount and UTS namespaces, and so its own address,
+ * host name, boot ID and disks. They are called node1, node2 …, and resolve each other's names. Needs root or user namespaces.
+ *
+ * All machines see their disks under the same path, `network.mount`, so one list fits all. The test reaches their ports through a
+ * relay, and runs commands on them with `run`.
+ */
+import { randomUUID } from "node:crypto";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { connect, createServer, type Server } from "node:net";
+import { join } from "node:path";
+import { formatClusterSecret, SECRET_BYTES } from "../../src/access/cluster-secret.ts";
+import { endWithThisProcess } from "../../src/tools/children.ts";
+import { type CommandOptions, type CommandResult, runCommand } from "../../src/tools/run-command.ts";
+import { OWN_NAMESPACES, withAdminPath } from "../../src/verify/chaos/processes/own-namespaces.ts";
+import { LONG } from "../long.ts";
+import { BINARY, readLines, scratch, until } from "./harness.ts";
+
+const { PATH = "" } = withAdminPath({ PATH: process.env.PATH });
+const IS_ROOT = process.getuid?.() === 0;
+const REHEARSAL = `ip link add name hub type bridge; ip link add name va type veth peer name vb
+unshare --net --mount --uts sh -ec 'hostname x; mount --bind /etc/hosts /proc/sys/kernel/random/boot_id'`;
+
+/** Whether the tests with machines run: they are LONG, and need namespaces. */
+export const WITH_MACHINES =
+  LONG &&
+  Bun.which("unshare") !== null &&
+  Bun.spawnSync(["unshare", ...OWN_NAMESPACES, "--", "sh", "-ec", REHEARSAL], { env: { PATH } }).success;
+if (LONG && !WITH_MACHINES) process.stderr.write("\n*** SKIPPED: cannot create the namespaces of several machines here\n");
+
+export const ROOT_KEY = { accessKey: "root-user", secretKey: "root-password" };
+export const ROOT_ENV = { MINIO_ROOT_USER: ROOT_KEY.accessKey, MINIO_ROOT_PASSWORD: ROOT_KEY.secretKey };
+
+export function newSecret(): string {
+  return formatClusterSecret(crypto.getRandomValues(new Uint8Array(SECRET_BYTES)));
+}
+
+/** Starts a process that prints one line when it is set up, and keeps its namespaces alive until its input closes. */
+async function hold(command: readonly string[]) {
+  const child = Bun.spawn([...command], { env: { PATH }, stdin: "pipe", stdout: "pipe", stderr: "inherit" });
+  endWithThisProcess(child);
+  const ready = Promise.withResolvers<void>();
+  void readLines(child.stdout, () => ready.resolve()).then(() => ready.reject(new Error(`${command.join(" ")} has failed`)));
+  await ready.promise;
+  return child;
+}
+
+function enter(pid: number, ...namespaces: readonly string[]): readonly string[] {
+  return ["nsenter", "--target", String(pid), ...(IS_ROOT ? [] : ["--user", "--preserve-credentials"]), ...namespaces, "--"];
+}
+
+export class TestNetwork implements AsyncDisposable {
+  readonly #dir = scratch();
+  readonly #relays: Server[] = [];
+  #hub: Bun.Subprocess | undefined;
+  readonly machines: TestMachine[] = [];
+  /** Where each machine sees its own disks. */
+  readonly mount = join(this.#dir.path, "mnt");
+  /** A file with the cluster secret, which all machines see. */
+  readonly secretFile = join(this.#dir.path, "cluster-secret");
+
+  static async create(count: number): Promise<TestNetwork> {
+    const network = new TestNetwork();
+    await network.#build(count);
+    return network;
+  }
+
+  /** The arguments of `qdfs server` for the first `machines` machines, each with the directories data1, data2 …. */
+  list(machines: number, disks = 1): readonly string[] {
+    return [`http://node{1...${machines}}${this.mount}/data{1...${disks}}`, "--cluster-secret-file", this.secretFile];
+  }
+
+  /** Starts these machines with the same arguments, and waits until all serve S3. */
+  async startAll(args: readonly string[], machines: readonly TestMachine[] = this.machines): Promise<void> {
+    await Promise.all(machines.map((machine) => machine.start(args).ready));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const relay of this.#relays) relay.close();
+    await Promise.all(this.machines.map((machine) => machine.remove()));
+    this.#hub?.kill("SIGKILL");
+    await this.#hub?.exited;
+    this.#dir[Symbol.dispose]();
+  }
+
+  async #build(count: number): Promise<void> {
+    const { path } = this.#dir;
+    const numbers = Array.from({ length: count }, (_, index) => index + 1);
+    chmodSync(path, 0o755);
+    mkdirSync(this.mount);
+    writeFileSync(this.secretFile, `${newSecret()}\n`, { mode: 0o600 });
+    writeFileSync(join(path, "hosts"), `127.0.0.1 localhost\n${numbers.map((at) => `192.0.2.${at} node${at}\n`).join("")}`);
+    const bridge = `ip link set lo up; ip link add name hub type bridge; ip address add 192.0.2.254/24 dev hub; ip link set dev hub up; exec "$@"`;
+    const relay = [process.execPath, join(import.meta.dir, "machines-relay.ts"), join(path, "relay")];
+    const hub = await hold(["unshare", ...OWN_NAMESPACES, "--", "sh", "-ec", bridge, "sh", ...relay]);
+    this.#hub = hub;
+    for (const number of numbers) {
+      const [name, address, home] = [`node${number}`, `192.0.2.${number}`, join(path, `node${number}`)];
+      mkdirSync(join(home, "disks"), { recursive: true });
+      writeFileSync(join(home, "boot_id"), `${randomUUID()}\n`);
+      const setup = `hostname ${name}; mount --bind "$1/hosts" /etc/hosts; mount --bind "$2/disks" "$1/mnt"
+        mount --bind "$2/boot_id" /proc/sys/kernel/random/boot_id
+        ip link set lo up; ip link add name eth0 type veth peer name ${name} netns ${hub.pid}
+        ip address add ${address}/24 dev eth0; ip link set eth0 up; echo ready; exec cat`;
+      const namespaces = ["unshare", "--net", "--mount", "--uts", "--"];
+      const holder = await hold([...enter(hub.pid, "--net"), ...namespaces, "sh", "-ec", setup, "sh", path, home]);
+      const attach = [...enter(hub.pid, "--net"), "ip", "link", "set", name, "master", "hub", "up"];
+      if (!Bun.spawnSync(attach, { env: { PATH }, stderr: "inherit" }).success) throw new Error(`${name} has no link`);
+      const urls = { s3: await this.#relayTo(address, 9000), console: await this.#relayTo(address, 9001) };
+      this.machines.push(new TestMachine(name, home, holder, urls));
+    }
+  }
+
+  /** Returns a URL on the test's own loopback interface that leads to this port. */
+  async #relayTo(address: string, port: number): Promise<string> {
+    const relay = createServer((near) => {
+      const far = connect(join(this.#dir.path, "relay"));
+      far.write(`${address} ${port}\n`);
+      near.on("error", () => {}).on("close", () => far.destroy());
+      far.on("error", () => near.destroy());
+      near.pipe(far).pipe(near);
+    });
+    this.#relays.push(relay);
+    await new Promise<void>((resolve) => relay.listen(0, "127.0.0.1", resolve));
+    return `http://127.0.0.1:${relay.address().port}`;
+  }
+}
+
+/** One run of `qdfs server`. */
+export interface ServerRun {
+  /** Resolves with the ready line. Rejects with the log if the server ends before. */
+  readonly ready: Promise<Record<string, unknown>>;
+  /** The exit code, once all output has been read. */
+  readonly exited: Promise<number>;
+  /** Everything that it has written on stderr so far. */
+  log(): string;
+  /** Waits until the log has this text. */
+  says(text: string): Promise<void>;
+}
+
+export class TestMachine {
+  readonly name: string;
+  /** The URLs at which the test reaches this machine's ports 9000 and 9001. */
+  readonly s3: string;
+  readonly console: string;
+  /** Where the test sees what the machine has under `network.mount`. */
+  readonly disks: string;
+  readonly #home: string;
+  readonly #holder: Bun.Subprocess;
+  #server: Bun.Subprocess | undefined;
+
+  constructor(name: string, home: string, holder: Bun.Subprocess, urls: Record<"s3" | "console", string>) {
+    this.name = name;
+    this.s3 = urls.s3;
+    this.console = urls.console;
+    this.disks = join(home, "disks");
+    this.#home = home;
+    this.#holder = holder;
+  }
+
+  /** Starts `qdfs server` with these arguments. By default, its environment has ROOT_KEY. */
+  start(args: readonly string[], env: Readonly<Record<string, string>> = ROOT_ENV): ServerRun {
+    const command = [...this.#entering, "setpriv", "--pdeathsig", "KILL", BINARY, "server", ...args, "--gateways", "1", "--json"];
+    const child = Bun.spawn(command, { env: { ...this.#env, ...env }, stdin: "ignore", stdout: "pipe", stderr: "pipe" });
+    endWithThisProcess(child);
+    this.#server = child;
+    const ready = Promise.withResolvers<Record<string, unknown>>();
+    ready.promise.catch(() => {}); // a test may expect the start to fail
+    let log = "";
+    const show = (line: string): string => {
+      if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`${(performance.now() / 1000).toFixed(1)} ${this.name}: ${line}\n`);
+      return line;
+    };
+    const note = (line: string): void => {
+      log += `${show(line)}\n`;
+    };
+    const reading = [readLines(child.stdout, (line) => ready.resolve(JSON.parse(show(line)))), readLines(child.stderr, note)];
+    const exited = Promise.all(reading).then(() => child.exited);
+    let hasEnded = false;
+    void exited.then((exit) => {
+      hasEnded = true;
+      ready.reject(new Error(`${this.name} has ended with ${exit}: ${log.slice(-2_000)}`));
+    });
+    const says = async (text: string): Promise<void> => {
+      await until(() => log.includes(text) || hasEnded, "").catch(() => {});
+      if (!log.includes(text)) throw new Error(`${this.name} has not said "${text}": ${log.slice(-2_000)}`);
+    };
+    return { ready: ready.promise, exited, log: () => log, says };
+  }
+
+  /** Stops the server with SIGTERM. */
+  async stop(): Promise<void> {
+    this.#server?.kill("SIGTERM");
+    await this.#server?.exited;
+  }
+
+  /**
+   * Kills all of the machine's processes at once, and gives it a new boot ID. Unlike a power cut, this loses no unflushed data.
+   */
+  async crash(): Promise<void> {
+    for (let pids = this.pids(); pids.length > 0; pids = this.pids()) {
+      for (const pid of pids) killIfRunning(pid);
+      await Bun.sleep(10);
+    }
+    await this.#server?.exited;
+    writeFileSync(join(this.#home, "boot_id"), `${randomUUID()}\n`, { flag: "r+" });
+  }
+
+  /** Empties these directories, or all disks, as a replacement would. */
+  wipe(...directories: readonly string[]): void {
+    for (const name of directories.length > 0 ? directories : readdirSync(this.disks)) {
+      rmSync(join(this.disks, name), { recursive: true, force: true });
+      mkdirSync(join(this.disks, name));
+    }
+  }
+
+  /** The processes that run on this machine. */
+  pids(): readonly number[] {
+    const own = readlinkSync(`/proc/${this.#holder.pid}/ns/net`);
+    const all = readdirSync("/proc").map(Number);
+    return all.filter((pid) => pid > 0 && pid !== this.#holder.pid && networkOf(pid) === own);
+  }
+
+  /** The addresses and ports on which something listens, except on loopback, as in /proc/net/tcp. */
+  exposedPorts(): readonly number[] {
+    const tables = ["tcp", "tcp6"].map((name) => readFileSync(`/proc/${this.#holder.pid}/net/${name}`, "latin1")).join("");
+    const listening = [...tables.matchAll(/^ *\d+: (\w+):(\w{4}) \w+:0000 0A /gm)];
+    const exposed = listening.filter(([, address]) => !/^0100007F$|^0{24}01000000$/.test(address));
+    return [...new Set(exposed.map(([, , port]) => Number.parseInt(port, 16)))].sort();
+  }
+
+  /** Runs any program on the machine. */
+  exec(command: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
+    const [program = "", ...args] = [...this.#entering, ...command];
+    return runCommand(program, args, { ...options, env: { ...this.#env, ...options.env } });
+  }
+
+  /** Runs a qdfs command on the machine, without a token. */
+  run(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
+    return this.exec([BINARY, ...args], options);
+  }
+
+  /** As `run`, for a command that must succeed. Returns its output. */
+  async ok(args: readonly string[], options: CommandOptions = {}): Promise<string> {
+    const { exit, stdout, stderr } = await this.run(args, options);
+    if (exit !== 0) throw new Error(`qdfs ${args.join(" ")} on ${this.name}: exit ${exit}: ${stdout}${stderr}`);
+    return stdout.toString();
+  }
+
+  /** As `ok`, with --json. */
+  async rows(args: readonly string[]) {
+    const lines = (await this.ok([...args, "--json"])).split("\n");
+    return lines.filter(Boolean).map((line) => JSON.parse(line));
+  }
+
+  async remove(): Promise<void> {
+    await this.crash();
+    this.#holder.kill("SIGKILL");
+    await this.#holder.exited;
+  }
+
+  get #entering(): readonly string[] {
+    return enter(this.#holder.pid, "--net", "--mount", "--uts");
+  }
+
+  get #env(): Readonly<Record<string, string>> {
+    return { PATH, HOME: this.#home, NO_COLOR: "1" };
+  }
+}
+
+function networkOf(pid: number): string | undefined {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/net`);
+  } catch {
+    return undefined; // it has ended, or belongs to another user
+  }
+}
+
+function killIfRunning(pid: number): void {
+  try {
+    process.kill(pid, "SIGKILL");
+  } catch {
+    // It has ended meanwhile.
+  }
+}
