@@ -30,6 +30,8 @@ export interface ShardSource {
   readonly signal?: AbortSignal;
 }
 
+type Shard = readonly [place: number, bytes: Uint8Array];
+
 type Event = { readonly place: number } & ({ readonly bytes: Uint8Array } | { readonly error: unknown });
 
 /**
@@ -80,8 +82,7 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
       }
       pending.delete(event.place);
       if ("error" in event) failed(event.place, event.error);
-      else if (event.bytes.length === shardBytes && checksumOf(event.bytes) === stripe.checksums[event.place])
-        good.set(event.place, event.bytes);
+      else if (isIntact(stripe, event.place, event.bytes)) good.set(event.place, event.bytes);
       else failed(event.place, new QdfsError("CORRUPT", "the bytes do not match their checksum"));
     }
   } finally {
@@ -95,17 +96,72 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
   }
 
   if ([...pending].some((place) => place < k)) whole = new Uint8Array(k * shardBytes); // use fresh memory, because a late transfer may still write to the first buffer
+  const bytes = assemble(stripe, good, whole);
+  if (bytes !== undefined) return bytes;
+  if (stripe.unchecked && [...good.keys()].some((place) => place >= k)) return await readAroundParity(chunk, stripe, source);
+  throw wrongShards(chunk);
+}
+
+/**
+ * Reads a chunk whose unchecked parity has given wrong bytes (P58). The data shard that it replaced may only have been late or
+ * out of reach, and other parity shards may be right, so the chunk is not lost yet.
+ */
+async function readAroundParity(chunk: ChunkId, stripe: Stripe, source: ShardSource): Promise<Uint8Array> {
+  const { k } = stripe;
+  const signal = source.signal ?? new AbortController().signal;
+  const unreachable: string[] = [];
+  const fetchAll = async (places: readonly number[]): Promise<readonly Shard[]> => {
+    const fetch = async (place: number): Promise<Shard[]> => {
+      try {
+        const bytes = await source.fetch(place, (sizeBytes) => new Uint8Array(sizeBytes), signal);
+        if (isIntact(stripe, place, bytes)) return [[place, bytes]];
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        if (!isCertain(error)) unreachable.push(`shard ${place}: ${messageOf(error)}`);
+      }
+      return [];
+    };
+    return (await Promise.all(places.map(fetch))).flat();
+  };
+  const places = [...stripe.holders.keys()];
+  const data = await fetchAll(places.slice(0, k));
+  const parity = data.length < k ? await fetchAll(places.slice(k)) : [];
+  const whole = new Uint8Array(k * shardBytesOf(stripe));
+  for (const chosen of subsetsOf(parity, k - data.length)) {
+    const bytes = assemble(stripe, new Map([...data, ...chosen]), whole);
+    if (bytes !== undefined) return bytes;
+  }
+  if (unreachable.length === 0) throw wrongShards(chunk);
+  const why = `chunk ${chunk} has wrong parity, and other shards cannot be read now (${unreachable.join("; ")})`;
+  throw new QdfsError("QUORUM_UNAVAILABLE", why, { chunk });
+}
+
+/** Puts the chunk together in `whole` from exactly k shards. Undefined if the result does not match the chunk's checksum. */
+function assemble(stripe: Stripe, shards: ReadonlyMap<number, Uint8Array>, whole: Uint8Array): Uint8Array | undefined {
+  const shardBytes = shardBytesOf(stripe);
   const lacking = new Map<number, Uint8Array>();
-  for (let place = 0; place < k; place += 1) {
-    const [bytes, part] = [good.get(place), partOf(place)];
+  for (let place = 0; place < stripe.k; place += 1) {
+    const [bytes, part] = [shards.get(place), whole.subarray(place * shardBytes, (place + 1) * shardBytes)];
     if (bytes === undefined) lacking.set(place, part);
     else if (bytes.buffer !== part.buffer) part.set(bytes);
   }
-  if (lacking.size > 0) decodeData(good, lacking);
+  if (lacking.size > 0) decodeData(shards, lacking);
   const bytes = whole.subarray(0, stripe.sizeBytes);
-  if (checksumOf(bytes) !== stripe.checksum)
-    throw new QdfsError("CORRUPT", `the shards of chunk ${chunk} do not give its checksum`, { chunk });
-  return bytes;
+  return checksumOf(bytes) === stripe.checksum ? bytes : undefined;
+}
+
+/** All ways to choose `count` of the items. There are at most six for the parity shards of a stripe. */
+function subsetsOf<T>(items: readonly T[], count: number): readonly (readonly T[])[] {
+  if (count === 0) return [[]];
+  return items.flatMap((item, at) => subsetsOf(items.slice(at + 1), count - 1).map((rest) => [item, ...rest]));
+}
+
+function isIntact(stripe: Stripe, place: number, bytes: Uint8Array): boolean {
+  return bytes.length === shardBytesOf(stripe) && checksumOf(bytes) === stripe.checksums[place];
+}
+
+function wrongShards(chunk: ChunkId): QdfsError {
+  return new QdfsError("CORRUPT", `the shards of chunk ${chunk} do not give its checksum`, { chunk });
 }
 
 function isCertain(error: unknown): boolean {

@@ -253,7 +253,7 @@ export const STRIPE_PART_BUGS: readonly PartBug[] = [
   {
     name: "shard-read-unverified",
     wrong: "a reader does not check a shard against the stripe (P44)",
-    edits: [editIn("erasure/read-stripe")("&& checksumOf(event.bytes) === stripe.checksums[event.place])", ")")],
+    edits: [editIn("erasure/read-stripe")(" && checksumOf(bytes) === stripe.checksums[place]", "")],
     test: "test/erasure/read-stripe.test.ts",
   },
 ];
