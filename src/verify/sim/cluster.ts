@@ -156,11 +156,12 @@ export class SimCluster {
   }
 
   /**
-   * The newest map that a SuperNode has stored. A copied SuperNode does not count until it is admitted. If a SuperNode's
-   * directory was put back to an older state, only DataNodes may have the newest map.
+   * The newest map that a SuperNode has stored. A SuperNode whose directory was copied or put back to an older state does not
+   * count until it is admitted: each of its refused starts raises the version of an outdated map. Only DataNodes may have the
+   * newest map then.
    */
   get map(): ClusterMap {
-    const stored = this.superHosts.flatMap(({ maps, isCopy }) => (isCopy ? [] : (maps.map ?? [])));
+    const stored = this.superHosts.flatMap(({ maps, isCopy, isPutBack }) => (isCopy || isPutBack ? [] : (maps.map ?? [])));
     const adopted = this.dataHosts.flatMap(({ disk }) => disk.store.diskState.map ?? []);
     return [...stored, ...adopted].reduce((newest, map) => (isNewerMap(map, newest) ? map : newest), this.firstMap);
   }
@@ -402,6 +403,7 @@ export class SimCluster {
     const succeeds = superNode.map.generation > known || (host.isCopy && superNode.map.generation === known);
     if (succeeds && !this.#hasSeveral) this.superHost = host;
     host.isCopy = false;
+    host.isPutBack = false;
     const { detection } = this.#observer;
     // a SuperNode that was replaced may still receive and answer for a while
     const counts = (): boolean => host === this.superHost;

@@ -28,6 +28,8 @@ export interface SuperDisk {
   recoverFrom: readonly string[];
   /** True for a copy of another machine's disk, whose process may still be running. */
   isCopy: boolean;
+  /** True if the directory was put back to an older state, and has not served since. */
+  isPutBack: boolean;
   /** The operator says at the next start that all disks came from a snapshot (P39). */
   isRestored: boolean;
   /** The operator says at the next start that the other members are gone (P32). */
@@ -186,6 +188,7 @@ export function emptySuperDisk(host: string, recoverFrom: readonly string[]): Su
     diskId: `${host}-disk`,
     recoverFrom,
     isCopy: false,
+    isPutBack: false,
     isRestored: false,
     withoutOthers: false,
     isFull: false,

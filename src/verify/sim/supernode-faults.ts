@@ -42,6 +42,7 @@ export class SuperNodeFaults {
         if (map === undefined || this.#over) return;
         this.#cluster.kill(superHost, how < 0.5 ? "kill" : "power");
         superHost.maps.map = map;
+        superHost.isPutBack = true;
         this.#cluster.startSuperNode(superHost);
       });
       return undefined;
