@@ -310,7 +310,8 @@ export class Dispatcher {
       },
       inspect: {
         admit: checkChunkConfiguration,
-        run: ({ chunk }, reply) => reply({ inspected: parts.stripes.writers.inspect(chunk) }),
+        run: ({ chunk }, reply) =>
+          this.#answerLater(parts.stripes.writers.inspect(chunk), (inspected) => reply({ inspected }), reply),
       },
       record: {
         admit: (record, body) => {

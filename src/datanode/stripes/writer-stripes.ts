@@ -23,10 +23,12 @@ import type { StripeRecords } from "../chunks/stripe-records.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
+import type { Replica } from "../replica/replica.ts";
 
 export interface WriterStripesParts {
   readonly runtime: Runtime;
   readonly store: NodeStore;
+  readonly replica: Replica;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly alarms: Alarms;
@@ -164,10 +166,16 @@ export class WriterStripes {
     }
   }
 
-  /** Tells another replica how this one stores the chunk. */
-  inspect(chunk: ChunkId): Inspected {
-    const { chunks, stripeRecords } = this.#parts;
-    return { held: chunks.held(chunk).length > 0, stripe: stripeRecords.of(chunk)?.stripe ?? null };
+  /**
+   * Tells another replica how this one stores the chunk. It reads between two commits, because a crash could bring back a stripe
+   * whose deletion is being flushed.
+   */
+  inspect(chunk: ChunkId): Promise<Inspected> {
+    const { chunks, replica, stripeRecords } = this.#parts;
+    return replica.readBetweenCommits(() => ({
+      held: chunks.held(chunk).length > 0,
+      stripe: stripeRecords.of(chunk)?.stripe ?? null,
+    }));
   }
 
   /** How the other replicas store the chunk. Those that lack it are left out. @throws QdfsError unless all of them answer */
