@@ -1,11 +1,14 @@
 /** Writing shards directly (P57, P58), in a simulated cluster without random faults. */
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { sha256, warmUpChecksums } from "../../src/base/checksum.ts";
+import { QdfsError } from "../../src/base/errors.ts";
 import type { Client } from "../../src/client/client.ts";
 import { withStorage } from "../../src/cluster/storage-plan.ts";
 import { Holders } from "../../src/datanode/chunks/shard-holders.ts";
+import { nextStep } from "../../src/datanode/stripes/next-step.ts";
 import { WriterStripes } from "../../src/datanode/stripes/writer-stripes.ts";
 import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
+import { notAsWished } from "../../src/verify/sim/invariants/stored-stripes.ts";
 import { LyingWriter, withWrongParity } from "../../src/verify/sim/lying-writer.ts";
 import { LeaveStep } from "../../src/wire/messages.ts";
 import { isShardName, shardName } from "../../src/wire/stripe.ts";
@@ -171,6 +174,64 @@ test("a wrong parity shard that is lost before the check is not rebuilt for ever
   await cluster.until(writer.write(written));
   await cluster.disk(written.stripe.holders[2]).files.remove(shardName(writer.chunk, written.stripe, 2));
   expectRecoded(writer);
+});
+
+test("a chunk with wrong parity is not reported as lost while the holder of a data shard is down", async () => {
+  await start();
+  const writer = liar();
+  const written = withWrongParity(writer.encode());
+  await cluster.until(writer.write(written));
+  const [holder, replica] = written.stripe.holders;
+  cluster.crash(holder);
+  const reading = cluster.member(replica).node.stripes.bulk.openChunk(writer.chunk);
+  const outcome = reading.then(({ blob }) => blob.open()).catch(({ code }) => code);
+  expect(await cluster.until(outcome)).toBe("QUORUM_UNAVAILABLE");
+  cluster.restart(holder);
+  expectRecoded(writer);
+});
+
+test("a stripe that seemed lost before a head named it is repaired when its shards can be read again", async () => {
+  await start();
+  const writer = liar();
+  await cluster.until(writer.write(withWrongParity(writer.encode())));
+  const unreadable = spyOn(Holders.prototype, "read").mockImplementation(async () => {
+    throw new QdfsError("CORRUPT", "too few shards");
+  });
+  try {
+    cluster.runtime.advance(20_000);
+    const opened = writer.replicas.map((node) => cluster.member(node).node.stripes.bulk.openChunk(writer.chunk));
+    expect(await cluster.until(Promise.all(opened))).toEqual(Array(3).fill(undefined));
+  } finally {
+    unreadable.mockRestore();
+  }
+  expectRecoded(writer);
+});
+
+test("the checker accepts a chunk that wrong parity has lost, but not one that its shards still give", async () => {
+  await start();
+  const loseDataShardOf = async (spoil) => {
+    const writer = liar();
+    const written = spoil(writer.encode());
+    await cluster.until(writer.write(written));
+    const before = notAsWished(view);
+    await cluster.disk(written.stripe.holders[0]).files.remove(shardName(writer.chunk, written.stripe, 0));
+    return [before, notAsWished(view)];
+  };
+  const view = { map: cluster.map, diskOfNode: (node) => cluster.disk(node) };
+  const unchecked = expect.stringContaining("an unchecked stripe");
+  expect(await loseDataShardOf(withWrongParity)).toEqual([unchecked, undefined]);
+  expect(await loseDataShardOf((written) => written)).toEqual([unchecked, unchecked]);
+});
+
+test("once direct shards have been used, encoding a copy waits for a replica that is down, even if it holds no shard", async () => {
+  await start();
+  const { chunk } = liar();
+  const partitions = [{ number: 1, sets: [{ nodes: [1, 2, 4], w: 2, r: 2 }] }];
+  const waitsFor = (directShards) => {
+    const map = { ...cluster.map, partitions, storage: { ...cluster.map.storage, directShards } };
+    return nextStep({ map, self: 1, wallMs: 0, isUp: (node) => node !== 4 }, chunk, 4096, undefined).waitsFor;
+  };
+  expect([undefined, false, true].map(waitsFor)).toEqual([[], [4], [4]]);
 });
 
 test("a range of a chunk is not decoded from unchecked parity", async () => {

@@ -83,7 +83,7 @@ export class ChunkRepair {
   }
 
   async #replace(chunk: ChunkId, tries: number): Promise<boolean> {
-    const { alarms, chunks, copyFaults, runtime } = this.#parts;
+    const { alarms, chunks, copyFaults, runtime, store } = this.#parts;
     const row = chunks.bad.neededRow(chunk);
     if (row === undefined) {
       chunks.bad.giveUp(chunk);
@@ -101,8 +101,10 @@ export class ChunkRepair {
         copyFaults.damaged({ ...faultOf(row), why: "no peer could provide an intact copy" });
         return false;
       }
+      // No head names the chunk, so its loss raises no alarm. But the stripe keeper leaves a bad stripe alone, and its shards or
+      // another replica's copy may come back. So a stripe is tried again until it is repaired or collected as garbage.
       chunks.bad.giveUp(chunk);
-      return true;
+      return store.stripeOf(chunk) === undefined;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       runtime.log.warn("a chunk could not be repaired yet", { chunk, why: messageOf(error) });

@@ -24,7 +24,7 @@ export interface NextStep {
   /** The positions in the stripe whose shards the step sends. */
   readonly places: readonly number[];
   /**
-   * The holders that block the step because they are down or full. NO_HOLDER stands for a position that the map has not assigned.
+   * The nodes that block the step because they are down or full. NO_HOLDER stands for a position that the map has not assigned.
    */
   readonly waitsFor: readonly NodeNumber[];
   /** The time until the step is due, even if no holder blocks it. */
@@ -44,11 +44,14 @@ export function nextStep(
   if (code === undefined) return undefined;
   const wanted = shardHoldersOf(map, chunkPartitionOf(map, chunk));
   const takesShards = (node: NodeNumber): boolean => isUp(node) && !map.nodes.find(({ number }) => number === node)?.full;
+  const replicas = (): readonly NodeNumber[] => replicasOf(configurationOf(map, chunkPartitionOf(map, chunk)));
   if (row === undefined) {
     // Holders with an older map do not ask a joining replica before they delete a shard (P42).
     if (roleForChunk(map, self, chunk) === "joining") return undefined;
-    const waitsFor = wanted.length === 0 ? [NO_HOLDER] : wanted.filter((node) => !takesShards(node));
-    return { step: "code", places: [...wanted.keys()], waitsFor, waitMs: 0 };
+    const holders = wanted.length === 0 ? [NO_HOLDER] : wanted.filter((node) => !takesShards(node));
+    // Once direct shards have been used, every replica has to say that it has no writer's stripe (P58).
+    const silent = map.storage?.directShards === undefined ? [] : replicas().filter((node) => !isUp(node));
+    return { step: "code", places: [...wanted.keys()], waitsFor: [...new Set([...holders, ...silent])], waitMs: 0 };
   }
 
   const { holders } = row.stripe;
@@ -65,7 +68,7 @@ export function nextStep(
       : { step: "move", places, waitsFor, waitMs: 0 };
   }
   if (row.stripe.unchecked) {
-    const asked = new Set([...holders, ...replicasOf(configurationOf(map, chunkPartitionOf(map, chunk)))]);
+    const asked = new Set([...holders, ...replicas()]);
     return { step: "check", places: [], waitsFor: [...asked].filter((node) => !isUp(node)), waitMs: 0 };
   }
   if (!row.hasCopy) return undefined;

@@ -3,9 +3,10 @@ import { checksumOf } from "../../../base/checksum.ts";
 import { type ChunkId, nodeName } from "../../../base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../../cluster/map.ts";
 import { codeFor, isSameCode, shardHoldersOf } from "../../../cluster/storage.ts";
+import { decodeData } from "../../../erasure/reed-solomon.ts";
 import { roleForChunk } from "../../../register/holdings.ts";
 import type { Stripe } from "../../../wire/messages.ts";
-import { checksumOfShard, chunkOfShard, hasSameShards, NO_HOLDER, shardName } from "../../../wire/stripe.ts";
+import { checksumOfShard, chunkOfShard, hasSameShards, NO_HOLDER, shardBytesOf, shardName } from "../../../wire/stripe.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
 import { holdersOfShard } from "./stripes.ts";
@@ -27,7 +28,8 @@ export function validateStripe(view: DiskView, chunk: ChunkId, stripe: Stripe, c
 }
 
 /**
- * Describes a chunk that a replica does not store as the map specifies. A chunk may stay so while a holder is unassigned or gone.
+ * Describes a chunk that a replica does not store as the map specifies. A chunk may stay so while a holder is unassigned or gone,
+ * and in the cases of P58: a step waits for a replica that is gone, or a writer's wrong parity has lost the chunk.
  */
 export function notAsWished(view: DiskView): string | undefined {
   const { map } = view;
@@ -36,7 +38,7 @@ export function notAsWished(view: DiskView): string | undefined {
     if (disk?.store.isFlushing) return `${nodeName(number)} is writing`;
     for (const { chunk, sizeBytes } of disk?.store.chunksAfter("", ALL) ?? []) {
       const problem = disk && roleForChunk(map, number, chunk) === "serving" && validateWish(view, disk, chunk, sizeBytes);
-      if (problem) return `${nodeName(number)} has ${problem} of ${chunk}`;
+      if (problem && !isLostByItsWriter(view, chunk)) return `${nodeName(number)} has ${problem} of ${chunk}`;
     }
   }
   return undefined;
@@ -48,17 +50,45 @@ function validateWish(view: DiskView, { files, store }: Disk, chunk: ChunkId, si
   if (recorded !== undefined && !isSameCode(recorded.stripe, code)) return "a stripe of an earlier code";
   const wanted = shardHoldersOf(map, chunkPartitionOf(map, chunk));
   if (code === undefined || wanted.some((node) => view.diskOfNode(node) === undefined)) return undefined;
-  if (files.peek(chunk) !== undefined) return "a copy";
+  const replicas = disksOfReplicas(view, chunk);
+  const waitsForReplica = recorded === undefined && map.storage?.directShards !== undefined && replicas.includes(undefined);
+  if (files.peek(chunk) !== undefined) return waitsForReplica ? undefined : "a copy";
   if (recorded === undefined) return undefined; // a damaged copy; convergence.ts knows whether anybody needs it
   const { stripe } = recorded;
   if (!Bun.deepEquals(stripe.holders, wanted)) return `shards at ${stripe.holders} instead of ${wanted}`;
-  const replicas = replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).map((node) => view.diskOfNode(node));
   if (replicas.every((disk) => disk !== undefined)) {
     if (stripe.unchecked) return "an unchecked stripe";
     const isOnly = replicas.every((disk) => hasSameShards(disk.store.stripeOf(chunk)?.stripe ?? stripe, stripe));
     if (!isOnly) return "one of two different stripes";
   }
   return validateStripe(view, chunk, stripe, stripe.checksum);
+}
+
+function disksOfReplicas(view: DiskView, chunk: ChunkId): readonly (Disk | undefined)[] {
+  const { map } = view;
+  return replicasOf(configurationOf(map, chunkPartitionOf(map, chunk))).map((node) => view.diskOfNode(node));
+}
+
+/** Whether all that the replicas have of the chunk is an unchecked stripe with exactly k shards left, which give other bytes. */
+function isLostByItsWriter(view: DiskView, chunk: ChunkId): boolean {
+  const disks = view.map.nodes.flatMap(({ number }) => view.diskOfNode(number) ?? []);
+  const isSpoiled = (stripe: Stripe): boolean => {
+    const left = new Map<number, Uint8Array>();
+    for (const [place, checksum] of stripe.checksums.entries()) {
+      const found = disks.flatMap(({ files }) => files.peek(shardName(chunk, stripe, place)) ?? []);
+      const intact = found.find((bytes) => checksumOf(bytes) === checksum);
+      if (intact !== undefined) left.set(place, intact);
+    }
+    if (left.size !== stripe.k) return false;
+    const data = Array.from({ length: stripe.k }, () => new Uint8Array(shardBytesOf(stripe)));
+    decodeData(left, new Map(data.entries()));
+    return checksumOf(Buffer.concat(data).subarray(0, stripe.sizeBytes)) !== stripe.checksum;
+  };
+  return disksOfReplicas(view, chunk).every((disk) => {
+    if (disk === undefined || disk.store.rowsOfChunk(chunk).length === 0) return true;
+    const stripe = disk.store.stripeOf(chunk)?.stripe;
+    return stripe?.unchecked === true && isSpoiled(stripe);
+  });
 }
 
 /** Describes a shard that no replica needs. A replica whose disk is gone keeps it from being deleted (P42). */
