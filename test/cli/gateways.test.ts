@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { createServer } from "node:http";
 import { defaultGatewayCount, gatewayCountOf } from "../../src/cli/flags/gateways-flag.ts";
-import { GatewayLink, UNANSWERED_MAX } from "../../src/cli/serve/gateway-link.ts";
+import { GatewayLink, SILENT_PINGS_MAX, UNANSWERED_MAX } from "../../src/cli/serve/gateway-link.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { listenOn } from "../../src/s3/listen-on.ts";
 import { cgroupLimits } from "../../src/supervisor/machine-limits.ts";
@@ -67,4 +67,16 @@ test("a gateway that hangs gets a bounded number of messages, and then learns wh
     await Bun.sleep(0);
   }
   expect(heard.slice(UNANSWERED_MAX)).toEqual([{ kind: "readsLost" }, { kind: "certificate", certificate: "new" }]);
+});
+
+test("a gateway counts as hanging only after several pings in a row without an answer", async () => {
+  const pipe = [];
+  const nothing = () => undefined;
+  const first = new GatewayLink((line) => pipe.push(line), nothing);
+  const child = new GatewayLink((line) => first.receive(line), nothing);
+  const pings = (count) => Array.from({ length: count }, () => first.ping());
+  expect(pings(SILENT_PINGS_MAX)).not.toContain(false);
+  child.receive(pipe[0]);
+  await Bun.sleep(0);
+  expect(pings(SILENT_PINGS_MAX + 1).indexOf(false)).toBe(SILENT_PINGS_MAX);
 });

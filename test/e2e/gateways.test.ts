@@ -1,7 +1,7 @@
 /** Several gateway processes on one port. Every request here has a connection of its own, so it may reach any of them. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createPublicKey, X509Certificate } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { sign } from "aws4";
@@ -19,10 +19,10 @@ const KEY = { accessKeyId: "root", secretAccessKey: "secret-of-root" };
 /** So many connections miss one of three gateways once in 10,000 runs, and then only test less. */
 const MANY = 24;
 
-async function start(home, args, more = {}) {
+async function start(home, args, more = {}, binary = BINARY) {
   const env = { HOME: home, MINIO_ROOT_USER: KEY.accessKeyId, MINIO_ROOT_PASSWORD: KEY.secretAccessKey, ...more };
   const flags = ["--data", join(home, "data"), "--nodes", "1", "--port", "0", "--gateways", "3", "--json"];
-  const child = Bun.spawn([BINARY, ...args, ...flags], { env, stdout: "pipe", stderr: "pipe" });
+  const child = Bun.spawn([binary, ...args, ...flags], { env, stdout: "pipe", stderr: "pipe" });
   endWithThisProcess(child);
   const first = Promise.withResolvers();
   const said = [];
@@ -250,3 +250,22 @@ test.if(IS_LINUX && LONG)("all gateways finish their uploads before the server s
   expect(pids.filter(isRunning)).toEqual([]);
   expect(server.said.filter((line) => line.includes("gateway-"))).toEqual([]);
 });
+
+test.if(IS_LINUX && LONG)(
+  "a gateway that hangs is replaced by the same program, although an upgrade has replaced the executable",
+  async () => {
+    using dir = scratch();
+    const binary = join(dir.path, "qdfs");
+    copyFileSync(BINARY, binary);
+    await using server = await start(dir.path, ["server", "--address", "127.0.0.1:0", "--bucket", "data"], {}, binary);
+    rmSync(binary);
+    writeFileSync(binary, "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+    const [hanging, healthy] = server.gateways();
+    process.kill(hanging, "SIGSTOP");
+    await Bun.sleep(30_000);
+    await until(() => server.said.some((line) => line.includes("is running again")), "the restart");
+    expect([hanging, healthy].map(isRunning)).toEqual([false, true]);
+    expect(await distinct(async () => (await server.send("PUT", "/data/a", "x".repeat(300_000))).status)).toEqual([200]);
+  },
+  30_000 + PATIENCE_MS,
+);

@@ -22,7 +22,7 @@ export async function serveAsChild(flags: LogFlags): Promise<Exit> {
   const answer = (message: Message): string | undefined => {
     if (message.kind === "metrics") return own?.metrics();
     if (message.kind === "start") started.resolve(message);
-    else if (message.kind !== "ready") hear(message);
+    else if (message.kind !== "ready" && message.kind !== "ping") hear(message);
     return undefined;
   };
   const hear = (news: News): void => {

@@ -1,7 +1,7 @@
 /**
  * Runs several S3 gateways on one port. The first one runs in this process. The others are `qdfs s3` children
- * (child-gateway.ts): they start after it, are restarted if they die, and end when their standard input closes. The
- * group passes each gateway's news on to the others, and sums their metrics.
+ * (child-gateway.ts): they start after it, are restarted if they die or hang, and end when their standard input closes.
+ * The group passes each gateway's news on to the others, and sums their metrics.
  */
 import { QdfsError } from "../../base/errors.ts";
 import { sumExpositions, withoutGauges } from "../../base/exposition.ts";
@@ -12,13 +12,14 @@ import { gatewayCountMetrics } from "../../s3/request-meter.ts";
 import { type S3Options, type S3Server, serveS3 } from "../../s3/serve.ts";
 import { Child } from "../../supervisor/child.ts";
 import { PARENT_ENV, type ParentKind } from "../../supervisor/child-protocol.ts";
-import { ALLOCATOR_ENV, programArguments } from "../../supervisor/own-program.ts";
+import { ALLOCATOR_ENV, programArguments, runningExecutable } from "../../supervisor/own-program.ts";
 import { RestartLoop, type RestartPolicy } from "../../supervisor/restart-loop.ts";
 import { GatewayLink, lastingKeyOf, type Message, type SharedOptions } from "./gateway-link.ts";
 
 const RESTARTS: RestartPolicy = { pauseMs: 250, pauseMsMax: 30_000, steadyMs: 10_000 };
 /** A child that is not listening after this long is killed, and started again. */
 const START_MS = 30_000;
+const PING_MS = 5_000;
 /** A child that does not report its metrics within this time is counted with those that it reported last. */
 const METRICS_MS = 2_000;
 /** The metrics that cannot be added up. The first gateway's values stand for all. */
@@ -131,7 +132,7 @@ class GatewayGroup implements Siblings {
     const { count, logFlags, say } = this.#options;
     const ready = Promise.withResolvers<undefined>();
     let failure: QdfsError | undefined;
-    const child = new Child([process.execPath, ...programArguments(), "s3", ...logFlags, "--json"], {
+    const child = new Child([runningExecutable(), ...programArguments(), "s3", ...logFlags, "--json"], {
       endsWithInput: true,
       env: { ...process.env, ...ALLOCATOR_ENV, [PARENT_ENV]: "gateway" satisfies ParentKind },
       stdout: (line) => link.receive(line),
@@ -144,7 +145,7 @@ class GatewayGroup implements Siblings {
     const answer = async (message: Message): Promise<string | undefined> => {
       if (message.kind === "metrics") return await this.metrics();
       if (message.kind === "ready") ready.resolve(undefined);
-      else if (message.kind !== "start") await this.#relay(message, member);
+      else if (message.kind !== "start" && message.kind !== "ping") await this.#relay(message, member);
       return undefined;
     };
     const link = new GatewayLink((line) => child.tell(line), answer);
@@ -160,8 +161,20 @@ class GatewayGroup implements Siblings {
     const how = await Promise.race([ready.promise, ended]);
     clearTimeout(late);
     if (how !== undefined) throw new QdfsError("NODE_UNREACHABLE", how);
+    this.#killWhenSilent(member, number);
     void ended.then(onExit);
     return child;
+  }
+
+  /** The kernel keeps giving connections to a child that hangs. Health checks mostly reach the others, so they miss it. */
+  #killWhenSilent({ child, link }: Member, number: number): void {
+    const timer = setInterval(() => {
+      if (link.ping()) return;
+      clearInterval(timer);
+      this.#options.say(`${nameOf(number)} does not respond; killing it`);
+      child.kill("SIGKILL");
+    }, PING_MS);
+    void child.exited.then(() => clearInterval(timer));
   }
 
   #retire(member: Member, number: number): void {

@@ -22,6 +22,8 @@ export type Message =
   | Start
   /** The child is listening. */
   | { readonly kind: "ready" }
+  /** The answer shows that the child does not hang. */
+  | { readonly kind: "ping" }
   /** A child answers with its own metrics, and the first gateway with those of all. */
   | { readonly kind: "metrics" };
 
@@ -32,6 +34,8 @@ type Line = { readonly id: number; readonly message: Message } | { readonly id: 
 const PREFIX = "qdfs-link ";
 /** While this many calls are unanswered, no more are sent, so a process that hangs cannot fill the memory of the other. */
 export const UNANSWERED_MAX = 10_000;
+/** The other side hangs after this many pings without a sign of life. A pause of the whole machine costs only one of them. */
+export const SILENT_PINGS_MAX = 6;
 
 /** News that apply until later ones with the same key replace them. Undefined for a passing event. */
 export function lastingKeyOf(message: Message): string | undefined {
@@ -46,6 +50,7 @@ export class GatewayLink {
   /** What is sent in place of the calls that were held back, once the other side has caught up. */
   readonly #owed = new Map<string, Message>();
   #nextId = 0;
+  #silentPings = 0;
 
   constructor(write: (line: string) => void, handle: (message: Message) => Answer | Promise<Answer>) {
     this.#write = write;
@@ -72,10 +77,19 @@ export class GatewayLink {
     });
   }
 
+  /** Sends a ping. Returns false if the other side has sent nothing during the last SILENT_PINGS_MAX pings. */
+  ping(): boolean {
+    if (this.#silentPings >= SILENT_PINGS_MAX) return false;
+    this.#silentPings += 1;
+    void this.call({ kind: "ping" }, 0);
+    return true;
+  }
+
   /** Takes a line from the other side. */
   receive(text: string): void {
     const line = decode(text);
     if (line === undefined) return;
+    this.#silentPings = 0;
     const { id } = line;
     if ("message" in line) {
       void Promise.resolve(this.#handle(line.message)).then((answer) => this.#send({ id, answer }));
