@@ -119,3 +119,19 @@ test("a DataNode counts as busy with clients while they read from it, but not wh
   // The files were indeed copied meanwhile.
   expect(cluster.map.partitions.filter(({ sets }) => sets[0].nodes.includes(4))).toEqual([]);
 });
+
+test("the progress of a migration does not go back when another DataNode takes over the copying", async () => {
+  const { cluster, client, status, leave } = await clusterOf(4, 16);
+  await cluster.until(Promise.all(Array.from({ length: 40 }, (_, index) => client.put(`/s${index}`, someBytes(10, index)))));
+  // There is room for the small files, but not for the chunks, so the moves stay unfinished.
+  for (const { store } of cluster.members) store.bytesMax = store.usage().bytes + 2_000;
+  await leave(4, LeaveStep.DRAIN);
+  cluster.runtime.advance(3_500);
+  const { rebalance: before } = await status();
+  cluster.crash(1);
+  cluster.runtime.advance(4_000);
+  const { rebalance: after } = await status();
+  expect(before.sizeBytes).toBeGreaterThan(0);
+  expect(after.sizeBytes).toBeGreaterThanOrEqual(before.sizeBytes);
+  expect(after.files).toBeGreaterThanOrEqual(before.files);
+});

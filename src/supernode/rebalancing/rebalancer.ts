@@ -81,6 +81,8 @@ export class Rebalancer {
   /** For each changing partition, the DataNode that copies it, and its latest report. */
   readonly #movers = new Map<number, NodeNumber>();
   readonly #carried = new Map<number, Carried>();
+  /** For each changing partition, the bytes that each of its movers has reported. A new mover counts from zero. */
+  readonly #bytesByMover = new Map<number, Map<NodeNumber, number>>();
   /** The partitions whose mover has failed to answer during their change. */
   readonly #withFailedMover = new Set<number>();
   readonly #remaining = new RemainingTime();
@@ -245,6 +247,7 @@ export class Rebalancer {
     }
     for (const partition of changes.keys()) {
       this.#carried.delete(partition);
+      this.#bytesByMover.delete(partition);
       this.#movers.delete(partition);
       this.#withFailedMover.delete(partition);
     }
@@ -327,10 +330,7 @@ export class Rebalancer {
   async #ask(node: NodeNumber, of: readonly { readonly partition: number; readonly number: number }[]): Promise<void> {
     try {
       const { rescanned } = await this.#nodes.call(node, 0, { rescan: { of } }, QUORUM_TIMEOUT_MS);
-      for (const { of: moving, done, files, chunks, sizeBytes, waitsFor } of rescanned?.carried ?? []) {
-        const { partition, number } = moving;
-        this.#carried.set(partition, { of: { partition, number }, done, files, chunks, sizeBytes, waitsFor });
-      }
+      for (const carried of rescanned?.carried ?? []) this.#noteReport(node, carried);
     } catch (error) {
       const code = codeOf(error);
       if (code === undefined) throw error;
@@ -343,6 +343,21 @@ export class Rebalancer {
         }
       }
     }
+  }
+
+  /** Keeps what earlier movers have done. A new one goes through the same files and chunks, but copies only missing bytes. */
+  #noteReport(mover: NodeNumber, { of: { partition, number }, done, files, chunks, sizeBytes, waitsFor }: Carried): void {
+    const before = this.#carried.get(partition);
+    const bytes = this.#bytesByMover.get(partition) ?? new Map<NodeNumber, number>();
+    this.#bytesByMover.set(partition, bytes.set(mover, Math.max(sizeBytes, bytes.get(mover) ?? 0)));
+    this.#carried.set(partition, {
+      of: { partition, number },
+      done,
+      files: Math.max(files, before?.files ?? 0),
+      chunks: Math.max(chunks, before?.chunks ?? 0),
+      sizeBytes: bytes.values().reduce((sum, one) => sum + one, 0),
+      waitsFor,
+    });
   }
 
   /**
