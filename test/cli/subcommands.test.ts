@@ -43,6 +43,7 @@ test.each([
   ["bucket set a", "bucket set needs a setting"],
   ["bucket ls --quota 5G", "bucket ls has no option --quota"],
   ["key create anna", "key create takes the name as a flag: --name anna"],
+  ["storage set --no-direct-shards", "storage set needs CODE"],
   ["ls --recursve", "did you mean --recursive?"],
   ["ui", "use `qdfs console`"],
 ])("`%s` is refused: %s", async (line, message) => {

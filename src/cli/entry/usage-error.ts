@@ -45,7 +45,9 @@ export function asUsageError(
   // The command is known here, so "command not found" means that the arguments do not fit it. An unknown option causes that,
   // too: its value looks like one argument too many.
   const names = definition?.options.flatMap((one) => one.definition.replace(/ .*/, "").split(",")) ?? [];
-  const unknown = flags.find((flag) => /^--[a-z]/i.test(flag) && !names.includes(flag));
+  const switches = definition?.options.filter((one) => !one.definition.includes(" ")).flatMap((one) => one.definition.split(","));
+  const known = [...names, ...(switches ?? []).map((one) => one.replace(/^--/, "--no-"))];
+  const unknown = flags.find((flag) => /^--[a-z]/i.test(flag) && !known.includes(flag));
   if (unknown === undefined && /^(command not found|not enough positional)/i.test(first))
     return refused(
       wrongCount(name, positionals, definition?.usage ?? "", names),
