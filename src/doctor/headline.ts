@@ -52,19 +52,23 @@ export function headline(
     ...(full.length > 0 ? [`${nodeList(full)} ${full.length === 1 ? "is" : "are"} full`] : []),
   ];
   const why = causes.join(", and ");
+  const areShardsMissing = Boolean(status?.storage?.unreadable || lacksShards(map, live) || files?.fewShards?.length);
   if (unwritable.length > 0) {
     // While all files are still available, a DataNode that was declared dead is not worth a headline.
     const unreplaced = dead.length > 0 ? [`${nodeList(dead)} ${dead.length === 1 ? "is" : "are"} dead and not replaced yet`] : [];
     const cutOff = [...brokenLinks(map, live).keys()];
     const links = cutOff.length > 0 ? [`${nodeList(cutOff)} cannot reach other DataNodes`] : [];
     const cannot = unreadable.length === unwritable.length ? "read or written" : "written";
+    // The shards of a file are on other DataNodes than its replicas, so the count may leave such files out.
+    const more =
+      areShardsMissing && unreadable.length < map.partitions.length ? " Large files lack shards, so more may be unreadable." : "";
     return {
       severity: "critical",
       short: "Part stopped",
-      sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced, ...links].join(", and ")}.`,
+      sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced, ...links].join(", and ")}.${more}`,
     };
   }
-  if (status?.storage?.unreadable || lacksShards(map, live) || files?.fewShards?.length) {
+  if (areShardsMissing) {
     const sentence = `Some large files cannot be read: too few of their shards are within reach${why === "" ? "" : `; ${why}`}.`;
     return { severity: "critical", short: "Shards missing", sentence };
   }

@@ -50,6 +50,12 @@ test("unreadable stripes are the headline, and name their files", () => {
   expect(sentenceOf(observations)).toStartWith("Some large files cannot be read");
 });
 
+test("the headline mentions missing shards, too, when some partitions have lost their quorum", () => {
+  const world = { dead: [1, 2], partitions: [single([1, 2, 3], 2, 2), single([4, 5, 6], 2, 2)] };
+  expect(sentenceOf(coded(world))).toEndWith("dn-1 and dn-2 do not answer.");
+  expect(sentenceOf(coded(world, { unreadable: 3 }))).toEndWith("Large files lack shards, so more may be unreadable.");
+});
+
 test("with 2+1 and one DataNode down, the next failure loses files, and no shard is deleted", () => {
   const observations = coded({ nodes: 3, dead: [3] }, { k: 2, m: 1, spares: [100] });
   expect(found(observations, "exposed")).toMatchObject({ severity: "critical" });
