@@ -50,6 +50,10 @@ test.if(LONG)("the commands know the shards, and refuse what would weaken them",
   expect(await said("stat", "/old")).toContain("all 6 shards");
   expect(await said("explain", "get", "/old")).toMatch(/Chunk 1 is in 4\+2 shards, on (dn-\d, ){4}dn-\d and dn-\d\./);
   expect(await cluster.rows(["du"])).toMatchObject([{ storedBytes: 48 * MIB, diskBytes: 24 * MIB }]);
+  await cluster.ok(["cp", "/old", "/gone"]);
+  await cluster.ok(["rm", "/gone"]);
+  expect(await said("du", "--reclaimable")).toMatch(/^trash +24\.0 MiB/m);
+  await cluster.ok(["purge", "/gone"]);
   await cluster.ok(["doctor"]);
   expect((await fails(cluster, Exit.PRECONDITION, ["storage", "set", "2+1"])).stderr).toContain("--accept-risk");
   expect((await fails(cluster, Exit.UNAVAILABLE, ["drain", "dn-1"])).stderr).toContain(

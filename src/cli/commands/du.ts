@@ -12,6 +12,9 @@ import { expanded, typedItems } from "../locations/patterns.ts";
 import { forEachItem } from "../output/batch-report.ts";
 import { type Output, sayIncomplete, table } from "../output/output.ts";
 
+/** The SuperNode computes these sizes from the number of copies. The others are measured on the disks. */
+const COUNTED_AS_COPIES: readonly string[] = ["old-versions", "trash"];
+
 export class DuCommand extends ClientCommand {
   static override paths = [["du"]];
   static override usage = Command.Usage({
@@ -63,9 +66,11 @@ export class DuCommand extends ClientCommand {
       why,
       count,
       sizeBytes: bytes,
+      diskBytes: COUNTED_AS_COPIES.includes(why) ? Math.round(share * bytes) : bytes,
       when,
     }));
-    const text = `${words}\n\n${table(reclaimable, RECLAIMABLE_COLUMNS)}`;
+    const onDisks = reclaimable.map((row) => ({ ...row, sizeBytes: row.diskBytes }));
+    const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}`;
     output.row({ path, files, sizeBytes, storedBytes, diskBytes, reclaimable }, text);
   }
 }
