@@ -6,6 +6,7 @@ import { parseFilePath } from "../../base/path.ts";
 import { formatCount, formatFiles } from "../../base/units.ts";
 import type { Client, NodeRepair } from "../../client/connect.ts";
 import { withOldNames } from "../../client/old-names.ts";
+import type { ClusterMap } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { nodesFor } from "../flags/node-flag.ts";
 import { formatFinding } from "../output/format-finding.ts";
@@ -59,7 +60,7 @@ export class RepairCommand extends ClientCommand {
       const state = stateOf(repair);
       const words = [`${node}: ${failure ?? STATE_LABELS[state]}`, ...findings.map((finding) => `  ${formatFinding(finding)}`)];
       output.row(withOldNames({ path, node, state, findings, failure }), words.join("\n"));
-      worst = worseFor(worst, repair);
+      worst = worseFor(worst, repair, client.map);
     }
     return worst;
   }
@@ -81,14 +82,15 @@ export class RepairCommand extends ClientCommand {
           for (const finding of repair.findings)
             output.row(withOldNames({ node, ...finding }), `${node}: ${formatFinding(finding)}`);
           progress.advance(paths.length);
-          worst = worseFor(worst, repair);
+          worst = worseFor(worst, repair, client.map);
           if (repair.failure !== undefined) break;
         }
       } finally {
         progress.stop();
       }
       const words = `${node}: ${formatFiles(totals.files)} compared; ${formatCount(totals.found)} bad, old or missing ${totals.found === 1 ? "copy" : "copies"}, ${formatCount(totals.repaired)} repaired`;
-      output.row(withOldNames({ node, ...totals }), words);
+      const left = totals.unrepaired === 0 ? "" : `; ${formatFiles(totals.unrepaired)} could not be repaired yet`;
+      output.row(withOldNames({ node, ...totals }), words + left);
     }
     return worst;
   }
@@ -122,10 +124,13 @@ function stateOf({ findings, unrepaired, failure }: NodeRepair): keyof typeof ST
   return findings.length > 0 ? "repaired" : "whole";
 }
 
-function worseFor(worst: QdfsError | undefined, { node, unrepaired, failure, findings }: NodeRepair): QdfsError | undefined {
+/** The worse of `worst` and the failure of this repair, if it has one. */
+export function worseFor(worst: QdfsError | undefined, repair: NodeRepair, { nodes }: ClusterMap): QdfsError | undefined {
+  const { node, unrepaired, failure, findings } = repair;
   if (failure !== undefined) return worseOf(worst, new QdfsError("CLUSTER_UNREACHABLE", `${node}: ${failure}`, { node }));
   if (unrepaired.length === 0) return worst;
   const example = findings.find(({ repaired }) => !repaired);
-  const words = example === undefined ? unrepaired.join(", ") : formatFinding(example);
-  return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}; it keeps trying`, withOldNames({ node, unrepaired })));
+  const words = example === undefined ? `its copies of ${unrepaired.join(", ")} are not repaired yet` : formatFinding(example);
+  const why = nodes.some(({ number, full }) => full && nodeName(number) === node) ? "; its disk is full" : "";
+  return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}${why}; it keeps trying`, withOldNames({ node, unrepaired })));
 }
