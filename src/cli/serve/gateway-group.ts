@@ -12,8 +12,9 @@ import { gatewayCountMetrics } from "../../s3/request-meter.ts";
 import { type S3Options, type S3Server, serveS3 } from "../../s3/serve.ts";
 import { Child } from "../../supervisor/child.ts";
 import { PARENT_ENV, type ParentKind } from "../../supervisor/child-protocol.ts";
-import { ALLOCATOR_ENV, programArguments, runningExecutable } from "../../supervisor/own-program.ts";
+import { ALLOCATOR_ENV, programArguments } from "../../supervisor/own-program.ts";
 import { RestartLoop, type RestartPolicy } from "../../supervisor/restart-loop.ts";
+import { runningExecutable } from "../../supervisor/running-executable.ts";
 import { GatewayLink, lastingKeyOf, type Message, type SharedOptions } from "./gateway-link.ts";
 
 const RESTARTS: RestartPolicy = { pauseMs: 250, pauseMsMax: 30_000, steadyMs: 10_000 };
