@@ -2,9 +2,10 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { QdfsError } from "../../src/base/errors.ts";
 import { sleep } from "../../src/base/sleep.ts";
 import { AntiEntropyRepair } from "../../src/datanode/reconciler/anti-entropy-repair.ts";
-import { COMPARE_PAUSE_MS } from "../../src/datanode/repair/anti-entropy.ts";
+import { COMPARE_PAUSE_MS, REPAIR_RETRIES_MAX } from "../../src/datanode/repair/anti-entropy.ts";
 import { ABSENT } from "../../src/register/ballot.ts";
 import { roleForChunk } from "../../src/register/holdings.ts";
 import { ballot } from "../client/fakes.ts";
@@ -115,6 +116,33 @@ describe("a replica that lost", () => {
 });
 
 describe("while the steady comparison is busy with other files", () => {
+  test.each([
+    { failingMs: COMPARE_PAUSE_MS, isRepaired: true },
+    { failingMs: 2 * REPAIR_RETRIES_MAX * COMPARE_PAUSE_MS, isRepaired: false },
+  ])("a repair that has failed is retried a limited number of times: %j", async ({ failingMs, isRepaired }) => {
+    const cluster = new MemoryCluster();
+    const client = await cluster.client();
+    await cluster.until(client.put("/a", bytes("first")));
+    cluster.runtime.advance(FOLLOWED_MS);
+    const { store } = cluster.disk(2);
+    const failing = spyOn(AntiEntropyRepair.prototype, "file").mockImplementation(async () => {
+      throw new QdfsError("QUORUM_UNAVAILABLE", "not now");
+    });
+    try {
+      cluster.crash(2);
+      store.rows.loseAccepted("/a");
+      cluster.restart(2);
+      cluster.runtime.advanceUntil(() => failing.mock.calls.length > 0, COMPARE_PAUSE_MS);
+      delaySteadyComparison(cluster, 2);
+      cluster.runtime.advance(failingMs);
+    } finally {
+      failing.mockRestore();
+    }
+    expect(store.register("/a")).toBeUndefined();
+    cluster.runtime.advance(2 * COMPARE_PAUSE_MS);
+    expect(store.register("/a") !== undefined).toBe(isRepaired);
+  });
+
   function missingChunks(cluster: MemoryCluster, number: number): string[] {
     const all = new Set(cluster.members.flatMap(({ store }) => store.chunksAfter("", 1_000).map(({ chunk }) => chunk)));
     const { store } = cluster.disk(number);

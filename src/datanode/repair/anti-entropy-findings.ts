@@ -13,7 +13,7 @@ export class Findings {
   late = 0;
   lost = 0;
   damaged = 0;
-  /** Bytes fetched, and repairs that failed. The next comparison tries those again. */
+  /** Bytes fetched, and repairs that failed. */
   bytes = 0;
   failures = 0;
   readonly #alarms: Alarms;

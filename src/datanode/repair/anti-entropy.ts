@@ -20,7 +20,7 @@
  *
  * The slow comparison takes hours or days, so urgent ones interrupt it: the first one after a start, if its peer did not answer
  * at once, and a quick comparison of the chunks alone, if this node may have missed some (missed-chunks.ts). Items with an
- * alarm are also compared again, so that the alarm ends soon after their repair.
+ * alarm are also compared again, so that the alarm ends soon after their repair, and so are items whose repair has failed.
  */
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
@@ -64,6 +64,9 @@ export const COMPARE_PAUSE_MS = 30_000;
 const COMPARE_RETRY_MS = 5_000;
 /** Damaged items that are compared again ahead of their turn. The alarms of further ones end with a whole comparison. */
 const RECHECKED_MAX = 64;
+/** How many failed repairs are retried ahead of their turn, and how often. The others wait for the next whole comparison. */
+const RETRIED_MAX = 1_024;
+export const REPAIR_RETRIES_MAX = 10;
 
 export interface AntiEntropyParts {
   readonly runtime: Runtime;
@@ -90,6 +93,8 @@ interface Difference {
   readonly within: Range;
   /** Whether this node has read the peer's change log past this entry, so that it should already hold the value. */
   readonly followed: boolean;
+  /** How often its repair has failed. */
+  readonly failures: number;
 }
 
 export class AntiEntropy {
@@ -105,6 +110,8 @@ export class AntiEntropy {
   readonly #chunkPositions = new Map<NodeNumber, Position>();
   /** Where the items with an alarm were found, by their description. */
   readonly #damaged = new Map<string, { readonly peer: NodeNumber; readonly within: Range }>();
+  /** The differences whose repair has failed, by name. Both sides may change meanwhile, so they are compared again first. */
+  readonly #failed = new Map<string, { readonly peer: NodeNumber; readonly difference: Difference }>();
   /** The monotonic time from which urgent comparisons may interrupt the slow one again. */
   #urgentAtMs = 0;
   readonly #quick: RateLimit;
@@ -163,7 +170,7 @@ export class AntiEntropy {
       const { ranges, end } = await this.#ask(peer, { ...position, through }, COMPARE_PAGE);
       for (const range of ranges) {
         const found = await this.#differences(peer, { ...position, through: range.through }, range, COMPARE_PAGE);
-        if (found.length > 0) await this.#repairAll(peer, position.chunks, found);
+        if (found.length > 0) await this.#repairAll(peer, found);
         if (this.worker.isStopped) return;
         this.findings.compared += range.count;
         position.after = range.through;
@@ -184,9 +191,11 @@ export class AntiEntropy {
     if (clock.monotonicMs() < this.#urgentAtMs) return;
     if (this.#parts.missedChunks.take())
       for (const peer of this.#peers()) this.#chunkPositions.set(peer, { chunks: true, after: "" });
-    if (this.#returnedTo.size + this.#chunkPositions.size + this.#damaged.size === 0) return;
+    for (const [name, { peer }] of this.#failed) if (!this.#parts.ranges.sharesWith(peer)) this.#failed.delete(name);
+    if (this.#returnedTo.size + this.#chunkPositions.size + this.#damaged.size + this.#failed.size === 0) return;
     for (const peer of this.#peers()) {
       await this.#attempt(peer, async () => {
+        await this.#retryFailed(peer);
         const position = this.#chunkPositions.get(peer);
         if (position !== undefined) await this.#compare(peer, position, true);
         this.#chunkPositions.delete(peer);
@@ -195,6 +204,18 @@ export class AntiEntropy {
       });
     }
     this.#urgentAtMs = clock.monotonicMs() + COMPARE_PAUSE_MS;
+  }
+
+  /** @throws QdfsError if the peer does not answer; the repairs stay due then */
+  async #retryFailed(peer: NodeNumber): Promise<void> {
+    const due = [...this.#failed].filter(([, failed]) => failed.peer === peer);
+    const found: Difference[] = [];
+    for (const [, { difference }] of due) {
+      const { within, failures } = difference;
+      found.push(...(await this.#differencesInParts(peer, within, 1)).map((one) => ({ ...one, failures })));
+    }
+    for (const [name] of due) this.#failed.delete(name);
+    if (found.length > 0) await this.#repairAll(peer, found);
   }
 
   /** Ends the alarms of the items about which this node and the peer agree now. */
@@ -250,7 +271,11 @@ export class AntiEntropy {
     const own = await this.#parts.ranges.sum(peer, within, range.count);
     if (own.equals(range)) return [];
     if (size === 1) return range.count === 0 ? [] : [this.#difference(peer, within, range)];
-    const parts = Math.max(1, Math.floor(size / COMPARE_FAN_OUT));
+    return await this.#differencesInParts(peer, within, Math.max(1, Math.floor(size / COMPARE_FAN_OUT)));
+  }
+
+  /** Asks the peer for a range in parts of `parts` names each, and returns the names that differ. */
+  async #differencesInParts(peer: NodeNumber, within: Range, parts: number): Promise<readonly Difference[]> {
     const found: Difference[] = [];
     let after = within.after;
     for (let end = false; !end && !this.worker.isStopped; ) {
@@ -267,15 +292,15 @@ export class AntiEntropy {
   #difference(peer: NodeNumber, within: Range, range: HeldRange): Difference {
     const { store, maps } = this.#parts;
     const cursor = store.cursor(nodeOf(maps.map, peer).diskId);
-    return { range, within, followed: (range.sequence ?? 0) <= cursor };
+    return { range, within, followed: (range.sequence ?? 0) <= cursor, failures: 0 };
   }
 
-  async #repairAll(peer: NodeNumber, chunks: boolean, found: readonly Difference[]): Promise<void> {
+  async #repairAll(peer: NodeNumber, found: readonly Difference[]): Promise<void> {
     await this.worker.pause(COMPARE_AGAIN_MS);
     await several(found, COMPARE_REPAIRS_IN_FLIGHT, async (one) => {
       if (this.worker.isStopped) return;
       try {
-        const repaired = await this.#repairOne(peer, chunks, one);
+        const repaired = await this.#repairOne(peer, one);
         this.findings.found(repaired, peer);
         if (repaired.kind === "damaged" && this.#damaged.size < RECHECKED_MAX)
           this.#damaged.set(repaired.what, { peer, within: one.within });
@@ -283,14 +308,16 @@ export class AntiEntropy {
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
         this.findings.failed(one.range.through, messageOf(error));
+        if (one.failures < REPAIR_RETRIES_MAX && this.#failed.size < RETRIED_MAX)
+          this.#failed.set(one.range.through, { peer, difference: { ...one, failures: one.failures + 1 } });
       }
     });
   }
 
-  #repairOne(peer: NodeNumber, chunks: boolean, { range, followed }: Difference): Promise<Repaired> {
+  #repairOne(peer: NodeNumber, { range, within, followed }: Difference): Promise<Repaired> {
     const { repair } = this.#parts;
     const { through, ballot, chosen = false, owner = "", checksum = "" } = range;
-    if (chunks) return repair.chunk({ chunk: parseRowName(through).chunk, peer, owner, checksum });
+    if (within.chunks) return repair.chunk({ chunk: parseRowName(through).chunk, peer, owner, checksum });
     return repair.file({ path: through, peer, ballot: ballotIn(ballot ?? ABSENT), chosen, followed });
   }
 }
