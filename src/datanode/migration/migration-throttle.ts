@@ -40,6 +40,7 @@ export class MigrationThrottle {
   readonly #worker: Worker;
   readonly #files: RateLimit;
   readonly #bytes: RateLimit;
+  readonly #bytesPerSec: number;
   /** The share of the limits that is used while clients are busy. */
   busyShare = MIGRATION_SHARE_MIN;
   #shortestMs = Number.POSITIVE_INFINITY;
@@ -49,6 +50,7 @@ export class MigrationThrottle {
   /** The worker's `busyShare` must return that of this throttle. */
   constructor(worker: Worker, bytesPerSec = MIGRATION_BYTES_PER_SEC) {
     this.#worker = worker;
+    this.#bytesPerSec = bytesPerSec;
     this.#files = new RateLimit(worker, MIGRATION_FILES_PER_SEC, () => this.busyShare);
     const leastShare = Math.min(1, BYTES_PER_SEC_MIN / bytesPerSec);
     this.#bytes = new RateLimit(worker, bytesPerSec, () =>
@@ -64,6 +66,11 @@ export class MigrationThrottle {
   /** Resolves when this many more bytes may be fetched. */
   bytes(count: number): Promise<void> {
     return this.#bytes.spend(count);
+  }
+
+  /** How many chunks may be fetched at a time. Bytes are counted after their transfer, so this bounds a burst to one second. */
+  chunksAtOnce(chunkSizeBytes: number): number {
+    return Math.max(1, Math.floor(this.#bytesPerSec / chunkSizeBytes));
   }
 
   /** Runs a settle and measures how long it takes. */

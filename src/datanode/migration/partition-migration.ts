@@ -41,7 +41,7 @@ import { MigrationThrottle } from "./migration-throttle.ts";
  * While clients are active, the throttle starts so few files that they hardly overlap.
  */
 const MIGRATION_FILES_IN_FLIGHT = 64;
-/** A group of chunks takes the place of this many files. */
+/** A group of chunks takes the place of at least this many files. */
 const CHUNK_GROUP_WEIGHT = 8;
 /** Nobody waits for a replica that is not needed. If it has this many unanswered requests, it gets no more until it answers. */
 const UNANSWERED_MAX = 16 * MIGRATION_FILES_IN_FLIGHT;
@@ -187,6 +187,9 @@ export class PartitionMigration {
 
   /** What is left of the jobs, one job after the other, at the pace of the throttle. */
   async *#steps(jobs: readonly Job[]): AsyncGenerator<Step, undefined> {
+    const atOnce = this.#throttle.chunksAtOnce(this.#maps.map.policy.chunkSizeBytes);
+    const groupSize = Math.min(TAKE_CHUNKS_MAX, atOnce);
+    const weight = Math.max(CHUNK_GROUP_WEIGHT, (MIGRATION_FILES_IN_FLIGHT * groupSize) / atOnce);
     for (const job of jobs) {
       if (job.left === undefined) continue;
       if (job.left.forgotten > 0) yield { job, weight: 1, run: () => this.#copyForgotten(job) };
@@ -196,8 +199,8 @@ export class PartitionMigration {
         yield { job, weight: 1, run: () => this.#copyFile(job, path) };
       }
       const chunks = [...job.left.chunks.values()];
-      for (let at = 0; at < chunks.length; at += TAKE_CHUNKS_MAX)
-        yield { job, weight: CHUNK_GROUP_WEIGHT, run: () => this.#copyChunks(job, chunks.slice(at, at + TAKE_CHUNKS_MAX)) };
+      for (let at = 0; at < chunks.length; at += groupSize)
+        yield { job, weight, run: () => this.#copyChunks(job, chunks.slice(at, at + groupSize)) };
     }
   }
 
