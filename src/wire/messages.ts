@@ -958,6 +958,8 @@ export interface Carried {
   readonly sizeBytes: number;
   /** why it makes no progress, as text; empty: nothing holds it up */
   readonly waitsFor: string;
+  /** files and chunks that are not copied yet; 0 before they have been counted */
+  readonly itemsLeft?: number;
 }
 
 export interface Rescanned {

@@ -90,6 +90,11 @@ test.each([
   expect(runtime.clock.monotonicMs()).toBeWithin(9_900, 10_100);
 });
 
+test("at most one second's worth of chunks is fetched at a time, but at least one", () => {
+  const atOnce = (limit) => throttleOf(new FakeRuntime(), () => false, limit * MIB).chunksAtOnce(4 * MIB);
+  expect([1, 10, 256].map(atOnce)).toEqual([1, 2, 64]);
+});
+
 function throttleOf(runtime: FakeRuntime, hasClients: () => boolean, bytesPerSec?: number): MigrationThrottle {
   const worker = new Workers({ runtime, hasClients }).add({ name: "migration", busyShare: () => throttle.busyShare });
   const throttle = new MigrationThrottle(worker, bytesPerSec);

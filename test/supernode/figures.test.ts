@@ -1,6 +1,8 @@
 /** What reports say while a cluster changes, compared with what its disks hold. */
-import { beforeAll, expect, test } from "bun:test";
+import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { sleep } from "../../src/base/sleep.ts";
+import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
 import { formatRebalance } from "../../src/views/cluster.ts";
 import { LeaveStep } from "../../src/wire/messages.ts";
@@ -101,6 +103,33 @@ test("status counts the files and bytes of a migration of small files, and estim
   const halfway = seen.find(({ filesLeft }) => filesLeft < held / 2);
   expect(halfway.remainingMs / (cluster.runtime.clock.monotonicMs() - halfway.atMs)).toBeWithin(0.5, 2);
   expect(formatRebalance(halfway)[1]).toMatch(/^ {2}\d\d % complete, \d+ files left, about .* to go$/);
+});
+
+test("a slow migration of a few chunks begins without a burst, and its end is estimated", async () => {
+  // The estimate assumes that chunks spread evenly. The default seed happens to put all of them into the first moves.
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 2, changingMax: 16 }, 2);
+  const { clock, timers } = cluster.runtime;
+  const client = await cluster.client();
+  await cluster.until(client.put("/large", someBytes(24 * 4096, 1)));
+  // The throttle of a DataNode whose limit is one chunk in two seconds.
+  const atOnce = spyOn(MigrationThrottle.prototype, "chunksAtOnce").mockReturnValue(1);
+  const bytes = spyOn(MigrationThrottle.prototype, "bytes").mockImplementation((count) => sleep(timers, (2_000 * count) / 4096));
+  const seen = [];
+  try {
+    await cluster.until(client.leave({ node: 2, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
+    const beganMs = clock.monotonicMs();
+    const status = () => cluster.until(cluster.superNode.status({ eventual: true }));
+    for (let { rebalance } = await status(); rebalance !== null; { rebalance } = await status()) {
+      expect(rebalance.sizeBytes / 4096).toBeLessThanOrEqual(1 + (clock.monotonicMs() - beganMs) / 2_000);
+      seen.push({ ...rebalance, atMs: clock.monotonicMs() });
+      cluster.runtime.advance(1_000);
+    }
+  } finally {
+    for (const spy of [atOnce, bytes]) spy.mockRestore();
+  }
+  const estimates = seen.filter(({ remainingMs, atMs }) => remainingMs > 0 && clock.monotonicMs() - atMs > 8_000);
+  expect(estimates.length).toBeGreaterThan(5);
+  for (const { remainingMs, atMs } of estimates) expect(remainingMs / (clock.monotonicMs() - atMs)).toBeWithin(1 / 3, 3);
 });
 
 test("a DataNode counts as busy with clients while they read from it, but not while other DataNodes copy from it", async () => {

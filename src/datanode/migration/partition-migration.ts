@@ -105,7 +105,7 @@ export class PartitionMigration {
       unit: "items",
       step: () => this.#round(),
       busyShare: () => this.#throttle.busyShare,
-      remaining: () => this.#jobs.values().reduce((sum, { left }) => sum + (left ? left.paths.size + left.chunks.size : 0), 0),
+      remaining: () => this.#jobs.values().reduce((sum, job) => sum + itemsLeftOf(job), 0),
     });
     this.#throttle = new MigrationThrottle(this.#worker, rebalanceBytesPerSec);
   }
@@ -326,7 +326,12 @@ function isDone({ left }: Job): boolean {
   return left !== undefined && left.paths.size + left.chunks.size === 0 && left.forgotten === 0;
 }
 
+function itemsLeftOf({ left }: Job): number {
+  return left === undefined ? 0 : left.paths.size + left.chunks.size;
+}
+
 function progressOf(job: Job): Carried {
   const { change, files, chunks, sizeBytes, waitsFor } = job;
-  return { of: change.of, done: isDone(job), files, chunks, sizeBytes, waitsFor: isDone(job) ? "" : waitsFor };
+  const done = isDone(job);
+  return { of: change.of, done, files, chunks, sizeBytes, waitsFor: done ? "" : waitsFor, itemsLeft: itemsLeftOf(job) };
 }

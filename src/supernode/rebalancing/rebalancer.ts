@@ -136,8 +136,7 @@ export class Rebalancer {
     const sum = (of: (one: Carried) => number): number => carried.reduce((total, one) => total + of(one), 0);
     const waits = carried.flatMap(({ of, waitsFor }) => (waitsFor === "" ? [] : [`partition ${of.partition}: ${waitsFor}`]));
     const blocked = [...this.#begins(map), ...this.#redirects].flatMap(({ next }) => this.#whyNot(map, next) ?? []);
-    const copied = this.#copied();
-    const left = this.#moved.partitions + changing.length + this.#moves.length - copied;
+    const left = this.#itemsLeft(changing.length + this.#moves.length);
     const isDelayed = blocked.length + waits.length > 0;
     return {
       moving: changing.length,
@@ -148,7 +147,7 @@ export class Rebalancer {
       sizeBytes: this.#moved.sizeBytes + sum(({ sizeBytes }) => sizeBytes),
       // Reasons that block many partitions come first, because not all reasons are shown.
       waitsFor: [...new Set([...blocked, ...waits])].slice(0, WAITS_SHOWN),
-      copied,
+      copied: this.#copied(),
       filesLeft: this.#filesLeft(map),
       remainingMs: isDelayed ? 0 : this.#remaining.estimateMs(left, this.#runtime.clock.monotonicMs()),
     };
@@ -157,6 +156,23 @@ export class Rebalancer {
   /** The number of partitions whose data is copied, including those that are still joint. */
   #copied(): number {
     return this.#moved.partitions + [...this.#carried.values()].filter(({ done }) => done).length;
+  }
+
+  /** The number of files and chunks that are copied. */
+  #itemsCopied(): number {
+    const all = [this.#moved, ...this.#carried.values()];
+    return all.reduce((sum, { files, chunks }) => sum + files + chunks, 0);
+  }
+
+  /**
+   * The files and chunks that are still to be copied for the `open` partitions that have not moved yet. A hash spreads them over
+   * the partitions, so one that is not counted yet is taken to have the average of the others.
+   */
+  #itemsLeft(open: number): number {
+    const counted = [...this.#carried.values()].filter(({ done, itemsLeft = 0 }) => done || itemsLeft > 0);
+    const left = counted.reduce((sum, { itemsLeft = 0 }) => sum + itemsLeft, 0);
+    const average = (this.#itemsCopied() + left) / Math.max(1, this.#moved.partitions + counted.length);
+    return left + average * Math.max(0, open - counted.length);
   }
 
   /** The files that are still to be copied. Deleted files are copied, too, but the catalogue's totals leave them out. */
@@ -192,7 +208,7 @@ export class Rebalancer {
     const before = changingIn(this.#maps.map);
     if (before.length > 0) {
       await this.#order(before);
-      this.#remaining.note(this.#copied(), this.#runtime.clock.monotonicMs());
+      this.#remaining.note(this.#itemsCopied(), this.#runtime.clock.monotonicMs());
     }
     if (this.#worker.isStopped) return false;
     const steps = await this.#maps.change((map) => {
@@ -346,7 +362,8 @@ export class Rebalancer {
   }
 
   /** Keeps what earlier movers have done. A new one goes through the same files and chunks, but copies only missing bytes. */
-  #noteReport(mover: NodeNumber, { of: { partition, number }, done, files, chunks, sizeBytes, waitsFor }: Carried): void {
+  #noteReport(mover: NodeNumber, { of, done, files, chunks, sizeBytes, waitsFor, itemsLeft = 0 }: Carried): void {
+    const { partition, number } = of;
     const before = this.#carried.get(partition);
     const bytes = this.#bytesByMover.get(partition) ?? new Map<NodeNumber, number>();
     this.#bytesByMover.set(partition, bytes.set(mover, Math.max(sizeBytes, bytes.get(mover) ?? 0)));
@@ -357,6 +374,7 @@ export class Rebalancer {
       chunks: Math.max(chunks, before?.chunks ?? 0),
       sizeBytes: bytes.values().reduce((sum, one) => sum + one, 0),
       waitsFor,
+      itemsLeft,
     });
   }
 

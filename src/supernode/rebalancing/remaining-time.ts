@@ -1,6 +1,6 @@
 /**
- * Estimates when a rebalancing ends, from the speed at which partitions were copied recently. Files and chunks are spread over
- * the partitions by a hash, so all partitions take about equally long, whatever the sizes of the files are.
+ * Estimates when a rebalancing ends, from the speed at which files and chunks were copied recently. Partitions would be a poor
+ * measure in a small cluster, where most of them are empty and take no time.
  */
 
 /** The speed is measured over this time, or over more if it has fewer than SAMPLES_MIN samples. */
@@ -8,7 +8,7 @@ const WINDOW_MS = 30_000;
 const SAMPLES_MIN = 8;
 
 export class RemainingTime {
-  /** The moments (monotonic) at which the number of copied partitions changed, the oldest first. */
+  /** The moments (monotonic) at which the number of copied items changed, the oldest first. */
   #samples: { readonly atMs: number; readonly copied: number }[] = [];
 
   /** Begins a new measurement. */
@@ -23,7 +23,7 @@ export class RemainingTime {
     while (this.#samples.length > SAMPLES_MIN && nowMs - (this.#samples[1]?.atMs ?? nowMs) > WINDOW_MS) this.#samples.shift();
   }
 
-  /** The time that `left` more partitions will take. 0 if the speed is not known. */
+  /** The time that `left` more files and chunks will take. 0 if the speed is not known. */
   estimateMs(left: number, nowMs: number): number {
     const [first] = this.#samples;
     const last = this.#samples.at(-1);

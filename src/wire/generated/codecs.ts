@@ -1920,7 +1920,7 @@ function writeMapAt(w: DirectWriter, m: Message): void {
   if (m.map != null) w.uint32(26).bytes(m.map);
 }
 function readCarried(r: StrictReader, outer: number): Message {
-  const m: Message = { of: null, done: false, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "" };
+  const m: Message = { of: null, done: false, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "", itemsLeft: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1930,6 +1930,7 @@ function readCarried(r: StrictReader, outer: number): Message {
       case 32: m.chunks = r.uint64(); break;
       case 40: m.sizeBytes = r.uint64(); break;
       case 50: m.waitsFor = r.string(); break;
+      case 56: m.itemsLeft = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -1944,6 +1945,7 @@ function writeCarried(w: DirectWriter, m: Message): void {
   if (m.chunks != null) w.uint32(32).uint64(m.chunks);
   if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
   if (m.waitsFor != null) w.uint32(50).string(m.waitsFor);
+  if (m.itemsLeft != null) w.uint32(56).uint64(m.itemsLeft);
 }
 function readRescanned(r: StrictReader, outer: number): Message {
   const m: Message = { carried: [] };
