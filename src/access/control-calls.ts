@@ -35,6 +35,8 @@ interface ControlCall<Request, Answer> {
 
 /** The commands by LeaveStep. */
 const LEAVE_COMMANDS = ["drain", "drain --cancel", "remove", "remove --dead", "admit"] as const;
+/** The most DataNodes that one entry of the audit log names. */
+const AUDITED_NODES_MAX = 100;
 
 export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf<Name>, AnswerOf<Name>> } = {
   // Both kinds of server
@@ -73,6 +75,17 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
     roles: ADMINS,
     forLeader: true,
     command: (request) => (request.dryRun ? undefined : `storage set ${formatCode(request)}${directShardsFlag(request)}`),
+  },
+  setWeights: {
+    roles: ADMINS,
+    forLeader: true,
+    command: ({ dryRun, bySize }) => (dryRun ? undefined : `weights ${bySize ? "size" : "equal"}`),
+  },
+  vacate: {
+    roles: ADMINS,
+    forLeader: true,
+    command: ({ dryRun, cancel, nodes }) =>
+      dryRun ? undefined : `replace ${nodes.slice(0, AUDITED_NODES_MAX).map(nodeName).join(" ")}${cancel ? " (cancelled)" : ""}`,
   },
   enroll: { roles: ["newcomer"], forLeader: true },
   addAccount: { roles: ADMINS, forLeader: true, command: formatTokenCreate },

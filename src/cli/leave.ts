@@ -1,10 +1,12 @@
-/** Shared by `drain` and `remove`: the plan of a DataNode that leaves, and its progress. */
+/** Shared by `drain`, `remove`, `replace` and `recover`: the plan of a DataNode that leaves, and its progress. */
 import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { andList } from "../base/text.ts";
 import { formatDuration, formatFiles, formatMany, formatSize } from "../base/units.ts";
 import { standingOf } from "../cluster/standing.ts";
+import { thinStripes } from "../cluster/storage.ts";
 import { formatRebalance } from "../views/cluster.ts";
 import { formatStorageStatus } from "../views/storage.ts";
-import type { LeaveReply, NodeStatus, StatusReply } from "../wire/messages.ts";
+import type { LeaveReply, NodeStatus, StatusReply, StorageStatus } from "../wire/messages.ts";
 import { NodeState, Standing } from "../wire/messages.ts";
 import type { Progress } from "./wait.ts";
 
@@ -44,6 +46,18 @@ export function formatLeavePlan({ partitions, files, sizeBytes, shardBytes, expe
   return `${what}, about ${formatDuration(expectedMs)} at the present rate${shardBytes > 0 ? `, and ${shards}` : ""}; then the files are ${on}`;
 }
 
+/** What may be lost with dead DataNodes, as the end of a sentence. Empty if nothing. */
+export function formatLoss({ losing, shardLoss }: Pick<LeaveReply, "losing" | "shardLoss">): string {
+  const writes = losing === 0 ? "" : `; acknowledged writes may be lost in ${formatMany(losing, "partition")}`;
+  return `${writes}${shardLoss ? `; large files may be lost: ${shardLoss}` : ""}`;
+}
+
+/** The copies and shards that are still being made after DataNodes have left. */
+export const REPAIR_PROGRESS: Progress = {
+  lines: ({ rebalance, storage }) => [...(rebalance === null ? [] : formatRebalance(rebalance)), ...formatStorageStatus(storage)],
+  shownBy: "qdfs status",
+};
+
 /**
  * What is left to move off a DataNode. After a dead one has left the cluster, its last copies and shards are still being made.
  */
@@ -62,4 +76,21 @@ function formatShardsLeft({ node, shards = 0, shardBytes = 0, mayHoldShards }: N
   if (!mayHoldShards || standingOf(node) === Standing.DEAD) return "";
   if (node.state === NodeState.DOWN) return ", and perhaps shards (only it can say, and it is down),";
   return shards === 0 ? "" : ` and ${formatMany(shards, "shard")} (${formatSize(shardBytes)})`;
+}
+
+export function chunksShortOfShards(storage: StorageStatus | null | undefined): number {
+  return storage ? thinStripes(storage) + storage.unreadable : 0;
+}
+
+/** What could not be restored, as the end of a sentence. Empty if everything was. */
+export function formatShardsLacking(storage: StorageStatus | null | undefined): string {
+  if (!storage) return "";
+  const { unreadable, waitingPlaces } = storage;
+  const thin = thinStripes(storage);
+  const until = waitingPlaces > 0 ? "another DataNode joins" : "all DataNodes are up";
+  const lacking = [
+    ...(unreadable > 0 ? [`${formatMany(unreadable, "chunk")} cannot be read (see \`qdfs doctor\`)`] : []),
+    ...(thin > 0 ? [`the shards of ${formatMany(thin, "chunk")} cannot be completed until ${until}`] : []),
+  ];
+  return lacking.length === 0 ? "" : `, but ${andList(lacking)}`;
 }

@@ -28,9 +28,13 @@ import type {
   SetQuorumRequest,
   SetStorageReply,
   SetStorageRequest,
+  SetWeightsReply,
+  SetWeightsRequest,
   SigningKey,
   StatusReply,
   StatusRequest,
+  VacateReply,
+  VacateRequest,
 } from "../wire/messages.ts";
 import { type BackupReply, type ClusterMap, ListKind, type UsageReply, type Version } from "../wire/messages.ts";
 import { accounts } from "./admin/accounts.ts";
@@ -401,6 +405,25 @@ export class Client implements FileClient {
     if (storage.directShards && !(await set({ ...storage, dryRun: true })).after.directShards)
       throw new QdfsError("WRONG_STATE", "the SuperNode does not support direct shards. Upgrade all servers first");
     return await set(storage);
+  }
+
+  /**
+   * Sets the weights of all DataNodes. Returns at once; the cluster rebalances in the background.
+   * @throws QdfsError CLUSTER_WAITING: the size of a disk is unknown; WRONG_STATE: a server is too old; CLUSTER_UNREACHABLE
+   */
+  async setWeights(request: SetWeightsRequest): Promise<SetWeightsReply> {
+    await this.#ports.holder.refreshAnew();
+    requireMembersKnow(this.map, "weightsBySize", "the weights can be set");
+    return await command(this.#ports, (server, ticket) => server.setWeights({ ...request, ticket }));
+  }
+
+  /**
+   * Lets empty directories take the addresses of failed DataNodes. admin/replace.ts has the whole replacement.
+   * @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE
+   */
+  async vacate(request: VacateRequest): Promise<VacateReply> {
+    requireMembersKnow(this.map, "replacement", "`qdfs replace` works");
+    return await command(this.#ports, (server, ticket) => server.vacate({ ...request, ticket }));
   }
 
   /** `partitions`: also count the files of each partition. `peers`: also say how quickly the DataNodes answer each other. */

@@ -45,6 +45,10 @@ const FEATURES = {
   originalTimes: { scale: "storeLevel", level: 2 },
   /** A bucket can be the copy of a bucket elsewhere, with the state of its mirror in the register `mirror /NAME`. */
   mirrors: { scale: "storeLevel", level: 2 },
+  /** Weights can follow the sizes of the disks (`ClusterMap.weights_by_size`). */
+  weightsBySize: { scale: "storeLevel", level: 2 },
+  /** The address of a failed DataNode can be released for its replacement (`Node.vacated`). */
+  replacement: { scale: "storeLevel", level: 2 },
 } as const satisfies Record<string, { readonly scale: Scale; readonly level: number }>;
 
 export type Feature = keyof typeof FEATURES;

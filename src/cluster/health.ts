@@ -3,7 +3,14 @@
  * alone: it stops changing when no SuperNode leads or the leader's disk is full, and then shows dead DataNodes as up. Pure.
  */
 import type { NodeNumber } from "../base/ids.ts";
-import { type ClusterMap, type Configuration, type NodeHealth, NodeState, type StatusReply } from "../wire/messages.ts";
+import {
+  type ClusterMap,
+  type Configuration,
+  type Launch,
+  type NodeHealth,
+  NodeState,
+  type StatusReply,
+} from "../wire/messages.ts";
 import { alarmAbout } from "./alarm.ts";
 import { replicasOf } from "./map.ts";
 
@@ -13,6 +20,8 @@ export type HealthByNode = ReadonlyMap<NodeNumber, NodeHealth>;
 /** A cluster map that was corrected by observations. It is only for reports, and is never stored or sent. */
 export interface ObservedMap extends ClusterMap {
   readonly health?: HealthByNode;
+  /** How the DataNodes were started. */
+  readonly launch?: Launch;
 }
 
 /** The map with what the DataNodes have just said about themselves. */

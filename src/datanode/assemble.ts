@@ -12,7 +12,7 @@ import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
 import type { BulkClient, DiskWitness, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
 import { BallotCounter } from "../register/counter.ts";
 import { LeapBudget } from "../register/leap-budget.ts";
-import type { ClusterMap, Hello, JoinRequest } from "../wire/messages.ts";
+import type { ClusterMap, Hello, JoinRequest, Launch } from "../wire/messages.ts";
 import { Workers } from "../workers/workers.ts";
 import { BlockReads } from "./chunks/block-reads.ts";
 import { ChunkBuffers } from "./chunks/chunk-buffers.ts";
@@ -65,6 +65,7 @@ export interface DataNodeParts {
   readonly countKey?: CountKey | undefined;
   readonly version: string;
   readonly capacityBytes: number;
+  readonly launch?: Launch | undefined;
   /** The scrub reads and verifies every stored byte within this time. */
   readonly scrubPeriodMs: number;
   /** The most bytes that this node migrates per second. Default: MIGRATION_BYTES_PER_SEC. */

@@ -113,7 +113,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   }
 
   async getMap(): Promise<MapReply> {
-    const { version } = this.#given;
+    const { version, launch } = this.#given;
     const wallMs = this.#given.runtime.clock.wallMs();
     const { maps, heartbeats, ownHealth } = this.#parts;
     return {
@@ -123,6 +123,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
       wallMs,
       version,
       health: ownHealth.report(),
+      ...(launch && { launch }),
     };
   }
 

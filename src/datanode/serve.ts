@@ -28,7 +28,7 @@ import { type PageHandler, portOf, startHttpServer } from "../transport/http/ser
 import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
 import { ownHosts } from "../transport/own-hosts.ts";
 import { headCodec } from "../wire/codec.ts";
-import type { JoinRequest } from "../wire/messages.ts";
+import type { JoinRequest, Launch } from "../wire/messages.ts";
 import { DataNode } from "./datanode.ts";
 import { followedIncarnation, generationOf } from "./membership/adopted-map.ts";
 import { withOperatorAdvice } from "./membership/enrollment.ts";
@@ -74,6 +74,8 @@ export interface DataNodeOptions {
   readonly keyFiles?: KeyFiles | undefined;
   /** Whether to refuse a directory without the data of a DataNode. */
   readonly existing?: boolean;
+  /** How this DataNode was started, for the doctor. */
+  readonly launch?: Launch | undefined;
   /** Serves the web console. */
   readonly page?: PageHandler | undefined;
   readonly runtime: Runtime;
@@ -145,6 +147,10 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       admitted: (reply) => dataDir.joinCluster(reply.map.clusterId, reply.number),
       onFatal: (error) => late.end(error),
     });
+    if (admission.weightsBySize && options.weight !== 1)
+      runtime.log.warn(
+        "--weight has no effect, because the weights of this cluster follow the disk sizes. See `qdfs help weights`",
+      );
     const node = new DataNode({
       runtime,
       store,
@@ -159,7 +165,8 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       checkMap: credentials?.checkMap,
       countKey: keys && countKeyOf(keys.key),
       version: VERSION,
-      capacityBytes: options.capacityBytes || diskSpace(dataDir.path).sizeBytes,
+      capacityBytes: joined.capacityBytes,
+      launch: options.launch,
       scrubPeriodMs: options.scrubPeriodMs,
       rebalanceBytesPerSec: options.rebalanceBytesPerSec,
       stripesSpeed: options.stripesSpeed,
@@ -209,7 +216,7 @@ function joinRequestOf(
   store: NodeStore,
 ): Omit<JoinRequest, "grpc" | "http" | "runs"> {
   const { clusterId, node: number, diskId } = dataDir.identity;
-  const { zone, weight, capacityBytes, hostId = ownHostId() } = options;
+  const { zone, weight, hostId = ownHostId() } = options;
   const { map, followed } = store.diskState;
   return {
     clusterId,
@@ -218,7 +225,7 @@ function joinRequestOf(
     zone,
     hostId,
     weight,
-    capacityBytes,
+    capacityBytes: options.capacityBytes || diskSpace(dataDir.path).sizeBytes,
     version: VERSION,
     format: FORMAT_LEVEL,
     storeLevel: STORE_LEVEL,

@@ -9,6 +9,7 @@ import { isReplica } from "../cluster/map.ts";
 import { placeable } from "../cluster/standing.ts";
 import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
 import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
+import { isListed } from "./launch.ts";
 import { answering, filesIn, type Observations, type ThinFile } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 import { roomHints } from "./storage.ts";
@@ -248,9 +249,10 @@ function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>)
   });
   if (examples.length === 0) return [];
   const isLocal = map.supernodes.every((address) => isLoopback(parseAddress(address).host));
-  const more = isLocal
-    ? "qdfs supernode --host HOST --data DIR   # restart all servers with --host. Then other machines can join"
-    : addition(map, "on another machine");
+  const more =
+    isLocal && !isListed(map)
+      ? "qdfs supernode --host HOST --data DIR   # restart all servers with --host. Then other machines can join"
+      : addition(map, "on another machine");
   const fix = hosts.length < map.policy.n ? more : "qdfs status   # are partitions still moving, or DataNodes down?";
   return [
     finding("host-exposed", "note", "the failure of one machine could make files unavailable, or lose them", {

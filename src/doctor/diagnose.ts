@@ -1,6 +1,7 @@
 /** Turns observations into findings, worst first. Pure: the same observations give the same findings. */
 
 import { accessFindings } from "./access.ts";
+import { balanceFindings } from "./balance.ts";
 import { changeFindings } from "./changes.ts";
 import { copyFindings } from "./copies.ts";
 import { type DoctorFinding, SEVERITIES } from "./finding.ts";
@@ -17,6 +18,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     shardFindings,
     serverFindings,
     storageFindings,
+    balanceFindings,
     changeFindings,
     accessFindings,
     policyFindings,

@@ -4,9 +4,9 @@ import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
 import { isOpen } from "../cluster/accounts.ts";
+import type { ObservedMap } from "../cluster/health.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map.ts";
-
-import type { ClusterMap } from "../wire/messages.ts";
+import { isListed, longerList, packagedSuperNode } from "./launch.ts";
 
 /** Examples that a finding lists. */
 export const DOCTOR_EXAMPLES_MAX = 10;
@@ -49,19 +49,23 @@ export function nodeList(nodes: Iterable<NodeNumber>): string {
 }
 
 /** The command that adds a DataNode, with a remark on where or why. In a secure cluster, it prints the command to run. */
-export function addition({ supernodes, security }: ClusterMap, remark?: string): string {
+export function addition(map: ObservedMap, remark?: string): string {
+  const { supernodes, security } = map;
+  if (isListed(map)) return longerList(map, remark ? `a directory (${remark})` : "a directory");
   if (!isOpen({ security }))
     return `qdfs token create --node   # prints the command for another DataNode${remark ? `, ${remark}` : ""}`;
   return shellCommand`qdfs datanode --port 0 --data DIR --supernode ${supernodes.join(",")}` + (remark ? `   # ${remark}` : "");
 }
 
 /** The command that replaces a SuperNode whose data directory is lost. */
-export function recovery({ nodes, supernodes, security }: ClusterMap): string {
+export function recovery(map: ObservedMap): string {
+  const { nodes, supernodes, security } = map;
   const [last = NO_ADDRESS] = supernodes;
   const place = isLoopback(parseAddress(last).host) ? listeningAt(last) : ["--host", "HOST"];
   const key = security ? ["--recovery-key", "KEY"] : [];
   const from = nodes.flatMap(({ grpc }) => (grpc === NO_ADDRESS ? [] : [grpc]));
-  return shellCommand`qdfs supernode ${place} --recover-from ${from.join(",")} --data EMPTY_DIR ${key}`;
+  const start = packagedSuperNode(map) ?? shellCommand`qdfs supernode ${place}`;
+  return `${start} ${shellCommand`--recover-from ${from.join(",")} --data EMPTY_DIR ${key}`}`;
 }
 
 /** The command that starts the SuperNode of this address again. Only its operator knows the data directory. */
@@ -73,9 +77,9 @@ export function superNodeStart(address: string): string {
  * The command that starts a DataNode again. Without --existing, an empty directory would join as another DataNode, although the
  * disk may just not be mounted. Without its zone and weight, data would move.
  */
-export function nodeStart(map: ClusterMap, number: NodeNumber, to = map.supernodes): string {
+export function nodeStart(map: ObservedMap, number: NodeNumber, to = map.supernodes): string {
   const { grpc, zone, weight } = nodeOf(map, number);
-  const place = [...(zone === "" ? [] : ["--zone", zone]), ...(weight === 1 ? [] : ["--weight", weight])];
+  const place = [...(zone === "" ? [] : ["--zone", zone]), ...(weight === 1 || map.weightsBySize ? [] : ["--weight", weight])];
   return shellCommand`qdfs datanode ${listeningAt(grpc)} --data DIR --existing ${place} --supernode ${to.join(",")}`;
 }
 

@@ -6,12 +6,16 @@ import { formatDuration, formatPhi } from "../base/units.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { alarmAbout, formatAlarm } from "../cluster/alarm.ts";
 import { nodesAwaitingUpgrade } from "../cluster/format-level.ts";
+import { hostOf } from "../cluster/hosts.ts";
 import { partitionsOf } from "../cluster/leave.ts";
+import { NO_ADDRESS, nodeOf } from "../cluster/map.ts";
+import { lastAddressOf } from "../cluster/replacement.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
-import { ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
+import { isListed, managedStart } from "./launch.ts";
+import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
 import { superNodeFindings } from "./supernodes.ts";
 
 /** A larger difference between clocks, beyond the measurement error, is reported, because it shows in listings. */
@@ -57,10 +61,12 @@ function nodeFindings(
   const refused = alarmAbout(observations.status, number, "refused");
   if (refused !== undefined) {
     const what = `${name} has ended, because its disk was refused`;
-    const fix = [replacement(observations.map, name), shellCommand`qdfs remove --dead ${name}   # after that`];
+    const removal = isListed(observations.map) ? [] : [shellCommand`qdfs remove --dead ${name}   # after that`];
+    const fix = [replacement(observations.map, name), ...removal];
     return [finding("disk-refused", "warning", what, { examples: formatAlarm(refused), fix })];
   }
-  const again = nodeStart(observations.map, number);
+  const again =
+    managedStart(observations.map, "datanode", addressOf(observations.map, number)) ?? nodeStart(observations.map, number);
   const state = status?.node.state;
   const found: DoctorFinding[] = [];
   if (typeof answer === "string") {
@@ -178,14 +184,19 @@ function securityFindings({ status, map }: Observations): readonly DoctorFinding
 /** Commands that bring these DataNodes back. One that was declared dead must never be started again. */
 export function startHints(observations: Observations, away: Iterable<NodeNumber>): readonly string[] {
   const dead = deadOf(observations.map);
-  return [...away].filter((number) => !dead.has(number)).map((number) => returnHint(observations, number));
+  return [...new Set([...away].filter((number) => !dead.has(number)).map((number) => returnHint(observations, number)))];
 }
 
 function returnHint({ map, status }: Observations, number: NodeNumber): string {
   const name = nodeName(number);
   if (alarmAbout(status, number, "not-admitted")) return admission(name);
   if (alarmAbout(status, number, "refused")) return replacement(map, name);
-  return `${nodeStart(map, number)}   # starts ${name} again; add any other flags that it had`;
+  const managed = managedStart(map, "datanode", addressOf(map, number));
+  return managed ?? `${nodeStart(map, number)}   # starts ${name} again; add any other flags that it had`;
+}
+
+function addressOf(map: ClusterMap, number: NodeNumber): string {
+  return lastAddressOf(nodeOf(map, number));
 }
 
 function admission(name: string): string {
@@ -193,6 +204,7 @@ function admission(name: string): string {
 }
 
 function replacement(map: ClusterMap, name: string): string {
+  if (isListed(map)) return shellCommand`qdfs replace ${name}   # after you have emptied its directory`;
   return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
 }
 
@@ -204,8 +216,25 @@ export function giveUpHints(observations: Observations, away: readonly NodeNumbe
   const lost = away.filter((number) => !dead.has(number));
   if (lost.length === 0) return [];
   const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
+  if (isListed(map)) {
+    const drains = lost.map((number) => shellCommand`qdfs drain ${nodeName(number)}   # if you have taken it off the list`);
+    const replacements = new Set(lost.map((number) => replaceHint(observations, number)));
+    return [...replacements, ...(others.length < map.policy.n ? [] : drains)];
+  }
   return [
     ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
     ...lost.map((number) => shellCommand`qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
   ];
+}
+
+/** `qdfs replace` for the DataNode, or for its whole machine if no DataNode answers there. */
+function replaceHint(observations: Observations, number: NodeNumber): string {
+  const { map } = observations;
+  const { grpc, vacated } = nodeOf(map, number);
+  if (vacated && grpc === NO_ADDRESS) return shellCommand`qdfs replace ${nodeName(number)}   # finishes its replacement`;
+  const machine = hostOf(grpc);
+  const live = answering(observations);
+  return map.nodes.some((node) => live.has(node.number) && hostOf(node.grpc) === machine)
+    ? shellCommand`qdfs replace ${nodeName(number)}   # only if its disk is lost, after you have mounted an empty one`
+    : shellCommand`qdfs replace ${machine}   # only if its disks are lost, after you have started it with empty ones`;
 }

@@ -9,6 +9,7 @@ import { hostOf } from "../cluster/hosts.ts";
 import { hasSeveral, isMajority, isVoter, superNodeName, superNodesOf } from "../cluster/supernodes.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { type DoctorFinding, finding, recovery, superNodeStart } from "./finding.ts";
+import { isListed, managedStart, packagedSuperNode } from "./launch.ts";
 import { ledStatus, type Observations } from "./observations.ts";
 
 /** The smallest number of SuperNodes, and of machines, that tolerates one failure. */
@@ -49,7 +50,10 @@ function noneAnswers(map: ClusterMap, members: readonly ObservedSuperNode[]): Do
   const what = "no SuperNode answers: files cannot be listed, and DataNodes that are down are not replaced";
   return finding("supernode-down", "warning", what, {
     examples: members.map(({ address, silence }) => `${address}: ${silence ?? "answers, but reports no status"}`),
-    fix: [...members.map(({ address }) => superNodeStart(address)), `${recovery(map)}   # only if ${lost} lost or refused`],
+    fix: [
+      ...members.map(({ address }) => managedStart(map, "supernode", address) ?? superNodeStart(address)),
+      `${recovery(map)}   # only if ${lost} lost or refused`,
+    ],
   });
 }
 
@@ -57,7 +61,9 @@ function noneLeads(map: ClusterMap, members: readonly ObservedSuperNode[]): Doct
   const away = members.filter(({ silence }) => silence !== undefined);
   const [left] = members.filter(({ silence }) => silence === undefined);
   const examples = away.map(({ name, silence }) => `${name}: ${silence}`);
-  const starts = away.map(({ name, address }) => `${superNodeStart(address)}   # starts ${name} again`);
+  const starts = away.map(
+    ({ name, address }) => managedStart(map, "supernode", address) ?? `${superNodeStart(address)}   # starts ${name} again`,
+  );
   const stands =
     "Reads, writes and listings do not need a leader, but the cluster cannot change, and DataNodes that are down are not replaced";
   if (left === undefined || isMajority(map, (number) => away.every((member) => member.number !== number))) {
@@ -68,7 +74,9 @@ function noneLeads(map: ClusterMap, members: readonly ObservedSuperNode[]): Doct
     });
   }
   const names = andList(away.filter(({ number }) => isVoter(map, number)).map(({ name }) => name));
-  const alone = `${superNodeStart(left.address)} --without-others   # only if they are permanently lost: stop the remaining ones, then start ${left.name} like this, once`;
+  const alone = isListed(map)
+    ? shellCommand`qdfs recover   # on ${hostOf(left.address)}, only if the other machines are permanently lost`
+    : `${packagedSuperNode(map) ?? superNodeStart(left.address)} --without-others   # only if they are permanently lost: stop the remaining ones, then start ${left.name} like this, once`;
   return finding("no-majority", "warning", `without ${names}, the SuperNodes have no majority. ${stands}`, {
     examples,
     fix: [...starts, alone],
@@ -81,7 +89,9 @@ function awayFindings(
 ): readonly DoctorFinding[] {
   const isHeard = status?.supernodes?.find((member) => member.number === number)?.up ?? true;
   if (!hasSeveral(map) || (isHeard && silence === undefined)) return [];
-  const start = `${superNodeStart(address)}   # starts ${name} again; add any other flags that it had`;
+  const start =
+    managedStart(map, "supernode", address) ??
+    `${superNodeStart(address)}   # starts ${name} again; add any other flags that it had`;
   if (silence === undefined) {
     const what = `${name} answers, but not to the leading SuperNode: the network between them is down, or ${name} has just started`;
     return [
@@ -96,11 +106,12 @@ function awayFindings(
   const margin =
     mayFail === 0 ? "if the leader or another voter fails, too, the cluster cannot change" : `${mayFail} more may fail`;
   const others = map.supernodes.filter((other) => other !== address);
-  const fix = [
-    start,
+  // In a list, the SuperNode is replaced along with its disk, for which the DataNode's finding names the command.
+  const replacing = [
     `${joining(map, others, address)}   # if its data directory is lost`,
     shellCommand`qdfs remove ${name}   # if its machine is lost; then let another one join`,
   ];
+  const fix = isListed(map) ? [start] : [start, ...replacing];
   return [finding("standby-down", "warning", `the SuperNode ${name} does not answer: ${margin}`, { examples: [silence], fix })];
 }
 
@@ -122,9 +133,8 @@ function placementFindings(map: ClusterMap, members: readonly ObservedSuperNode[
     const what = isSole
       ? `there are ${machines} machines, but only one SuperNode: without it, files cannot be listed. Of three, any one may fail`
       : `there are ${machines} machines, but only two SuperNodes: without the leader, the cluster cannot change. Of three, any one may fail`;
-    return [
-      finding("few-supernodes", "note", what, { fix: [`${join}   # on ${isSole ? "two other machines" : "a third machine"}`] }),
-    ];
+    const fix = isListed(map) ? [] : [`${join}   # on ${isSole ? "two other machines" : "a third machine"}`];
+    return [finding("few-supernodes", "note", what, { fix })];
   }
   const machineOf = ({ address }: ObservedSuperNode): string =>
     map.nodes.find(({ grpc }) => hostOf(grpc) === hostOf(address))?.hostId || hostOf(address);
@@ -143,5 +153,5 @@ function joining(map: ClusterMap, members: readonly string[], address?: string):
   const where = isLocal ? ["--port", "PORT"] : ["--host", "HOST"];
   const start = address === undefined ? shellCommand`qdfs supernode ${where} --data DIR` : superNodeStart(address);
   const key = isOpen(map) ? [] : ["--recovery-key", "KEY"];
-  return `${start.replace(/DIR$/, "EMPTY_DIR")} ${shellCommand`--join ${members.join(",")} ${key}`}`;
+  return `${packagedSuperNode(map) ?? start.replace(/DIR$/, "EMPTY_DIR")} ${shellCommand`--join ${members.join(",")} ${key}`}`;
 }

@@ -22,6 +22,7 @@ import { ChangeAges } from "./rebalancing/change-ages.ts";
 import { Leaving } from "./rebalancing/leaving.ts";
 import { LiveQuorum } from "./rebalancing/live-quorum.ts";
 import { LiveStorage } from "./rebalancing/live-storage.ts";
+import { LiveWeights } from "./rebalancing/live-weights.ts";
 import { QuorumController } from "./rebalancing/quorum-controller.ts";
 import { Rebalancer } from "./rebalancing/rebalancer.ts";
 import { SnapshotAge } from "./snapshot-age.ts";
@@ -38,6 +39,7 @@ export class Leader {
   readonly leaving: Leaving;
   readonly liveQuorum: LiveQuorum;
   readonly liveStorage: LiveStorage;
+  readonly liveWeights: LiveWeights;
   /** The background workers of this term. */
   readonly workers: Workers;
   readonly #given: SuperNodeParts;
@@ -95,6 +97,7 @@ export class Leader {
       replaceAfterMs: given.replaceAfterMs,
     });
     this.liveQuorum = new LiveQuorum({ ...planned, progress: () => rebalancer.progress() });
+    this.liveWeights = new LiveWeights({ ...planned, capacityBytes: (node) => heartbeat(node)?.capacityBytes });
     this.#quorumController = new QuorumController(workers, { map: () => maps.map, heartbeat }, this.liveQuorum, given.adaptive);
   }
 

@@ -58,6 +58,8 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly dataDir: string;
   /** For a new cluster; undefined: majority. An existing cluster keeps its quorum. */
   readonly quorum?: QuorumSpec | undefined;
+  /** Whether the weights of a new cluster follow the sizes of its disks. An existing cluster keeps its weights. */
+  readonly weightsBySize?: boolean | undefined;
   /** Number of DataNodes that must join before partitions are assigned; undefined: n. */
   readonly expect?: number | undefined;
   /** Whether to refuse a directory without the data of a SuperNode. */
@@ -162,6 +164,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       control,
       maps,
       quorum: options.quorum,
+      weightsBySize: options.weightsBySize,
       recoverFrom: options.recoverFrom,
       restored: options.restored,
       join: options.join && { addresses: options.join, number: parseSuperNodeName(name), isEncrypted, retention },

@@ -52,12 +52,16 @@ import type {
   SetSecurityRequest,
   SetStorageReply,
   SetStorageRequest,
+  SetWeightsReply,
+  SetWeightsRequest,
   SigningKeysReply,
   SigningKeysRequest,
   StatusReply,
   StatusRequest,
   UsageReply,
   UsageRequest,
+  VacateReply,
+  VacateRequest,
   VoteReply,
   VoteRequest,
   WatchReply,
@@ -320,6 +324,16 @@ export class SuperNode implements SuperNodeCalls {
   /** @throws QdfsError like LiveStorage.set */
   async setStorage(request: SetStorageRequest): Promise<SetStorageReply> {
     return await this.#leading().liveStorage.set(request);
+  }
+
+  /** @throws QdfsError like LiveWeights.set */
+  async setWeights(request: SetWeightsRequest): Promise<SetWeightsReply> {
+    return await this.#leading().liveWeights.set(request);
+  }
+
+  /** @throws QdfsError like Leaving.vacate */
+  async vacate(request: VacateRequest): Promise<VacateReply> {
+    return await this.#leading().leaving.vacate(request);
   }
 
   /** @throws QdfsError NOT_ALLOWED, STORAGE_FULL */

@@ -1046,6 +1046,8 @@ export interface Node {
   readonly refused?: boolean;
   /** it has reported that its data directory is encrypted */
   readonly encrypted?: boolean;
+  /** HOST:PORT that an operator has released for the node's replacement (store level 2). It stays when `grpc` is taken. */
+  readonly vacated?: string;
   /** the machine that it runs on; empty: unknown, and counted as a machine of its own */
   readonly hostId?: string;
 }
@@ -1139,6 +1141,8 @@ export interface ClusterMap {
   readonly storeLevel?: number;
   /** all DataNodes are encrypted, and no other may join (store level 1) */
   readonly encrypted?: boolean;
+  /** weights follow disk sizes instead of the DataNodes' flags (store level 2) */
+  readonly weightsBySize?: boolean;
   /** the erasure code (store level 1); absent: chunks are stored as copies */
   readonly storage?: Storage | null;
   /** Present only in a secure cluster. The signature covers all fields with lower field numbers. */
@@ -1507,6 +1511,16 @@ export interface MapReply {
   readonly health?: NodeHealth | null;
   /** only for admins, and only from a SuperNode */
   readonly lastSeen?: LastSeen | null;
+  /** only from a DataNode */
+  readonly launch?: Launch | null;
+}
+
+/** How a server was started. The doctor chooses the commands that it suggests by this. */
+export interface Launch {
+  /** by `qdfs server` with a list of directories */
+  readonly listed: boolean;
+  /** the systemd unit of the Debian package that it runs in, as in "qdfs-datanode"; empty: none */
+  readonly unit: string;
 }
 
 /** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */
@@ -2205,6 +2219,57 @@ export interface LeaveReply {
   readonly shardLoss?: string;
 }
 
+export interface VacateRequest {
+  /** DataNodes that are down */
+  readonly nodes: readonly NodeNumber[];
+  /** only report the consequences */
+  readonly dryRun: boolean;
+  /** continue although data may be lost without these DataNodes */
+  readonly acceptLoss: boolean;
+  /** they keep their addresses after all */
+  readonly cancel: boolean;
+  /** as in LeaveRequest */
+  readonly ticket?: string;
+}
+
+export interface VacateReply {
+  /** as in LeaveReply, for all these DataNodes together */
+  readonly losing: number;
+  readonly shardLoss: string;
+}
+
+export interface SetWeightsRequest {
+  /** false: all weights are 1, and each DataNode's --weight applies again from its next start */
+  readonly bySize: boolean;
+  /** only report the consequences */
+  readonly dryRun: boolean;
+  /** as in LeaveRequest */
+  readonly ticket?: string;
+}
+
+export interface SetWeightsReply {
+  readonly nodes: readonly NodeWeight[];
+  /** the size of the files that fit until the first disk is full */
+  readonly fitsBytesBefore: number;
+  readonly fitsBytes: number;
+  /** the DataNode whose disk is full first with the new weights */
+  readonly limiting: NodeNumber;
+  /** as in SetQuorumReply, and so are the next two. Shards are not counted */
+  readonly partitions: number;
+  readonly sizeBytes: number;
+  readonly aboutMs: number;
+}
+
+export interface NodeWeight {
+  readonly node: NodeNumber;
+  readonly capacityBytes: number;
+  readonly weightBefore: number;
+  readonly weight: number;
+  /** the bytes that it stores for each byte of a large file */
+  readonly shareBefore: number;
+  readonly share: number;
+}
+
 /** Partitions that are moving to other replicas or quorums. */
 export interface Rebalance {
   /** partitions that are joint now */
@@ -2654,6 +2719,7 @@ export interface Messages {
   readonly NodeLoad: NodeLoad;
   readonly GetMapRequest: GetMapRequest;
   readonly MapReply: MapReply;
+  readonly Launch: Launch;
   readonly LastSeen: LastSeen;
   readonly Seen: Seen;
   readonly Grant: Grant;
@@ -2702,6 +2768,11 @@ export interface Messages {
   readonly Event: ClusterEvent;
   readonly LeaveRequest: LeaveRequest;
   readonly LeaveReply: LeaveReply;
+  readonly VacateRequest: VacateRequest;
+  readonly VacateReply: VacateReply;
+  readonly SetWeightsRequest: SetWeightsRequest;
+  readonly SetWeightsReply: SetWeightsReply;
+  readonly NodeWeight: NodeWeight;
   readonly Rebalance: Rebalance;
   readonly QuorumShare: QuorumShare;
   readonly SetQuorumRequest: SetQuorumRequest;

@@ -136,3 +136,37 @@ function statusOf(map: ClusterMap, { dead = [], statuses = {}, status = {} }: Wo
     ...status,
   };
 }
+
+export interface Members extends World {
+  /** The host of each SuperNode. */
+  readonly at?: readonly string[];
+  readonly away?: readonly number[];
+  /** Those that the answering SuperNode does not hear; by default, those that are away. */
+  readonly unheard?: readonly number[];
+  /** 0: none. */
+  readonly leader?: number;
+}
+
+/** A cluster with several SuperNodes. */
+export function observedMembers({
+  at = ["h1", "h2", "h3"],
+  away = [],
+  unheard = away,
+  leader = 1,
+  ...world
+}: Members): Observations {
+  const { map, status, superNodes, ...rest } = observationsOf(world);
+  const members = at.map((host, index) => ({ number: index + 1, address: `${host}:700${index}` }));
+  const numbers = members.map(({ number }) => number).slice(0, at.length - 1 + (at.length % 2));
+  const supernodes = members.map(({ number, address }) => {
+    return { number, address, leads: number === leader, votes: numbers.includes(number), up: !unheard.includes(number) };
+  });
+  return {
+    ...rest,
+    map: { ...map, members, supernodes: members.map(({ address }) => address), voters: [{ numbers }] },
+    status: status && { ...status, supernodes, supernodesMayFail: Math.max(0, (numbers.length - 1) / 2 - unheard.length) },
+    superNodes: members.map(({ number, address }) => {
+      return { name: `sn-${number}`, address, answer: away.includes(number) ? "refused" : superNodes[0].answer };
+    }),
+  };
+}

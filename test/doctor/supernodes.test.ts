@@ -2,46 +2,19 @@ import { expect, test } from "bun:test";
 import { statusOf } from "../../src/console/status.ts";
 import { headline } from "../../src/doctor/headline.ts";
 import { healthRows } from "../../src/doctor/health-rows.ts";
-import { answering, type Observations } from "../../src/doctor/observations.ts";
+import { answering } from "../../src/doctor/observations.ts";
 import { superNodeFindings } from "../../src/doctor/supernodes.ts";
-import { observationsOf, type World } from "./fakes.ts";
-
-interface Members extends World {
-  /** The host of each SuperNode. */
-  readonly at?: readonly string[];
-  readonly away?: readonly number[];
-  /** Those that the answering SuperNode does not hear; by default, those that are away. */
-  readonly unheard?: readonly number[];
-  /** 0: none. */
-  readonly leader?: number;
-}
+import { type Members, observedMembers } from "./fakes.ts";
 
 const MACHINES = ["a", "b", "c", "d"];
 
-function observed({ at = ["h1", "h2", "h3"], away = [], unheard = away, leader = 1, ...world }: Members): Observations {
-  const { map, status, superNodes, ...rest } = observationsOf(world);
-  const members = at.map((host, index) => ({ number: index + 1, address: `${host}:700${index}` }));
-  const numbers = members.map(({ number }) => number).slice(0, at.length - 1 + (at.length % 2));
-  const supernodes = members.map(({ number, address }) => {
-    return { number, address, leads: number === leader, votes: numbers.includes(number), up: !unheard.includes(number) };
-  });
-  return {
-    ...rest,
-    map: { ...map, members, supernodes: members.map(({ address }) => address), voters: [{ numbers }] },
-    status: status && { ...status, supernodes, supernodesMayFail: Math.max(0, (numbers.length - 1) / 2 - unheard.length) },
-    superNodes: members.map(({ number, address }) => {
-      return { name: `sn-${number}`, address, answer: away.includes(number) ? "refused" : superNodes[0].answer };
-    }),
-  };
-}
-
-const found = (members: Members) => superNodeFindings(observed(members));
+const found = (members: Members) => superNodeFindings(observedMembers(members));
 const kinds = (members: Members) => found(members).map(({ kind, severity }) => `${kind} ${severity}`);
 const commands = (members: Members) => found(members).flatMap(({ fix }) => fix.map((line) => line.split("   #")[0].trim()));
 
 test("three SuperNodes on three machines are no finding", () => {
   expect(kinds({ hosts: MACHINES })).toEqual([]);
-  expect(statusOf(observed({ leader: 2 })).superNodes).toEqual({
+  expect(statusOf(observedMembers({ leader: 2 })).superNodes).toEqual({
     severity: "note",
     leader: "sn-2 leads",
     margin: "3 of 3 up, 1 more may fail",
@@ -70,7 +43,7 @@ test("a SuperNode that is down can be started, replaced or removed", () => {
     "qdfs supernode --host h3 --port 7002 --data EMPTY_DIR --join h1:7000,h2:7001",
     "qdfs remove sn-3",
   ]);
-  const observations = observed({ away: [3] });
+  const observations = observedMembers({ away: [3] });
   expect(headline(observations.map, answering(observations), observations.status).sentence).toEndWith("sn-3 does not answer.");
   const losses = healthRows(observations).map(({ ifItDied }) => ifItDied.words);
   expect(losses.slice(0, 3)).toEqual(["none, but the cluster cannot change", "none, but the cluster cannot change", "-"]);
@@ -87,7 +60,7 @@ test("going on alone is advised only if no majority answers", () => {
   const takingOver = { away: [1], unheard: [1, 3], leader: 0 };
   expect(kinds(takingOver)).toEqual(["no-leader warning"]);
   expect(commands(takingOver).join()).not.toContain("--without-others");
-  expect(statusOf(observed(takingOver)).headline.short).toBe("No leader");
+  expect(statusOf(observedMembers(takingOver)).headline.short).toBe("No leader");
 });
 
 test("the alarms of a SuperNode that stands by are findings", () => {

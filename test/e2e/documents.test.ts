@@ -90,7 +90,7 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   );
   for (const name of ["first", "others", "datanodes", "clients"]) await manual.type(name);
   await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
-  for (const name of ["doctor", "watch", "grow", "drain"]) await manual.type(name);
+  for (const name of ["doctor", "watch", "weights", "grow", "drain"]) await manual.type(name);
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
   await manual.type("dead", { "dn-2": "dn-4" });

@@ -28,6 +28,7 @@ const MAY_BE_ABSENT = new Set([
   "Copy.facts",
   "Copy.move",
   "MapReply.health",
+  "MapReply.launch",
   "MoveStep.arriving",
   "NodeStatus.health",
   "Remove.moved",

@@ -113,7 +113,7 @@ export class CompletionCommand extends ClientCommand {
     if (valueFlags.has(flag)) return [];
     if (word.startsWith("-")) return starting(flags);
     if (group !== undefined && runnable === undefined) return starting(group.subcommands.map(lastWordOf));
-    if (["drain", "remove", "admit"].includes(name)) return starting(await this.#nodes());
+    if (["drain", "remove", "replace", "admit"].includes(name)) return starting(await this.#nodes());
     const isFirst = !arrange(rest, valueFlags).includes("--");
     if (name === "mount" && !isFirst) return [];
     const { location, prefix } = locationAt(before, word);

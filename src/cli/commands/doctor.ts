@@ -108,7 +108,7 @@ async function examineBuckets(client: Client, observations: Observations): Promi
 function forCluster(finding: DoctorFinding, cluster: string | undefined): DoctorFinding {
   if (cluster === undefined) return finding;
   const named = () => shellCommand`qdfs -c ${cluster} `;
-  return { ...finding, fix: finding.fix.map((command) => command.replace(/^qdfs (?!supernode|datanode|help)/, named)) };
+  return { ...finding, fix: finding.fix.map((command) => command.replace(/^qdfs (?!supernode|datanode|server|help)/, named)) };
 }
 
 const MARKS = { critical: "!!", warning: "! ", note: "- " } as const;

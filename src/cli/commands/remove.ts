@@ -2,13 +2,11 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
-import { formatMany } from "../../base/units.ts";
 import { replaced } from "../../client/admin/goals.ts";
-import { thinStripes } from "../../cluster/storage.ts";
 import { parseSuperNodeName, superNodeName } from "../../cluster/supernodes.ts";
-import { LeaveStep, type StorageStatus } from "../../wire/messages.ts";
+import { LeaveStep } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
-import { formatLeavePlan, leaveProgress, leaveRow } from "../leave.ts";
+import { chunksShortOfShards, formatLeavePlan, formatLoss, formatShardsLacking, leaveProgress, leaveRow } from "../leave.ts";
 import type { Output } from "../output/output.ts";
 import { waitFor } from "../wait.ts";
 
@@ -70,16 +68,15 @@ export class RemoveCommand extends ClientCommand {
         losingPartitions: reply.losing,
         shardLoss: reply.shardLoss || null,
       };
-      const loss = reply.losing === 0 ? "" : `; acknowledged writes may be lost in ${formatMany(reply.losing, "partition")}`;
-      const plan = `${name}: ${formatLeavePlan(row)}${loss}${reply.shardLoss ? `; large files may be lost: ${reply.shardLoss}` : ""}`;
+      const plan = `${name}: ${formatLeavePlan(row)}${formatLoss(reply)}`;
       if (this.dryRun || (this.dead && this.noWait)) {
         output.row({ ...row, state: this.dryRun ? "planned" : "removing" }, plan);
         return Exit.DONE;
       }
       if (this.dead) output.notice(plan);
       const { storage } = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : {};
-      const chunksShortOfShards = storage ? thinStripes(storage) + storage.unreadable : 0;
-      output.row({ ...row, state: "removed", chunksShortOfShards }, `${name} was removed${formatShardsLacking(storage)}`);
+      const fields = { ...row, state: "removed", chunksShortOfShards: chunksShortOfShards(storage) };
+      output.row(fields, `${name} was removed${formatShardsLacking(storage)}`);
       return Exit.DONE;
     });
   }
@@ -99,17 +96,4 @@ export class RemoveCommand extends ClientCommand {
     output.row(row, `${node} ${dryRun ? "can be removed; then" : "was removed;"} ${left}${risk}`);
     return Exit.DONE;
   }
-}
-
-/** What could not be restored, as the end of a sentence. Empty if everything was. */
-function formatShardsLacking(storage: StorageStatus | null | undefined): string {
-  if (!storage) return "";
-  const { unreadable, waitingPlaces } = storage;
-  const thin = thinStripes(storage);
-  const until = waitingPlaces > 0 ? "another DataNode joins" : "all DataNodes are up";
-  const lacking = [
-    ...(unreadable > 0 ? [`${formatMany(unreadable, "chunk")} cannot be read (see \`qdfs doctor\`)`] : []),
-    ...(thin > 0 ? [`the shards of ${formatMany(thin, "chunk")} cannot be completed until ${until}`] : []),
-  ];
-  return lacking.length === 0 ? "" : `, but ${andList(lacking)}`;
 }

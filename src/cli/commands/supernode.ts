@@ -15,6 +15,7 @@ import { auditOf } from "../flags/audit-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
+import { isBySize } from "../flags/weights-rule.ts";
 import type { Output } from "../output/output.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
 import { parseDataDir, ServerCommand } from "../serve/server-command.ts";
@@ -109,6 +110,9 @@ export class SuperNodeCommand extends ServerCommand {
   readonly expect = Option.String("--expect", {
     description: "K when the cluster is created, wait for this many DataNodes (default: n)",
   });
+  readonly weights = Option.String("--weights", "equal", {
+    description: "RULE when the cluster is created: size gives each DataNode a share by its disk size (default: equal)",
+  });
 
   readonly join = Option.String("--join", {
     description: "HOST:PORT[,…] join the cluster of these SuperNodes as an additional one; ignored on later starts",
@@ -168,6 +172,7 @@ export class SuperNodeCommand extends ServerCommand {
     const { parseQuorumSpec } = await import("../../cluster/quorum-spec.ts");
     const quorum = this.quorum === undefined ? undefined : parseQuorumSpec(this.quorum);
     const expect = this.expect === undefined ? undefined : parseCount(this.expect, "--expect", 1, NODES_MAX);
+    const weightsBySize = isBySize(this.weights);
     const recoverFrom = this.recoverFrom === undefined ? undefined : addressesIn(parseAddresses(this.recoverFrom, DATANODE_PORT));
     const members = this.join === undefined ? undefined : addressesIn(parseAddresses(this.join, PORT_DEFAULT));
     const recoveryTimeoutMs = this.timeout === undefined ? undefined : parseSeconds(this.timeout);
@@ -195,6 +200,7 @@ export class SuperNodeCommand extends ServerCommand {
       ...listening,
       dataDir,
       quorum,
+      weightsBySize,
       expect,
       retention,
       replaceAfterMs,

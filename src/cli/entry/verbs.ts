@@ -249,6 +249,24 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/remove.ts")).RemoveCommand,
   },
   {
+    name: "replace",
+    category: "Maintenance",
+    summary: "replace a failed disk or machine",
+    load: async () => (await import("../commands/replace.ts")).ReplaceCommand,
+  },
+  {
+    name: "recover",
+    category: "Maintenance",
+    summary: "bring a cluster back into service after most of its machines were lost",
+    load: async () => (await import("../commands/recover.ts")).RecoverCommand,
+  },
+  {
+    name: "weights",
+    category: "Maintenance",
+    summary: "give each disk a share of the data by its size",
+    load: async () => (await import("../commands/weights.ts")).WeightsCommand,
+  },
+  {
     name: "admit",
     category: "Maintenance",
     summary: "confirm that a DataNode has moved, so that it may serve again",

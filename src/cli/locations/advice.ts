@@ -10,7 +10,17 @@ import { NAMED, parseLocation, readClusters, TAKE_LOCATIONS } from "./clusters.t
 
 const MISTAKES: readonly ErrorCode[] = ["NOT_FOUND", "BAD_PATH", "BAD_USAGE"];
 /** Commands whose arguments may contain a colon, as in `EC:2` or HOST:PORT, but are not paths. */
-const TAKE_NO_PATHS: readonly string[] = ["admit", "drain", "quorum", "remove", "scrub", "storage"];
+const TAKE_NO_PATHS: readonly string[] = [
+  "admit",
+  "drain",
+  "quorum",
+  "recover",
+  "remove",
+  "replace",
+  "scrub",
+  "storage",
+  "weights",
+];
 
 /** Adds a hint to the error, if there is one. `locations` are the arguments as they were typed, without flags. */
 export function withAdvice(error: unknown, verb: string, locations: readonly string[]): unknown {

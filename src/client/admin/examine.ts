@@ -7,6 +7,7 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { withHealth } from "../../cluster/health.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { hasSeveral, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
+import { commonLaunch } from "../../doctor/launch.ts";
 import {
   answering,
   type FileObservations,
@@ -18,7 +19,7 @@ import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import type { Clock, SuperNodeApi } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { StatusReply } from "../../wire/messages.ts";
-import { type ClusterMap, type GatewayPort, ListKind, type MapReply, type NodeHealth } from "../../wire/messages.ts";
+import { type ClusterMap, type GatewayPort, type Launch, ListKind, type MapReply, type NodeHealth } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
@@ -33,6 +34,7 @@ interface Told {
   readonly answer: ServerAnswer;
   readonly map: ClusterMap;
   readonly health: NodeHealth | undefined;
+  readonly launch: Launch | undefined;
   readonly gatewayPorts: readonly GatewayPort[];
 }
 
@@ -81,8 +83,9 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
     const told = await ask(grpc);
     if (typeof told !== "string" && told.health !== undefined) health.set(number, told.health);
   }
+  const launch = commonLaunch(answers.flatMap((told) => (typeof told === "string" ? [] : (told.launch ?? []))));
   const known = {
-    map: withHealth(map, health),
+    map: { ...withHealth(map, health), ...(launch && { launch }) },
     superNodes: supers,
     nodes: new Map<NodeNumber, ServerObservation>(nodes),
     status,
@@ -145,8 +148,9 @@ async function question(
     if (typeof reply === "string") return best ?? reply;
     if (reply.map.clusterId !== holder.clusterId) return `the server belongs to another cluster (${reply.map.clusterId})`;
     const answer = answerOf(reply, askedWallMs, askedMs, runtime.clock);
+    const { map, health, launch, gatewayPorts = [] } = reply;
     if (best === undefined || answer.clockErrorMs < best.answer.clockErrorMs)
-      best = { answer, map: reply.map, health: reply.health ?? undefined, gatewayPorts: reply.gatewayPorts ?? [] };
+      best = { answer, map, health: health ?? undefined, launch: launch ?? undefined, gatewayPorts };
   }
   return best ?? "it was not asked";
 }

@@ -1,5 +1,5 @@
 /**
- * What `drain`, `remove --dead`, `quorum set` and `storage set` wait for, and the loop that waits. The cluster does the work by
+ * What `drain`, `replace`, `quorum set` and similar commands wait for, and the loop that waits. The cluster does the work by
  * itself, so waiting only reads its status.
  */
 import { QdfsError } from "../../base/errors.ts";
@@ -10,7 +10,7 @@ import { standingOf } from "../../cluster/standing.ts";
 import { type Code, formatCode } from "../../cluster/storage.ts";
 import { isLeaderless } from "../../cluster/supernodes.ts";
 import type { Runtime } from "../../ports.ts";
-import { Standing, type StatusReply } from "../../wire/messages.ts";
+import { NodeState, Standing, type StatusReply } from "../../wire/messages.ts";
 
 const POLL_MS = 500;
 
@@ -93,6 +93,27 @@ export function replaced(number: NodeNumber): Goal {
     return storage.current && !rebalance?.moving && storage.moving <= storage.unreadable;
   };
   return { isReached, usesReports: true };
+}
+
+/**
+ * These dead DataNodes are `replaced`, and their successors have their shares. Until then, two copies of a file may be on one
+ * machine. The shares are not awaited while another DataNode is down or full, because the rebalancing may then never end.
+ */
+export function restored(numbers: readonly NodeNumber[]): Goal {
+  const isReached = (status: StatusReply): boolean => {
+    const dead = status.nodes.flatMap(({ node }) => (standingOf(node) === Standing.DEAD ? [node.number] : []));
+    const mayBeStuck = status.nodes.some(({ node }) => node.state === NodeState.DOWN || node.full);
+    // No DataNode has the number 0. So the copies are checked even if all the dead have left the map.
+    return [0, ...numbers, ...dead].every((number) => replaced(number).isReached(status)) && (mayBeStuck || !status.rebalance);
+  };
+  return { isReached, usesReports: true };
+}
+
+/** No partition depends on a dead DataNode any more, and all have the quorum of the policy. */
+export function inService(): Goal {
+  const isReached = ({ nodes, policy, rebalance }: StatusReply): boolean =>
+    Boolean(policy.sinceMs) && !rebalance?.moving && nodes.every(({ node }) => standingOf(node) !== Standing.DEAD);
+  return { isReached, usesReports: false };
 }
 
 /** Every partition has this quorum. `isReached` throws CONFLICT if somebody sets another one. */

@@ -13,6 +13,7 @@ import { isReplica, NO_ADDRESS } from "../../cluster/map.ts";
 import { isUntouched } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
+import { weightOfSize } from "../../cluster/weights.ts";
 import { NODE_WEIGHT_MAX } from "../../limits.ts";
 import type { JoinReply, JoinRequest } from "../../wire/messages.ts";
 import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/messages.ts";
@@ -91,7 +92,7 @@ export class Admission {
     const hasMoved = member.grpc !== request.grpc && !request.alone && !isUntouched(map, member);
     const mayVote = map.partitions.some((configuration) => isReplica(configuration, member.number));
     if (!hasMoved || !mayVote || this.#membership.isVouched(member.number)) return map;
-    const moved = { ...member, ...describe(request), entering: map.version + 1 };
+    const moved = { ...member, ...describe(map, request, member), entering: map.version + 1 };
     this.#membership.requireFenceToCome(map, moved);
     return { ...map, nodes: withNode(map, moved), partitions: renumberedFor(map, moved.number) };
   }
@@ -105,7 +106,12 @@ export class Admission {
       this.#membership.requireFenced(map, member);
       return { map, number };
     }
-    const described = { ...describe(request), number, state: NodeState.UP, standing: member?.standing ?? Standing.MEMBER };
+    const described = {
+      ...describe(map, request, member),
+      number,
+      state: NodeState.UP,
+      standing: member?.standing ?? Standing.MEMBER,
+    };
     const node = this.#membership.joined(described, member);
     return { map: { ...map, nodes: withNode(map, node), nextNode: Math.max(map.nextNode, number + 1) }, number };
   }
@@ -130,12 +136,17 @@ function withNode({ nodes }: ClusterMap, node: Node): readonly Node[] {
   return [...placed, node].sort((a, b) => a.number - b.number);
 }
 
-function describe(request: JoinRequest): Omit<Node, "number" | "state"> {
-  const { grpc, http, zone, diskId, weight, runs, format, storeLevel, encrypted, hostId = "" } = request;
+function describe(map: ClusterMap, request: JoinRequest, member: Node | undefined): Omit<Node, "number" | "state"> {
+  const { grpc, http, zone, diskId, runs, format, storeLevel, encrypted, hostId = "" } = request;
   const latest = runs.at(-1);
   const run = latest ? { id: latest.id, from: latest.from } : null;
-  const bounded = Math.min(Math.max(1, weight), NODE_WEIGHT_MAX);
-  return { grpc, http, zone, diskId, hostId, format, storeLevel, encrypted, weight: bounded, run };
+  return { grpc, http, zone, diskId, hostId, format, storeLevel, encrypted, weight: weightOf(map, request, member), run };
+}
+
+/** With weights by size, a member keeps its weight even if its disk has grown, because another weight would move data. */
+function weightOf(map: ClusterMap, { weight, capacityBytes }: JoinRequest, member: Node | undefined): number {
+  if (map.weightsBySize) return member?.weight ?? weightOfSize(capacityBytes);
+  return Math.min(Math.max(1, weight), NODE_WEIGHT_MAX);
 }
 
 function twin(member: Node, request: JoinRequest): QdfsError {

@@ -1,13 +1,17 @@
 /** The map with which a SuperNode starts: the stored one, or that of a new cluster. */
 import { ADAPTIVE, formatQuorum, parseQuorumSpec, QUORUM_DEFAULT, type QuorumSpec } from "../../cluster/quorum-spec.ts";
+import { withFeature } from "../../cluster/store-level.ts";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX, KEEP_VERSIONS_DEFAULT } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
 import type { MapStore } from "../../supernode-ports.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 
 /** The stored map, or a new one that is not stored yet. `quorum`: for a new cluster; undefined: majority. */
-export function firstMap(store: MapStore, quorum: QuorumSpec | undefined, random: Random): ClusterMap {
-  return store.load() ?? newCluster(quorum ?? parseQuorumSpec(QUORUM_DEFAULT), random);
+export function firstMap(store: MapStore, quorum: QuorumSpec | undefined, random: Random, weightsBySize = false): ClusterMap {
+  const stored = store.load();
+  if (stored !== undefined) return stored;
+  const map = newCluster(quorum ?? parseQuorumSpec(QUORUM_DEFAULT), random);
+  return weightsBySize ? { ...withFeature(map, "weightsBySize"), weightsBySize } : map;
 }
 
 /**

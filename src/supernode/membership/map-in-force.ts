@@ -16,6 +16,7 @@ import { withLevel } from "../../cluster/format-level.ts";
 import { withHolders } from "../../cluster/holders.ts";
 import { firstAssignment } from "../../cluster/placement.ts";
 import { withQuorumSince } from "../../cluster/quorum-in-force.ts";
+import { fitWeights } from "../../cluster/weights.ts";
 import type { Log, Runtime } from "../../ports.ts";
 import type { MapStore } from "../../supernode-ports.ts";
 import { type ClusterMap, NodeState } from "../../wire/messages.ts";
@@ -179,7 +180,12 @@ function withPartitions(map: ClusterMap, expected: number): ClusterMap {
   const live = map.nodes.filter(({ state }) => state !== NodeState.DOWN);
   const expect = Math.max(expected, map.policy.n);
   const missing = expect - live.length;
-  if (missing <= 0) return { ...map, partitions: firstAssignment(live, map.policy), waitingFor: "" };
+  if (missing <= 0) {
+    // Until now, weights by size are the plain sizes. No data is placed yet, so they can be corrected for free.
+    const fitted = map.weightsBySize ? fitWeights(map, new Map(map.nodes.map(({ number, weight }) => [number, weight]))) : map;
+    const nodes = fitted.nodes.filter(({ state }) => state !== NodeState.DOWN);
+    return { ...fitted, partitions: firstAssignment(nodes, map.policy), waitingFor: "" };
+  }
   const waitingFor = `waiting for ${missing} more DataNode${missing === 1 ? "" : "s"}: ${live.length} of ${expect} have joined`;
   return { ...map, waitingFor };
 }

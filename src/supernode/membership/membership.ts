@@ -239,7 +239,9 @@ export class Membership {
     const refused = state !== NodeState.UP && this.formatRefusal(node.number) !== "";
     // The SuperNode that it joined may have been a version that does not record this.
     const encrypted = heartbeat?.encrypted || node.encrypted;
-    return { ...node, state, held, full, format, storeLevel, standing, refused, encrypted };
+    // A node that is back needs its address. Otherwise an empty directory could take it much later, unasked.
+    const back = node.vacated && state === NodeState.UP ? { vacated: "" } : {};
+    return { ...node, ...back, state, held, full, format, storeLevel, standing, refused, encrypted };
   }
 
   /** True if this process was stalled, and has not yet checked whether another SuperNode has replaced it (P36). */

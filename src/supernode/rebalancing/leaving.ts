@@ -7,7 +7,9 @@
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { andList } from "../../base/text.ts";
 import { leavePlan, requireMember, type Transfer, withNodeRemoved, withoutEmptyDead, withStanding } from "../../cluster/leave.ts";
+import { partitionsLosingWrites, withoutVacated, withVacated } from "../../cluster/replacement.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
 import { REPLACE_AFTER_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -20,6 +22,8 @@ import {
   type Node,
   NodeState,
   Standing,
+  type VacateReply,
+  type VacateRequest,
 } from "../../wire/messages.ts";
 import type { Worker } from "../../workers/worker.ts";
 import type { Workers } from "../../workers/workers.ts";
@@ -90,17 +94,30 @@ export class Leaving {
       const shardLoss = step === LeaveStep.REMOVE_DEAD ? storage.lossWithout(map, number) : "";
       if (dryRun || plan.standing === standingOf(node)) return { map, plan, shardLoss };
       if (plan.standing === undefined) return { map: withNodeRemoved(map, node), plan, shardLoss };
-      if (shardLoss !== "" && !acceptLoss)
-        throw new QdfsError(
-          "WRONG_STATE",
-          `large files may be lost: ${shardLoss}. Start other DataNodes first, or use --accept-loss`,
-        );
-      if (step === LeaveStep.REMOVE_DEAD && plan.losing.length > 0 && !acceptLoss)
-        throw new QdfsError("WRONG_STATE", formatLoss(map, number, plan.losing.length), { losing: plan.losing.length });
+      if (!acceptLoss) refuseLoss(map, [number], { losing: plan.losing.length, shardLoss });
       return { map: withoutEmptyDead(withStanding(map, number, plan.standing)), plan, shardLoss };
     });
     const shardBytes = step === LeaveStep.CANCEL ? 0 : storage.shardBytesOf(number);
     return { ...this.#reply(plan.transfers, plan.losing, plan.remaining), shardBytes, shardLoss };
+  }
+
+  /**
+   * Releases the addresses of failed DataNodes for their replacements (cluster/replacement.ts). It refuses whatever would later
+   * keep them from being declared dead, so that a replacement does not stop halfway.
+   * @throws QdfsError like withVacated and partitionsLosingWrites; WRONG_STATE: data may be lost, and that is not accepted
+   */
+  async vacate({ nodes, dryRun, acceptLoss, cancel }: VacateRequest): Promise<VacateReply> {
+    const { maps, storage } = this.#parts;
+    const numbers = [...new Set(nodes)];
+    const { loss } = await maps.change((map) => {
+      if (cancel) return { map: dryRun ? map : withoutVacated(map, numbers), loss: { losing: 0, shardLoss: "" } };
+      const next = withVacated(map, numbers);
+      const shardLoss = numbers.map((number) => storage.lossWithout(map, number)).find((why) => why !== "") ?? "";
+      const loss = { losing: partitionsLosingWrites(map, numbers), shardLoss };
+      if (!dryRun && !acceptLoss) refuseLoss(map, numbers, loss);
+      return { map: dryRun ? map : next, loss };
+    });
+    return loss;
   }
 
   #reply(transfers: readonly Transfer[], losing: readonly number[], remaining: readonly NodeNumber[]): LeaveReply {
@@ -153,9 +170,19 @@ function holdsShards(node: Node): QdfsError {
   );
 }
 
-function formatLoss(map: ClusterMap, node: NodeNumber, losing: number): string {
+/** @throws QdfsError WRONG_STATE if the loss of these DataNodes may lose data */
+function refuseLoss(map: ClusterMap, nodes: readonly NodeNumber[], { losing, shardLoss }: VacateReply): void {
+  if (shardLoss !== "")
+    throw new QdfsError(
+      "WRONG_STATE",
+      `large files may be lost: ${shardLoss}. Start other DataNodes first, or use --accept-loss`,
+    );
+  if (losing > 0) throw new QdfsError("WRONG_STATE", formatLoss(map, nodes, losing), { losing });
+}
+
+function formatLoss(map: ClusterMap, nodes: readonly NodeNumber[], losing: number): string {
   const { n, w, r } = map.policy;
   const what = w <= n - r + 1 ? `with w=${w}, acknowledged writes` : `with r=${r}, writes that clients have read`;
-  const others = Math.min(w, n - r + 1) > 1 ? " and other dead nodes" : "";
-  return `${what} may be on ${nodeName(node)}${others} alone. Writes to ${losing} of ${map.partitions.length} partitions that have not reached the other replicas would be lost. Use --accept-loss to continue`;
+  const others = Math.min(w, n - r + 1) > nodes.length ? " and other dead nodes" : "";
+  return `${what} may be on ${andList(nodes.map(nodeName))}${others} alone. Writes to ${losing} of ${map.partitions.length} partitions that have not reached the other replicas would be lost. Use --accept-loss to continue`;
 }

@@ -141,8 +141,8 @@ function requireNodes(map: ClusterMap, n: number): void {
   );
 }
 
-/** What has to change to give every partition the policy's quorum. */
-function planOf(
+/** What has to change to give every partition the policy's quorum, on the replicas that placement wants. */
+export function planOf(
   map: ClusterMap,
   totals: ReadonlyMap<number, CatalogueTotals>,
   rates: Rates,

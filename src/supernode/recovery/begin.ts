@@ -46,6 +46,8 @@ export interface BeginParts {
   readonly maps: MapStore;
   /** The quorum from the command line, if given. */
   readonly quorum?: QuorumSpec | undefined;
+  /** Whether the weights of a new cluster follow the sizes of its disks. */
+  readonly weightsBySize?: boolean | undefined;
   /** HOST:PORT of DataNodes from which to recover the lost state. */
   readonly recoverFrom?: readonly string[] | undefined;
   /** All disks of the cluster were restored from a snapshot. */
@@ -94,7 +96,7 @@ export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
     const map = await recoverMap({ runtime, control, ...from, id: diskId, address, timeoutMs, onMap });
     await maps.save(map); // before any DataNode hears of it (I1)
   }
-  return firstMap(maps, quorum, runtime.random);
+  return firstMap(maps, quorum, runtime.random, parts.weightsBySize);
 }
 
 /** Stores the first map of this incarnation, if this SuperNode is the only voter. Otherwise it starts as a standby. */

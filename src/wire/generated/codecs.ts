@@ -2036,7 +2036,7 @@ function readRemembered(r: StrictReader, outer: number): Message {
 }
 function writeRemembered(_w: DirectWriter, _m: Message): void {}
 function readNode(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, refused: false, encrypted: false, hostId: "" };
+  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, refused: false, encrypted: false, vacated: "", hostId: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2056,6 +2056,7 @@ function readNode(r: StrictReader, outer: number): Message {
       case 96: m.storeLevel = r.uint32(); break;
       case 104: m.refused = r.bool(); break;
       case 112: m.encrypted = r.bool(); break;
+      case 122: m.vacated = r.string(); break;
       case 170: m.hostId = r.string(); break;
       default: r.skip(tag);
     }
@@ -2078,6 +2079,7 @@ function writeNode(w: DirectWriter, m: Message): void {
   if (m.storeLevel != null) w.uint32(96).uint32(m.storeLevel);
   if (m.refused != null) w.uint32(104).bool(m.refused);
   if (m.encrypted != null) w.uint32(112).bool(m.encrypted);
+  if (m.vacated != null) w.uint32(122).string(m.vacated);
   if (m.held != null) w.uint32(160).bool(m.held);
   if (m.hostId != null) w.uint32(170).string(m.hostId);
   if (m.full != null) w.uint32(176).bool(m.full);
@@ -2175,7 +2177,7 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
   if (m.recovered != null) w.uint32(24).bool(m.recovered);
 }
 function readClusterMap(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, storage: null, signature: null, accounts: [] };
+  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, weightsBySize: false, storage: null, signature: null, accounts: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2200,6 +2202,7 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 168: m.nextMember = r.uint32(); break;
       case 152: m.storeLevel = r.uint32(); break;
       case 160: m.encrypted = r.bool(); break;
+      case 176: m.weightsBySize = r.bool(); break;
       case 242: m.storage = m.storage == null && !r.merges ? readStorage(r, r.enter()) : r.merged(tag, m.storage, readStorage); break;
       case 8002: m.signature = m.signature == null && !r.merges ? readMapSignature(r, r.enter()) : r.merged(tag, m.signature, readMapSignature); break;
       case 8010: m.accounts.push(readAccount(r, r.enter())); break;
@@ -2232,6 +2235,7 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.storeLevel != null) w.uint32(152).uint32(m.storeLevel);
   if (m.encrypted != null) w.uint32(160).bool(m.encrypted);
   if (m.nextMember != null) w.uint32(168).uint32(m.nextMember);
+  if (m.weightsBySize != null) w.uint32(176).bool(m.weightsBySize);
   if (m.storage != null) { w.uint32(242).fork(); writeStorage(w, m.storage); w.ldelim(); }
   if (m.signature != null) { w.uint32(8002).fork(); writeMapSignature(w, m.signature); w.ldelim(); }
   if (m.accounts != null) for (const value of m.accounts) { w.uint32(8010).fork(); writeAccount(w, value); w.ldelim(); }
@@ -2903,7 +2907,7 @@ function readGetMapRequest(r: StrictReader, outer: number): Message {
 }
 function writeGetMapRequest(_w: DirectWriter, _m: Message): void {}
 function readMapReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, gatewayPorts: [], health: null, lastSeen: null };
+  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, gatewayPorts: [], health: null, lastSeen: null, launch: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2916,6 +2920,7 @@ function readMapReply(r: StrictReader, outer: number): Message {
       case 202: m.gatewayPorts.push(readGatewayPort(r, r.enter())); break;
       case 194: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 186: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
+      case 210: m.launch = m.launch == null && !r.merges ? readLaunch(r, r.enter()) : r.merged(tag, m.launch, readLaunch); break;
       default: r.skip(tag);
     }
   }
@@ -2933,6 +2938,24 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.lastSeen != null) { w.uint32(186).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
   if (m.health != null) { w.uint32(194).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
   if (m.gatewayPorts != null) for (const value of m.gatewayPorts) { w.uint32(202).fork(); writeGatewayPort(w, value); w.ldelim(); }
+  if (m.launch != null) { w.uint32(210).fork(); writeLaunch(w, m.launch); w.ldelim(); }
+}
+function readLaunch(r: StrictReader, outer: number): Message {
+  const m: Message = { listed: false, unit: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.listed = r.bool(); break;
+      case 18: m.unit = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeLaunch(w: DirectWriter, m: Message): void {
+  if (m.listed != null) w.uint32(8).bool(m.listed);
+  if (m.unit != null) w.uint32(18).string(m.unit);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };
@@ -4177,6 +4200,117 @@ function writeLeaveReply(w: DirectWriter, m: Message): void {
   if (m.shardBytes != null) w.uint32(56).uint64(m.shardBytes);
   if (m.shardLoss != null) w.uint32(66).string(m.shardLoss);
 }
+function readVacateRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { nodes: [], dryRun: false, acceptLoss: false, cancel: false, ticket: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: case 8: r.uint32s(tag, m.nodes); break;
+      case 16: m.dryRun = r.bool(); break;
+      case 24: m.acceptLoss = r.bool(); break;
+      case 32: m.cancel = r.bool(); break;
+      case 42: m.ticket = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeVacateRequest(w: DirectWriter, m: Message): void {
+  if (m.nodes?.length > 0) { w.uint32(10).fork(); for (const value of m.nodes) w.uint32(value); w.ldelim(); }
+  if (m.dryRun != null) w.uint32(16).bool(m.dryRun);
+  if (m.acceptLoss != null) w.uint32(24).bool(m.acceptLoss);
+  if (m.cancel != null) w.uint32(32).bool(m.cancel);
+  if (m.ticket != null) w.uint32(42).string(m.ticket);
+}
+function readVacateReply(r: StrictReader, outer: number): Message {
+  const m: Message = { losing: 0, shardLoss: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.losing = r.uint32(); break;
+      case 18: m.shardLoss = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeVacateReply(w: DirectWriter, m: Message): void {
+  if (m.losing != null) w.uint32(8).uint32(m.losing);
+  if (m.shardLoss != null) w.uint32(18).string(m.shardLoss);
+}
+function readSetWeightsRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { bySize: false, dryRun: false, ticket: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.bySize = r.bool(); break;
+      case 16: m.dryRun = r.bool(); break;
+      case 26: m.ticket = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSetWeightsRequest(w: DirectWriter, m: Message): void {
+  if (m.bySize != null) w.uint32(8).bool(m.bySize);
+  if (m.dryRun != null) w.uint32(16).bool(m.dryRun);
+  if (m.ticket != null) w.uint32(26).string(m.ticket);
+}
+function readSetWeightsReply(r: StrictReader, outer: number): Message {
+  const m: Message = { nodes: [], fitsBytesBefore: 0, fitsBytes: 0, limiting: 0, partitions: 0, sizeBytes: 0, aboutMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.nodes.push(readNodeWeight(r, r.enter())); break;
+      case 16: m.fitsBytesBefore = r.uint64(); break;
+      case 24: m.fitsBytes = r.uint64(); break;
+      case 32: m.limiting = r.uint32(); break;
+      case 40: m.partitions = r.uint32(); break;
+      case 48: m.sizeBytes = r.uint64(); break;
+      case 56: m.aboutMs = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSetWeightsReply(w: DirectWriter, m: Message): void {
+  if (m.nodes != null) for (const value of m.nodes) { w.uint32(10).fork(); writeNodeWeight(w, value); w.ldelim(); }
+  if (m.fitsBytesBefore != null) w.uint32(16).uint64(m.fitsBytesBefore);
+  if (m.fitsBytes != null) w.uint32(24).uint64(m.fitsBytes);
+  if (m.limiting != null) w.uint32(32).uint32(m.limiting);
+  if (m.partitions != null) w.uint32(40).uint32(m.partitions);
+  if (m.sizeBytes != null) w.uint32(48).uint64(m.sizeBytes);
+  if (m.aboutMs != null) w.uint32(56).uint64(m.aboutMs);
+}
+function readNodeWeight(r: StrictReader, outer: number): Message {
+  const m: Message = { node: 0, capacityBytes: 0, weightBefore: 0, weight: 0, shareBefore: 0, share: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.node = r.uint32(); break;
+      case 16: m.capacityBytes = r.uint64(); break;
+      case 24: m.weightBefore = r.uint32(); break;
+      case 32: m.weight = r.uint32(); break;
+      case 41: m.shareBefore = r.double(); break;
+      case 49: m.share = r.double(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeNodeWeight(w: DirectWriter, m: Message): void {
+  if (m.node != null) w.uint32(8).uint32(m.node);
+  if (m.capacityBytes != null) w.uint32(16).uint64(m.capacityBytes);
+  if (m.weightBefore != null) w.uint32(24).uint32(m.weightBefore);
+  if (m.weight != null) w.uint32(32).uint32(m.weight);
+  if (m.shareBefore != null) w.uint32(41).double(m.shareBefore);
+  if (m.share != null) w.uint32(49).double(m.share);
+}
 function readRebalance(r: StrictReader, outer: number): Message {
   const m: Message = { moving: 0, waiting: 0, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [], copied: 0, filesLeft: 0, remainingMs: 0 };
   while (r.pos < r.len) {
@@ -4928,6 +5062,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   NodeLoad: { read: readNodeLoad, write: writeNodeLoad },
   GetMapRequest: { read: readGetMapRequest, write: writeGetMapRequest },
   MapReply: { read: readMapReply, write: writeMapReply },
+  Launch: { read: readLaunch, write: writeLaunch },
   LastSeen: { read: readLastSeen, write: writeLastSeen },
   Seen: { read: readSeen, write: writeSeen },
   Grant: { read: readGrant, write: writeGrant },
@@ -4976,6 +5111,11 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Event: { read: readEvent, write: writeEvent },
   LeaveRequest: { read: readLeaveRequest, write: writeLeaveRequest },
   LeaveReply: { read: readLeaveReply, write: writeLeaveReply },
+  VacateRequest: { read: readVacateRequest, write: writeVacateRequest },
+  VacateReply: { read: readVacateReply, write: writeVacateReply },
+  SetWeightsRequest: { read: readSetWeightsRequest, write: writeSetWeightsRequest },
+  SetWeightsReply: { read: readSetWeightsReply, write: writeSetWeightsReply },
+  NodeWeight: { read: readNodeWeight, write: writeNodeWeight },
   Rebalance: { read: readRebalance, write: writeRebalance },
   QuorumShare: { read: readQuorumShare, write: writeQuorumShare },
   SetQuorumRequest: { read: readSetQuorumRequest, write: writeSetQuorumRequest },

@@ -17,6 +17,8 @@ export const RPCS = {
   leave: { service: "SuperNode", method: "Leave", request: "LeaveRequest", answer: "LeaveReply" },
   setQuorum: { service: "SuperNode", method: "SetQuorum", request: "SetQuorumRequest", answer: "SetQuorumReply" },
   setStorage: { service: "SuperNode", method: "SetStorage", request: "SetStorageRequest", answer: "SetStorageReply" },
+  setWeights: { service: "SuperNode", method: "SetWeights", request: "SetWeightsRequest", answer: "SetWeightsReply" },
+  vacate: { service: "SuperNode", method: "Vacate", request: "VacateRequest", answer: "VacateReply" },
   enroll: { service: "SuperNode", method: "Enroll", request: "EnrollRequest", answer: "EnrollReply" },
   addAccount: { service: "SuperNode", method: "AddAccount", request: "AddAccountRequest", answer: "AccountReply" },
   removeAccount: { service: "SuperNode", method: "RemoveAccount", request: "RemoveAccountRequest", answer: "AccountReply" },

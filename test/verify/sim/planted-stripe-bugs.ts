@@ -227,7 +227,7 @@ export const STRIPE_PART_BUGS: readonly PartBug[] = [
   {
     name: "dead-holders-uncounted",
     wrong: "more than m holders are given up without consent (P18, P43)",
-    edits: [leaving('if (shardLoss !== "" && !acceptLoss)', 'if (shardLoss !== "" && !acceptLoss && dryRun)')],
+    edits: [leaving('if (shardLoss !== "") throw', 'if (shardLoss === "never") throw')],
     test: "test/supernode/live-storage.test.ts",
   },
   {

@@ -6,6 +6,9 @@ export function recovery(): string {
 }
 
 const RECOVERY = `
+With \`qdfs server\` and a list of directories, \`qdfs replace\` replaces a failed disk or machine, and \`qdfs recover\` continues
+after the loss of most machines. The following steps are for servers that are started separately.
+
 One of several SuperNodes is lost: start a new one with --join HOST:PORT and an empty directory, in a secure cluster also with
 --recovery-key. At the address of the lost one, it replaces that one. Otherwise remove the lost one, as in \`qdfs remove
 sn-2\`. Do not restore an older copy of its directory.

@@ -1,0 +1,86 @@
+import { Command, Option } from "clipanion";
+import { Exit, QdfsError } from "../../base/errors.ts";
+import { nodeName, nodeNamed } from "../../base/ids.ts";
+import { andList } from "../../base/text.ts";
+import { formatCopies } from "../../base/units.ts";
+import { restored } from "../../client/admin/goals.ts";
+import { failedNodes, machineOf, replaceNodes, successorOf, type Target, untilSuperNodesUp } from "../../client/admin/replace.ts";
+import { lastAddressOf } from "../../cluster/replacement.ts";
+import type { Node, StatusReply } from "../../wire/messages.ts";
+import { ClientCommand } from "../base-command.ts";
+import { adviseIfInterrupted } from "../entry/signals.ts";
+import { chunksShortOfShards, formatLoss, formatShardsLacking, REPAIR_PROGRESS } from "../leave.ts";
+import type { Output } from "../output/output.ts";
+import { waitFor } from "../wait.ts";
+
+export class ReplaceCommand extends ClientCommand {
+  static override paths = [["replace"]];
+  static override usage = Command.Usage({
+    details: `
+      Replaces a failed disk or machine by a new, empty one, and waits until every file has all its copies again. NAME is the
+      DataNode of the disk, such as dn-3, or the host name of a machine. \`qdfs doctor\` prints the command with the right name.
+
+      First mount the new disk at the path of the old one, or start the new machine with the old one's host name and command.
+      \`qdfs server\` does not use an empty directory in place of a member, because the disk may only be unmounted. This command
+      lets it start a new DataNode there, and a new SuperNode if the old one was on that disk. It then removes the old DataNode
+      permanently, like \`qdfs remove --dead\`. Healthy disks are not restarted.
+
+      You confirm that the old disk will never be used again. If data may be lost without it, the command refuses unless you add
+      --accept-loss. If you interrupt the command, run it again. After the loss of most machines, use \`qdfs recover\` instead.
+    `,
+    examples: [
+      ["Replace the disk of dn-3", "$0 replace dn-3"],
+      ["Replace the machine node2, with all its disks and its SuperNode", "$0 replace node2"],
+      ["Show what would be replaced, and whether data may be lost", "$0 replace node2 --dry-run"],
+    ],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
+  readonly acceptLoss = Option.Boolean("--accept-loss", false, {
+    description: "continue even if acknowledged writes may be lost",
+  });
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const { name, dryRun, acceptLoss } = this;
+    const target = targetOf(name);
+    const { realRuntime } = await import("../../runtime/runtime.ts");
+    return await this.withClient(async (client) => {
+      const ports = { client, runtime: realRuntime("quiet") };
+      const failed = await failedNodes(ports, target);
+      const nodes = failed.map(({ number }) => number);
+      const loss = await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false });
+      const row = { name, dryRun, nodes: nodes.map(nodeName), losingPartitions: loss.losing, shardLoss: loss.shardLoss || null };
+      const places = andList(failed.map((node) => `${nodeName(node.number)} at ${lastAddressOf(node)}`));
+      const plan = failed.length === 0 ? `nothing of ${name} is left to replace` : `to be replaced: ${places}${formatLoss(loss)}`;
+      if (dryRun) {
+        output.row({ ...row, state: "planned" }, plan);
+        return Exit.DONE;
+      }
+      output.notice(plan);
+      adviseIfInterrupted("the replacement is not finished; run the same command again");
+      await replaceNodes(ports, failed, acceptLoss);
+      const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
+      await untilSuperNodesUp(ports, [name, ...failed.map(machineOf)]);
+      const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status.storage)}`;
+      const fields = { ...row, state: "replaced", chunksShortOfShards: chunksShortOfShards(status.storage) };
+      output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
+      return Exit.DONE;
+    });
+  }
+}
+
+/** @throws QdfsError BAD_USAGE */
+function targetOf(name: string): Target {
+  if (/^sn-\d+$/.test(name))
+    throw new QdfsError("BAD_USAGE", "a SuperNode is replaced with the disk or the machine that it was on: name one of those");
+  return /^dn-\d+$/.test(name) ? { node: nodeNamed(name) } : { machine: name };
+}
+
+function formatReplaced(failed: Node, status: StatusReply): string {
+  const successor = successorOf({ nodes: status.nodes.map(({ node }) => node) }, failed);
+  return `${nodeName(failed.number)} was ${successor === undefined ? "removed" : `replaced by ${nodeName(successor.number)}`}`;
+}

@@ -1,0 +1,118 @@
+/**
+ * Brings the survivors of a lost majority back into service. It has two halves, and each is skipped if it is done already:
+ * 1. The surviving SuperNode continues without the others (P32), so that the map can change again.
+ * 2. The silent DataNodes are declared dead (P18), so that the survivors alone form the quorums of the files. That needs N other
+ *    DataNodes, so N is lowered first. With one copy per surviving machine, each disk keeps what it has, and needs no more room.
+ */
+import { QdfsError } from "../../base/errors.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { again } from "../../base/retry.ts";
+import { andList } from "../../base/text.ts";
+import { hostOf } from "../../cluster/hosts.ts";
+import { hostOf as failureDomainOf } from "../../cluster/placement.ts";
+import { parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
+import { partitionsLosingWrites } from "../../cluster/replacement.ts";
+import { deadOf, placeable } from "../../cluster/standing.ts";
+import { isMajority } from "../../cluster/supernodes.ts";
+import { outcomeOf } from "../../doctor/exposure.ts";
+import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
+import { type ObservedSuperNode, observedSuperNodes } from "../../doctor/supernodes.ts";
+import { LeaveStep, NodeState } from "../../wire/messages.ts";
+import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
+
+export interface RecoveryPlan {
+  /** The SuperNode that continues, and those that are given up. If there are none, it has a majority already. */
+  readonly survivor: ObservedSuperNode;
+  readonly lostSuperNodes: readonly ObservedSuperNode[];
+  readonly lostNodes: readonly NodeNumber[];
+  /** The quorum afterwards. */
+  readonly quorum: QuorumSpec;
+  /** Partitions whose latest writes may be lost. */
+  readonly losing: number;
+  /** Partitions whose erasure-coded chunks have too few shards left. */
+  readonly losingShards: number;
+}
+
+/**
+ * What a recovery would give up. Pure.
+ * @throws QdfsError WRONG_STATE: a recovery is not needed, not safe, or not possible
+ */
+export function planRecovery(observations: Observations): RecoveryPlan {
+  const { map } = observations;
+  const members = observedSuperNodes(observations);
+  const [up, silent] = [members.filter(isAnswering), members.filter((member) => !isAnswering(member))];
+  const [survivor] = up;
+  if (survivor === undefined)
+    throw refusal("no SuperNode answers. Start the surviving one. If all are lost, see `qdfs help recovery`");
+  const live = answering(observations);
+  const dead = deadOf(map);
+  const lostNodes = map.nodes.map(({ number }) => number).filter((number) => !live.has(number) && !dead.has(number));
+  const hasMajority = isMajority(map, (number) => up.some((member) => member.number === number));
+  if (hasMajority && up.length > 1)
+    throw refusal(`${names(up)} answer, and are a majority. Use \`qdfs replace\` for what has failed`);
+  if (up.length > 1) throw refusal(`${names(up)} answer, and only one SuperNode can continue alone. Stop the others first`);
+  const lostSuperNodes = hasMajority ? [] : silent;
+  const alive = map.nodes.find(({ number, grpc }) => live.has(number) && lostSuperNodes.some((one) => isOn(one, grpc, survivor)));
+  if (alive !== undefined)
+    throw refusal(`${nodeName(alive.number)} answers at ${alive.grpc}, so that machine is not lost. Start its SuperNode instead`);
+  const { unreadable, fewShards } = outcomeOf(map, live);
+  if (hasMajority && lostNodes.length > 0 && unreadable.length === 0 && partitionsLosingWrites(map, lostNodes) === 0)
+    throw refusal("all files have a quorum. Use `qdfs replace` or `qdfs remove --dead` for what has failed");
+  const losing = partitionsLosingWrites(map, lostNodes);
+  const quorum = lostNodes.length === 0 ? map.policy : quorumFor(observations);
+  return { survivor, lostSuperNodes, lostNodes, quorum, losing, losingShards: lostNodes.length === 0 ? 0 : fewShards.length };
+}
+
+function isAnswering({ silence }: ObservedSuperNode): boolean {
+  return silence === undefined;
+}
+
+/** Whether the lost SuperNode shares its machine with this address. The survivor's own machine does not count. */
+function isOn(lost: ObservedSuperNode, address: string, survivor: ObservedSuperNode): boolean {
+  return hostOf(lost.address) === hostOf(address) && hostOf(survivor.address) !== hostOf(address);
+}
+
+function names(members: readonly ObservedSuperNode[]): string {
+  return andList(members.map(({ name }) => name));
+}
+
+function refusal(why: string): QdfsError {
+  return new QdfsError("WRONG_STATE", `${why}; nothing was changed`);
+}
+
+function quorumFor(observations: Observations): QuorumSpec {
+  const { map } = observations;
+  const live = answering(observations);
+  const survivors = placeable(map).filter(({ number }) => live.has(number));
+  if (survivors.length === 0) throw refusal("the surviving DataNodes are being drained or replaced. Cancel the drain first");
+  const machines = new Set(survivors.map(failureDomainOf)).size;
+  return machines >= map.policy.n ? map.policy : parseQuorumSpec(`majority,n=${machines}`);
+}
+
+/**
+ * The second half of the recovery. It waits for the surviving SuperNode to lead. The cluster then changes the quorums in the
+ * background.
+ * @throws QdfsError CLUSTER_WAITING (the SuperNode does not lead), WRONG_STATE (a lost DataNode has returned)
+ */
+export async function giveUpNodes(ports: OperatorPorts, { survivor, lostNodes, quorum }: RecoveryPlan): Promise<void> {
+  const { client } = ports;
+  await poll<void>(ports, ARRIVAL_MS, async () => {
+    const observations = await client.examine(0, 1);
+    const back = lostNodes.find((number) => answering(observations).has(number));
+    if (back !== undefined) throw new QdfsError("WRONG_STATE", `${nodeName(back)} answers again, so no DataNode was given up`);
+    const status = ledStatus(observations);
+    if (status === undefined) return again(new QdfsError("CLUSTER_WAITING", `${survivor.name} does not lead; see its log`));
+    const live = answering(observations);
+    const unsure = status.nodes.find(({ node }) =>
+      lostNodes.includes(node.number) ? node.state !== NodeState.DOWN : live.has(node.number) && node.state !== NodeState.UP,
+    );
+    if (unsure === undefined) return undefined;
+    return again(
+      new QdfsError("WRONG_STATE", `the SuperNode and this command disagree on whether ${nodeName(unsure.node.number)} runs`),
+    );
+  });
+  if (lostNodes.length === 0) return;
+  const { n, w, r, name } = quorum;
+  await client.setQuorum({ n, w, r, name, dryRun: false });
+  for (const node of lostNodes) await client.leave({ node, step: LeaveStep.REMOVE_DEAD, dryRun: false, acceptLoss: true });
+}

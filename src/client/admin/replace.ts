@@ -1,0 +1,155 @@
+/**
+ * Replaces failed DataNodes by the empty directories at their addresses (cluster/replacement.ts). Each step is stored in the map
+ * and skipped if it is done already, so an interrupted replacement continues when it is run again.
+ */
+import { QdfsError } from "../../base/errors.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { again, deadline, retry } from "../../base/retry.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { sleep } from "../../base/sleep.ts";
+import { andList } from "../../base/text.ts";
+import { hostOf } from "../../cluster/hosts.ts";
+import { requireMember } from "../../cluster/leave.ts";
+import { NO_ADDRESS } from "../../cluster/map.ts";
+import { lastAddressOf, stillRunning } from "../../cluster/replacement.ts";
+import { standingOf } from "../../cluster/standing.ts";
+import { superNodeName } from "../../cluster/supernodes.ts";
+import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
+import type { Runtime } from "../../ports.ts";
+import type { LeaveRequest, SetQuorumRequest, StatusReply, StatusRequest, VacateRequest } from "../../wire/messages.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState, Standing, type VacateReply } from "../../wire/messages.ts";
+
+const POLL_MS = 500;
+/** How long a failover may take, and how long the leader may need to notice that a DataNode is down. */
+const NOTICED_MS = 20_000;
+/** How long a machine may take to start its new servers. */
+export const ARRIVAL_MS = 60_000;
+
+export interface OperatorPorts {
+  /** These methods of Client. */
+  readonly client: {
+    examine(filesMax: number, questions: number): Promise<Observations>;
+    status(request: StatusRequest): Promise<StatusReply>;
+    vacate(request: VacateRequest): Promise<VacateReply>;
+    leave(request: LeaveRequest): Promise<unknown>;
+    setQuorum(request: SetQuorumRequest): Promise<unknown>;
+  };
+  readonly runtime: Pick<Runtime, "clock" | "timers">;
+}
+
+/** One DataNode, or all failed DataNodes of a machine. */
+export type Target = { readonly node: NodeNumber } | { readonly machine: string };
+
+/** Repeats `attempt` like `retry`, until `timeoutMs` has passed. */
+export function poll<Result>(
+  { runtime }: OperatorPorts,
+  timeoutMs: number,
+  attempt: Parameters<typeof retry<Result>>[1],
+): Promise<Result> {
+  return retry({ limit: deadline(runtime.clock, timeoutMs), between: () => sleep(runtime.timers, POLL_MS) }, attempt);
+}
+
+/**
+ * The DataNodes of the target that have failed and are still in the map. Waits until the leader counts them as down.
+ * @throws QdfsError NOT_FOUND, WRONG_STATE (the DataNode runs), CLUSTER_WAITING (no SuperNode leads)
+ */
+export async function failedNodes(ports: OperatorPorts, target: Target): Promise<readonly Node[]> {
+  return await poll<readonly Node[]>(ports, NOTICED_MS, async () => {
+    const observations = await ports.client.examine(0, 1);
+    if (ledStatus(observations) === undefined) return again(noLeader());
+    const failed = "node" in target ? failedNode(observations, target.node) : failedOn(observations, target.machine);
+    const heard = failed.find((node) => node.state !== NodeState.DOWN && standingOf(node) !== Standing.DEAD);
+    return heard === undefined ? failed : again(stillRunning(heard.number));
+  });
+}
+
+function failedNode(observations: Observations, number: NodeNumber): readonly Node[] {
+  const { map } = observations;
+  if (map.gone?.some((gone) => gone.number === number)) return [];
+  const node = requireMember(map, number);
+  if (answering(observations).has(number) && standingOf(node) !== Standing.DEAD) throw stillRunning(number);
+  return [node];
+}
+
+function failedOn(observations: Observations, machine: string): readonly Node[] {
+  const { nodes } = observations.map;
+  const own = nodes.filter((node) => node.hostId === machine || machineOf(node) === machine);
+  if (own.length === 0) {
+    const names = andList([...new Set(nodes.filter((node) => lastAddressOf(node) !== NO_ADDRESS).map(machineOf))]);
+    throw new QdfsError("NOT_FOUND", `the cluster has no machine ${JSON.stringify(machine)}; its machines are ${names}`);
+  }
+  const live = answering(observations);
+  return own.filter((node) => !live.has(node.number) || standingOf(node) === Standing.DEAD);
+}
+
+export function machineOf(node: Node): string {
+  return hostOf(lastAddressOf(node));
+}
+
+function noLeader(): QdfsError {
+  const advice = "Start the SuperNodes that are down. If most machines are permanently lost, see `qdfs help recover`";
+  return new QdfsError("CLUSTER_WAITING", `no SuperNode leads, so nothing can be replaced. ${advice}`);
+}
+
+/**
+ * Lets new DataNodes start at the addresses of the failed ones, and then declares the failed ones dead. The cluster re-creates
+ * their copies in the background. Returns what may be lost.
+ * @throws QdfsError WRONG_STATE (data may be lost, or one of them has returned), CLUSTER_WAITING (no new DataNode has started)
+ */
+export async function replaceNodes(ports: OperatorPorts, failed: readonly Node[], acceptLoss: boolean): Promise<VacateReply> {
+  const { client } = ports;
+  const nodes = failed.filter((node) => standingOf(node) !== Standing.DEAD).map(({ number }) => number);
+  if (nodes.length === 0) return { losing: 0, shardLoss: "" };
+  const request = { nodes, acceptLoss, dryRun: false, cancel: false };
+  const loss = await client.vacate(request);
+  try {
+    await untilSucceeded(ports, nodes);
+  } catch (error) {
+    if (error instanceof QdfsError) await client.vacate({ ...request, cancel: true });
+    throw error;
+  }
+  for (const node of nodes) await client.leave({ node, step: LeaveStep.REMOVE_DEAD, dryRun: false, acceptLoss });
+  return loss;
+}
+
+/** Waits until other DataNodes have taken the addresses of these. */
+async function untilSucceeded(ports: OperatorPorts, numbers: readonly NodeNumber[]): Promise<void> {
+  await poll<void>(ports, ARRIVAL_MS, async () => {
+    const status = await ports.client.status({ eventual: true });
+    const waiting = status.nodes.flatMap(({ node }) => (numbers.includes(node.number) && node.grpc !== NO_ADDRESS ? [node] : []));
+    const back = waiting.find(({ state }) => state === NodeState.UP);
+    if (back !== undefined) throw new QdfsError("WRONG_STATE", `${nodeName(back.number)} is running again, and was not replaced`);
+    return waiting.length === 0 ? undefined : again(noSuccessor(waiting));
+  });
+}
+
+function noSuccessor(waiting: readonly Node[]): QdfsError {
+  const places = andList(waiting.map(({ number, grpc }) => `${grpc} (${nodeName(number)})`));
+  const check = "Check that the server runs there, that the new directory is empty and writable, and read its log";
+  const without = shellCommand`qdfs remove --dead ${nodeName(waiting[0]?.number ?? 0)}`;
+  return new QdfsError(
+    "CLUSTER_WAITING",
+    `no new DataNode has started at ${places}. ${check}. Then run this command again. To continue without a replacement: ${without}`,
+  );
+}
+
+/** The DataNode that has taken the address of a failed one, if that is known. */
+export function successorOf({ nodes }: Pick<ClusterMap, "nodes">, failed: Node): Node | undefined {
+  const address = lastAddressOf(failed);
+  return address === NO_ADDRESS ? undefined : nodes.find(({ number, grpc }) => grpc === address && number !== failed.number);
+}
+
+/**
+ * Waits until the SuperNodes of these machines are up. A new one takes the place of the old one by joining at its address.
+ * @throws QdfsError CLUSTER_WAITING
+ */
+export async function untilSuperNodesUp(ports: OperatorPorts, machines: readonly string[]): Promise<void> {
+  await poll<void>(ports, ARRIVAL_MS, async () => {
+    const { supernodes = [] } = await ports.client.status({ eventual: true });
+    const down = supernodes.find(({ up, address }) => !up && machines.includes(hostOf(address)));
+    if (down === undefined) return undefined;
+    const what = `every file has all its copies, but the SuperNode ${superNodeName(down.number)} at ${down.address} is still down`;
+    const advice = "A new SuperNode needs the cluster secret or the recovery key on its machine; see the log there";
+    return again(new QdfsError("CLUSTER_WAITING", `${what}. ${advice}`));
+  });
+}

@@ -1,0 +1,68 @@
+/**
+ * Which DataNodes an empty directory may replace. Pure.
+ *
+ * An empty directory at the address of a member may be a disk that is not mounted, so `qdfs server` does not start it.
+ * `qdfs replace` first *vacates* the member's address in the map. The machine sees that and starts a new DataNode there. Only
+ * then is the old member declared dead (P18), because that needs N other DataNodes.
+ */
+import { QdfsError } from "../base/errors.ts";
+import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
+import { andList } from "../base/text.ts";
+import { formatMany } from "../base/units.ts";
+import { type ClusterMap, type Node, NodeState, Standing } from "../wire/messages.ts";
+import { requireMember } from "./leave.ts";
+import { NO_ADDRESS } from "./map.ts";
+import { deadOf, losesWrites, standingOf } from "./standing.ts";
+import { withFeature } from "./store-level.ts";
+
+/** Whether a new DataNode may start at this HOST:PORT, because no member has it or an operator has given that member up. */
+export function isVacant({ nodes }: ClusterMap, address: string): boolean {
+  return nodes.every((node) => node.grpc !== address || node.vacated === address || standingOf(node) === Standing.DEAD);
+}
+
+/** Whether the DataNode with this disk was removed or declared dead. Neither can be undone, so even an old map proves it. */
+export function isGivenUp({ nodes, gone = [] }: ClusterMap, diskId: string): boolean {
+  return [...gone, ...nodes.filter((node) => standingOf(node) === Standing.DEAD)].some((one) => one.diskId === diskId);
+}
+
+/** The address that the DataNode has, or had until its replacement took it. */
+export function lastAddressOf({ grpc, vacated }: Node): string {
+  return vacated || grpc;
+}
+
+/**
+ * The number of partitions whose latest writes may be lost if these DataNodes never return.
+ * @throws QdfsError WRONG_STATE: a partition would lose all its replicas
+ */
+export function partitionsLosingWrites(map: ClusterMap, lost: readonly NodeNumber[]): number {
+  const dead = new Set([...deadOf(map), ...lost]);
+  const sets = map.partitions.flatMap(({ sets: [from] }) => (from?.nodes.some((node) => lost.includes(node)) ? [from] : []));
+  const bereft = sets.filter(({ nodes }) => nodes.every((node) => dead.has(node))).length;
+  if (bereft === 0) return sets.filter((set) => losesWrites(set, dead)).length;
+  const why = `without ${andList(lost.map(nodeName))}, no replica of ${formatMany(bereft, "partition")} is left, and all their files are lost`;
+  throw new QdfsError("WRONG_STATE", `${why}. Bring back one of these disks instead; nothing was changed`);
+}
+
+/** @throws QdfsError NOT_FOUND, WRONG_STATE: one of the DataNodes is not down, or a server is too old */
+export function withVacated(map: ClusterMap, numbers: readonly NodeNumber[]): ClusterMap {
+  const nodes = numbers.map((number) => requireMember(map, number));
+  const running = nodes.find((node) => node.state !== NodeState.DOWN && standingOf(node) !== Standing.DEAD);
+  if (running !== undefined) throw stillRunning(running.number);
+  const vacating = nodes.filter(({ grpc }) => grpc !== NO_ADDRESS && !isVacant(map, grpc));
+  if (vacating.length === 0) return map;
+  const marked = map.nodes.map((node) => (vacating.includes(node) ? { ...node, vacated: node.grpc } : node));
+  return { ...withFeature(map, "replacement"), nodes: marked };
+}
+
+/** The DataNodes keep their addresses after all, unless a new DataNode has taken them already. */
+export function withoutVacated(map: ClusterMap, numbers: readonly NodeNumber[]): ClusterMap {
+  const keeps = ({ number, grpc, vacated }: Node): boolean => numbers.includes(number) && vacated === grpc;
+  return { ...map, nodes: map.nodes.map((node) => (keeps(node) ? { ...node, vacated: "" } : node)) };
+}
+
+export function stillRunning(number: NodeNumber): QdfsError {
+  const name = nodeName(number);
+  const drain = shellCommand`qdfs drain ${name}`;
+  return new QdfsError("WRONG_STATE", `${name} is running, and only a failed DataNode can be replaced. To retire it: ${drain}`);
+}

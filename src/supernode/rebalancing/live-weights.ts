@@ -1,0 +1,62 @@
+/** Sets the weights of a running cluster (cluster/weights.ts). The rebalancer then moves the partitions. */
+import { QdfsError } from "../../base/errors.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { andList } from "../../base/text.ts";
+import { deadOf, placeable } from "../../cluster/standing.ts";
+import { withFeature } from "../../cluster/store-level.ts";
+import { fillingOf, fitWeights, type PerNode, weightOfSize, withWeights } from "../../cluster/weights.ts";
+import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../wire/messages.ts";
+import { type LiveQuorumParts, planOf } from "./live-quorum.ts";
+
+export interface LiveWeightsParts extends Pick<LiveQuorumParts, "maps" | "totals" | "rates"> {
+  /** The capacity in the DataNode's last heartbeat, or undefined if it has sent none to this leader. */
+  readonly capacityBytes: (node: NodeNumber) => number | undefined;
+}
+
+export class LiveWeights {
+  readonly #parts: LiveWeightsParts;
+
+  constructor(parts: LiveWeightsParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Sets all weights, durably once this resolves. With `dryRun`, only reports the consequences.
+   * @throws QdfsError CLUSTER_WAITING (the size of a disk is unknown), WRONG_STATE (a server is too old), STORAGE_FULL
+   */
+  async set({ bySize, dryRun }: SetWeightsRequest): Promise<SetWeightsReply> {
+    const { maps, totals, rates } = this.#parts;
+    const { reply } = await maps.change((map) => {
+      const sizes = this.#sizes(map);
+      const weighted = bySize ? fitWeights(withFeature(map, "weightsBySize"), sizes) : withWeights(map, () => 1);
+      const next = { ...weighted, weightsBySize: bySize };
+      const [before, after] = [fillingOf(map, sizes), fillingOf(next, sizes)];
+      const { partitions, sizeBytes, aboutMs } = planOf(next, totals(), rates());
+      const nodes = placeable(next).map(({ number, weight }) => ({
+        node: number,
+        capacityBytes: this.#parts.capacityBytes(number) ?? 0,
+        weightBefore: map.nodes.find((node) => node.number === number)?.weight ?? weight,
+        weight,
+        shareBefore: before.shares.get(number) ?? 0,
+        share: after.shares.get(number) ?? 0,
+      }));
+      const fits = { fitsBytesBefore: before.fitsBytes, fitsBytes: after.fitsBytes, limiting: after.limiting };
+      return { map: dryRun ? map : next, reply: { nodes, ...fits, partitions, sizeBytes, aboutMs } };
+    });
+    return reply;
+  }
+
+  /** DataNodes that are away need a size, too. Otherwise they would return with a weight that does not match the others. */
+  #sizes(map: ClusterMap): PerNode {
+    if (map.partitions.length === 0 || placeable(map).length < map.policy.n)
+      throw new QdfsError("CLUSTER_WAITING", `weights need a cluster with at least ${map.policy.n} DataNodes`);
+    const dead = deadOf(map);
+    const numbers = map.nodes.map(({ number }) => number).filter((number) => !dead.has(number));
+    const unknown = numbers.filter((number) => !this.#parts.capacityBytes(number));
+    if (unknown.length > 0) {
+      const why = `the SuperNode does not know the disk size of ${andList(unknown.map(nodeName))}`;
+      throw new QdfsError("CLUSTER_WAITING", `${why}. Start or remove what is down; nothing was changed`);
+    }
+    return new Map(numbers.map((number) => [number, weightOfSize(this.#parts.capacityBytes(number) ?? 0)]));
+  }
+}

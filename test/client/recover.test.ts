@@ -1,0 +1,36 @@
+/** What `qdfs recover` gives up, and when it refuses. e2e/replacement.test.ts runs it on real machines. */
+import { expect, test } from "bun:test";
+import { planRecovery } from "../../src/client/admin/recover.ts";
+import { observedMembers } from "../doctor/fakes.ts";
+
+const plan = (world) => planRecovery(observedMembers({ nodes: 3, hosts: [..."abc"], leader: 0, ...world }));
+
+test("the survivor of three machines continues with one copy, and may lack writes", () => {
+  expect(plan({ away: [2, 3], dead: [2, 3] })).toMatchObject({
+    survivor: { name: "sn-1" },
+    lostSuperNodes: [{ name: "sn-2" }, { name: "sn-3" }],
+    lostNodes: [2, 3],
+    quorum: { n: 1, w: 1, r: 1 },
+    losing: 3,
+  });
+});
+
+test("with enough surviving machines, the quorum stays", () => {
+  const { quorum, losing } = plan({ nodes: 5, hosts: [..."abcde"], away: [2, 3], dead: [2, 3] });
+  expect([quorum.n, losing]).toEqual([3, 2]);
+});
+
+test("a recovery that was interrupted after the SuperNode's restart continues with the DataNodes", () => {
+  expect(plan({ at: ["h1"], leader: 1, dead: [2, 3] })).toMatchObject({ lostSuperNodes: [], lostNodes: [2, 3] });
+});
+
+test.each([
+  ["a majority answers", { away: [3], dead: [3] }, "sn-1 and sn-2 answer, and are a majority"],
+  ["two of five SuperNodes answer", { at: ["h1", "h2", "h3", "h4", "h5"], away: [3, 4, 5] }, "Stop the others first"],
+  ["a DataNode of a lost machine answers", { away: [2, 3], dead: [3] }, "dn-2 answers at h2:72"],
+  ["no SuperNode answers", { away: [1, 2, 3], dead: [2, 3] }, "no SuperNode answers"],
+  ["all files have a quorum", { at: ["h1"], leader: 1, dead: [2] }, "all files have a quorum"],
+  ["a partition has no survivor", { nodes: 4, away: [2, 3], dead: [2, 3, 4] }, "no replica of 1 partition is left"],
+])("it refuses if %s", (_, world, words) => {
+  expect(() => plan(world)).toThrow(words);
+});

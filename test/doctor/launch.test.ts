@@ -1,0 +1,37 @@
+/** The doctor's commands fit the way in which the servers were started. */
+import { expect, test } from "bun:test";
+import { byCause } from "../../src/doctor/causes.ts";
+import { diagnose } from "../../src/doctor/diagnose.ts";
+import { commonLaunch } from "../../src/doctor/launch.ts";
+import { observedMembers } from "./fakes.ts";
+
+/** The commands for three machines with two disks each: dn-1 and dn-4 on h1, and so on. */
+function commands(launch, failures) {
+  const observations = observedMembers({ nodes: 6, hosts: ["h1", "h2", "h3", "h1", "h2", "h3"], ...failures });
+  const nodes = observations.map.nodes.map((node) => ({ ...node, grpc: `${node.hostId}:710${node.number}` }));
+  const findings = byCause(diagnose({ ...observations, map: { ...observations.map, nodes, launch } }));
+  const lines = findings.filter(({ severity }) => severity !== "note").flatMap(({ fix }) => fix);
+  return [...new Set(lines.map((line) => line.split("   #")[0]))].filter((line) => !/^qdfs (ls|drain)/.test(line));
+}
+
+const PACKAGED = { listed: true, unit: "qdfs-server" };
+
+test("with a list, a failed disk, a failed machine and a lost majority each have one command", () => {
+  const start = "systemctl start qdfs-server";
+  expect(commands(PACKAGED, { dead: [2] })).toEqual([start, "qdfs replace dn-2"]);
+  expect(commands(PACKAGED, { dead: [2, 5], away: [2] })).toEqual([start, "qdfs replace h2"]);
+  expect(commands(PACKAGED, { dead: [2, 3, 5, 6], away: [2, 3], leader: 0 })).toEqual([start, "qdfs recover"]);
+  expect(commands({ listed: true, unit: "" }, { dead: [2] })).toEqual(["qdfs server LIST", "qdfs replace dn-2"]);
+});
+
+test("the separate units of the package are started with systemctl", () => {
+  const lines = commands({ listed: false, unit: "qdfs-datanode" }, { dead: [2, 5], away: [2] });
+  expect(lines).toContainValues(["systemctl start qdfs-datanode", "systemctl start qdfs-supernode", "qdfs remove --dead dn-2"]);
+  expect(lines.filter((line) => /^qdfs (datanode|supernode)/.test(line))).toEqual([]);
+});
+
+test("most DataNodes decide, and only the package's own units get into commands", () => {
+  const other = { listed: false, unit: "x; reboot" };
+  expect(commonLaunch([other, PACKAGED, PACKAGED])).toEqual(PACKAGED);
+  expect(commonLaunch([other])).toEqual({ listed: false, unit: "" });
+});
