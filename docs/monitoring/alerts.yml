@@ -166,6 +166,19 @@ groups:
         annotations:
           summary: "The webhook {{ $labels.webhook }} has not accepted a notification for {{ $value | humanizeDuration }}"
           description: "The log of {{ $labels.instance }} says why. Notifications wait until the web server accepts them (docs/guides/notifications.md)."
+      - alert: QdfsMirrorBehind
+        # Every gateway of the copy reports the age, even if no mirror runs.
+        expr: min by (bucket) (qdfs_mirror_age_seconds) > on (bucket) max by (bucket) (qdfs_mirror_age_limit_seconds)
+        labels: { severity: warning }
+        annotations:
+          summary: "The copy in the bucket {{ $labels.bucket }} is {{ $value | humanizeDuration }} behind its source"
+          description: "Run: qdfs mirror status"
+      - alert: QdfsMirrorStopped
+        expr: max by (bucket) (qdfs_mirror_stopped) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror of the bucket {{ $labels.bucket }} has stopped: its source looks emptied, rolled back or replaced"
+          description: "Run: qdfs mirror status"
       - alert: QdfsNoBackup
         expr: time() - qdfs_backup_timestamp_seconds > 7 * 86400
         for: 1d

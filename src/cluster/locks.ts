@@ -24,7 +24,7 @@ export function unlocked(headers: Headers): Headers {
 }
 
 /** Until when the version is retained; 0: it is not. */
-function retainedUntilMs(headers: Headers): number {
+export function retainedUntilMs(headers: Headers): number {
   if (headers[LOCK.MODE] === undefined) return 0;
   const until = Date.parse(headers[LOCK.UNTIL] ?? "");
   return Number.isNaN(until) ? 0 : until;

@@ -5,6 +5,7 @@ import { balanceFindings } from "./balance.ts";
 import { changeFindings } from "./changes.ts";
 import { copyFindings } from "./copies.ts";
 import { type DoctorFinding, SEVERITIES } from "./finding.ts";
+import { mirrorFindings } from "./mirrors.ts";
 import type { Observations } from "./observations.ts";
 import { policyFindings } from "./policies.ts";
 import { serverFindings } from "./servers.ts";
@@ -23,6 +24,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     accessFindings,
     policyFindings,
     webhookFindings,
+    mirrorFindings,
   ];
   return looks
     .flatMap((look) => look(observations))

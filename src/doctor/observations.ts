@@ -6,6 +6,7 @@
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import type { ObservedMap } from "../cluster/health.ts";
+import type { MirrorStatus } from "../cluster/mirror-status.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
 import type { Account, GatewayPort, StatusReply } from "../wire/messages.ts";
 
@@ -89,6 +90,8 @@ export interface Observations {
   readonly usersProblem?: "unadopted" | "corrupt" | undefined;
   /** The notifications that webhooks refuse. Undefined: unknown. */
   readonly refusals?: readonly WebhookRefusals[] | undefined;
+  /** The mirrors that copy buckets into this cluster. Undefined: unknown. */
+  readonly mirrors?: readonly MirrorStatus[] | undefined;
 }
 
 /** The status, if it came from the leader. Only the leader receives the DataNodes' heartbeats. */

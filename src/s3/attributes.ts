@@ -2,9 +2,11 @@
  * Translates between the headers of S3 and the fields of a version (head.proto). `metadata` holds the user metadata, and
  * `headers` the other headers.
  */
+import { checksumOf } from "../base/checksum.ts";
 import { TIME_SET_AFTER } from "../client/files/directory-time.ts";
 import type { ObjectAttributes } from "../client/objects.ts";
 import type { FileVersion } from "../client/types.ts";
+import { LOCK } from "../cluster/locks.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../limits.ts";
 import { STORAGE_CLASSES } from "../wire/object-labels.ts";
 import { algorithmOf } from "./checksums.ts";
@@ -61,6 +63,11 @@ export function formatOrigin({ versionId = "null", modifiedAt = "" }: Partial<Or
 export function originIn(headers: FileVersion["headers"]): Origin | undefined {
   const [, versionId, modifiedAt = ""] = /^(\S+) (.*)$/.exec(headers[UPLOAD] ?? "") ?? [];
   return versionId === undefined ? undefined : { versionId, modifiedAt };
+}
+
+/** A checksum of the tags and the lock of a version, by which a mirror sees that they have changed. */
+export function fingerprintOf(headers: FileVersion["headers"]): string {
+  return checksumOf(Buffer.from(JSON.stringify([TAGGING, ...Object.values(LOCK)].map((name) => headers[name] ?? ""))));
 }
 
 /** The ETag without quotes. A file that was not written through S3 has no MD5, so its ETag must not look like one. */

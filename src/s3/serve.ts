@@ -29,6 +29,7 @@ import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
 import { listenOn } from "./listen-on.ts";
+import { MirrorMetrics } from "./mirror/metrics.ts";
 import { parseRequest } from "./request.ts";
 import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
@@ -145,7 +146,11 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       const ofWebhooks = webhookMetrics(notifiers, runtime.clock.wallMs());
       return meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + (loop?.metrics() ?? "") + processMetrics(runtime.tracer);
     };
-    const ofPort = async () => (siblings === undefined ? ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics());
+    const mirrors = new MirrorMetrics(client, runtime);
+    const ofPort = async () => {
+      const text = siblings === undefined ? ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics();
+      return text === undefined ? undefined : text + (await mirrors.text());
+    };
     const clusterMetrics = new ClusterMetrics({
       ...options.metricsAccess,
       client,

@@ -19,7 +19,7 @@ test.each([
 });
 
 test("what people try first has an answer", () => {
-  const typed = `copy copyto move delete rmdir mirror lsl lsf lsd size rcat listremotes config mb rb undo head info
+  const typed = `copy copyto move delete rmdir lsl lsf lsd size rcat listremotes config mb rb undo head info
     alias touch remotes ncdu dir type download upload link serve umount`;
   expect(typed.split(/\s+/).filter((name) => unknownCommand(name, VERBS).message.startsWith("unknown"))).toEqual([]);
 });

@@ -108,7 +108,45 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   await manual.type("restore");
   expect(await manual.run("qdfs ls /reports")).toContain("q3.pdf");
   // test/install/install.test.ts runs these with the Debian package.
-  expect(manual.left).toEqual(["supernode", "join", "datanode", "login", "gateway", "new-disk", "alone"]);
+  const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
+  expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", "new-disk", "alone"]);
+});
+
+test.if(LONG)("docs/operations/backup.md keeps a copy, fails over to it, and restores a lost cluster from it", async () => {
+  const key = { QDFS_S3_ACCESS_KEY: "minioadmin", QDFS_S3_SECRET_KEY: "minioadmin" };
+  await using stack = new AsyncDisposableStack();
+  const openSite = async () => {
+    const guide = stack.use(await TypedDocument.open("docs/operations/backup.md"));
+    await guide.serve("qdfs up --temp --nodes 1 --no-s3");
+    await guide.serve("QDFS_S3_ACCESS_KEY=minioadmin QDFS_S3_SECRET_KEY=minioadmin qdfs s3 --port 0");
+    return guide;
+  };
+  const keys = "export AWS_ACCESS_KEY_ID=minioadmin AWS_SECRET_ACCESS_KEY=minioadmin";
+  // The mirror exits when it is ended, or at the latest with the timeout.
+  const from = (url: string, endpoint: string) => ({
+    "=KEY": "=minioadmin",
+    "=SECRET": "=minioadmin",
+    [url]: endpoint,
+    " &": " --timeout 5m >log 2>&1 &",
+  });
+  const complete = "timeout 120 sh -c 'until qdfs mirror status | grep -q \"complete as of\"; do sleep 0.2; done'";
+  const copy = await openSite();
+  {
+    await using home = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+    await using gateway = await S3Gateway.start(home, key);
+    await home.ok(["bucket", "create", "photos", "--versions", "on"]);
+    for (const text of ["one", "two"]) await gateway.bucket("photos").write("a.txt", text);
+    await copy.type("mirror", from("https://home.example:9000", gateway.ready.endpoint));
+    await copy.run(complete);
+    expect(await copy.type("mirror-status", { "qdfs mirror verify": `${keys}; qdfs mirror verify` })).toContain("0 different");
+  }
+  expect(await copy.type("mirror-end")).toContain("accepts writes now");
+  await copy.run("echo three | qdfs put - /photos/a.txt");
+  const restored = await openSite();
+  await restored.type("mirror-back", from("https://copy.example:9000", copy.ready("s3")[0]?.endpoint));
+  await restored.run(complete);
+  await restored.type("mirror-end");
+  expect(await restored.run("for version in 1 2 3; do qdfs cat /photos/a.txt@$version; done")).toContain("onetwothree");
 });
 
 test.if(LONG)("docs/operations/erasure-coding.md starts a cluster with a code, and changes it", async () => {

@@ -34,6 +34,7 @@ const LINES = [
   "bucket set photos --quota 1GiB",
   "bucket ls",
   "bucket rm photos",
+  "mirror status",
   "token create --s3 --role writer --name camera",
   "token ls",
   "token revoke camera",

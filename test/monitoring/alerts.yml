@@ -30,7 +30,27 @@ tests:
       - { series: 'qdfs_catch_up_behind{instance="b"}', values: "500-4x120" }
       - { series: 'qdfs_webhook_delay_seconds{instance="g",webhook="index"}', values: "0+60x120" }
       - { series: 'qdfs_webhook_delay_seconds{instance="g",webhook="other"}', values: "0x120" }
+      - { series: 'qdfs_mirror_age_seconds{instance="g",bucket="photos"}', values: "0+60x120" }
+      - { series: 'qdfs_mirror_age_seconds{instance="g",bucket="other"}', values: "3x120" }
+      - { series: 'qdfs_mirror_age_limit_seconds{instance="g",bucket="photos"}', values: "900x120" }
+      - { series: 'qdfs_mirror_age_limit_seconds{instance="g",bucket="other"}', values: "900x120" }
+      - { series: 'qdfs_mirror_stopped{instance="g",bucket="photos"}', values: "1x120" }
+      - { series: 'qdfs_mirror_stopped{instance="g",bucket="other"}', values: "0x120" }
     alert_rule_test:
+      - alertname: QdfsMirrorBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, bucket: photos }
+            exp_annotations:
+              summary: "The copy in the bucket photos is 20m 0s behind its source"
+              description: "Run: qdfs mirror status"
+      - alertname: QdfsMirrorStopped
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, bucket: photos }
+            exp_annotations:
+              summary: "The mirror of the bucket photos has stopped: its source looks emptied, rolled back or replaced"
+              description: "Run: qdfs mirror status"
       - alertname: QdfsWebhookBehind
         eval_time: 20m
         exp_alerts:

@@ -135,7 +135,9 @@ const served = MODEL.filter(({ name }) => name in OPERATIONS);
 
 test("the table has only operations of the model, and one extension of MinIO", () => {
   expect(MODEL.length).toBeGreaterThan(100);
-  expect([...served.map(({ name }) => name), "ListenBucketNotification"].sort()).toEqual(Object.keys(OPERATIONS).sort());
+  expect([...served.map(({ name }) => name), "ListenBucketNotification", "GetBucketChanges"].sort()).toEqual(
+    Object.keys(OPERATIONS).sort(),
+  );
 });
 
 test("every other operation is refused, and changes nothing", async () => {

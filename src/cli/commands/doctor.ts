@@ -13,9 +13,11 @@ import { headline } from "../../doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../doctor/health-rows.ts";
 import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
 
+import { formatMirrorLine, mirrorRow } from "../../views/mirrors.ts";
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../views/servers.ts";
 import { formatSuperNodes, superNodeRows } from "../../views/supernodes.ts";
 import { ClientCommand } from "../base-command.ts";
+import { mirrorsIfAny } from "../mirrors-if-any.ts";
 import { type Output, table } from "../output/output.ts";
 
 /** Files whose replicas are compared by default, which takes about two seconds. */
@@ -51,8 +53,9 @@ export class DoctorCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
     return await this.withClient(async (client) => {
-      const observations = await client.examine(filesMax);
-      const findings = diagnose({ ...observations, ...(await examineBuckets(client, observations)) });
+      const examined = await client.examine(filesMax);
+      const observations = { ...examined, ...(await examineBuckets(client, examined)) };
+      const findings = diagnose(observations);
       const healthy = isHealthy(findings);
       const nodes = healthRows(observations);
       const hosts = hostRows(observations);
@@ -72,6 +75,7 @@ export class DoctorCommand extends ClientCommand {
           hosts,
           files,
           backup: backup ?? null,
+          mirrors: observations.mirrors?.map(mirrorRow) ?? null,
           ...members,
         },
         formatDiagnosis(
@@ -89,7 +93,9 @@ export class DoctorCommand extends ClientCommand {
 
 /** Skipped during an outage, when listing the buckets would only wait for a timeout. */
 async function examineBuckets(client: Client, observations: Observations): Promise<Partial<Observations>> {
-  if (ledStatus(observations) === undefined || answering(observations).size < observations.nodes.size) return {};
+  if (ledStatus(observations) === undefined) return {};
+  const mirrors = observations.status?.state === "unavailable" ? undefined : await mirrorsIfAny(client);
+  if (answering(observations).size < observations.nodes.size) return { mirrors };
   const [{ lapsedPolicies }, { usersProblem }, { webhookRefusals }, { realRuntime }] = await Promise.all([
     import("../../buckets/policy/authors.ts"),
     import("../../buckets/users/account.ts"),
@@ -98,6 +104,7 @@ async function examineBuckets(client: Client, observations: Observations): Promi
   ]);
   const runtime = realRuntime("quiet");
   return {
+    mirrors,
     lapsedPolicies: await lapsedPolicies(client, runtime),
     usersProblem: await usersProblem(client, runtime),
     refusals: await webhookRefusals(client, runtime),
@@ -129,6 +136,7 @@ function formatDiagnosis(
     headline(map, answering(observations), status, files).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...formatSuperNodes(status ?? {}),
+    ...(observations.mirrors ?? []).map(formatMirrorLine),
     ...findings.flatMap((finding) => ["", ...findingLines(finding)]),
     "",
     table(rows, SERVER_COLUMNS),

@@ -3,6 +3,7 @@ import { Exit } from "../../base/errors.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
 import { withOldNames } from "../../client/old-names.ts";
+import type { MirrorStatus } from "../../cluster/mirror-status.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { statusHeadline } from "../../doctor/headline.ts";
 import {
@@ -16,12 +17,14 @@ import {
   nodeRow,
   quorumRow,
 } from "../../views/cluster.ts";
+import { formatMirrorLine, mirrorRow } from "../../views/mirrors.ts";
 import { formatStorageStatus } from "../../views/storage.ts";
 import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../views/supernodes.ts";
 import { formatWorkers, workerRows } from "../../views/workers.ts";
 import type { ClusterMap, StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { watchFlag } from "../flags/options.ts";
+import { mirrorsIfAny } from "../mirrors-if-any.ts";
 import { newestMap } from "../newest-map.ts";
 import { type Row, show } from "../output/live.ts";
 import { type Output, sayIncomplete, table } from "../output/output.ts";
@@ -61,7 +64,8 @@ export class StatusCommand extends ClientCommand {
         const status = await client.status({ partitions: true, eventual: this.watch, workers: this.workers });
         if (!this.watch) sayIncomplete(output, status); // it is among the alarms, too
         const map = await newestMap(client, status);
-        return { rows: [rowOf(map, status, this.workers)] };
+        const mirrors = status.state === "unavailable" ? undefined : await mirrorsIfAny(client);
+        return { rows: [rowOf(map, status, this.workers, mirrors)] };
       };
       await show(output, { look }, this.watch);
       return Exit.DONE;
@@ -69,7 +73,7 @@ export class StatusCommand extends ClientCommand {
   }
 }
 
-function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean): Row {
+function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean, mirrors?: readonly MirrorStatus[]): Row {
   const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
   const nodes = status.nodes.map(nodeRow);
   const supernodes = superNodeRows(status);
@@ -85,6 +89,7 @@ function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean): Row 
     ...(rebalance === null ? [] : formatRebalance(rebalance)),
     ...formatStorageStatus(status.storage),
     ...formatGarbage(garbage),
+    ...(mirrors ?? []).map(formatMirrorLine),
     ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
     ...formatBadCopies(nodes),
     ...(supernodes.length < 2 ? [] : ["", table(supernodes, SUPERNODE_COLUMNS)]),
@@ -108,6 +113,7 @@ function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean): Row 
     garbage,
     storeLevel,
     storage: status.storage ?? null,
+    mirrors: mirrors?.map(mirrorRow) ?? null,
     ...(withWorkers && { workers: workerRows(status) }),
   };
   return {

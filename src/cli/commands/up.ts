@@ -36,6 +36,7 @@ import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secre
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
+import { prepareMirror } from "../serve/up-mirror.ts";
 import { setStorage } from "../storage.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
@@ -130,6 +131,12 @@ export class UpCommand extends GatewayCommand {
     description: "restart servers that die (default: only with --host)",
   });
 
+  readonly mirror = Option.String("--mirror", {
+    description: "URL keep a copy of this bucket, or of all buckets of this S3 service (see `qdfs help mirror`)",
+  });
+  readonly mirrorEvery = Option.String("--mirror-every", { description: "DURATION --every of `qdfs mirror`" });
+  readonly mirrorMaxDelete = Option.String("--mirror-max-delete", { description: "PERCENT --max-delete of `qdfs mirror`" });
+
   readonly tombstoneGrace = retentionOptions.tombstoneGrace();
   readonly orphanAge = retentionOptions.orphanAge();
   readonly keepVersions = retentionOptions.keepVersions();
@@ -151,6 +158,7 @@ export class UpCommand extends GatewayCommand {
     retentionOf(this); // fail before anything is started
     auditOf(this);
     const wanted = frontOf(flags, port);
+    const mirror = await prepareMirror(this, output);
     const keyFiles = keyFilesOf(this);
     if (this.temp && flags.data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
     if (this.secretsFile !== undefined) requireWritable(this.secretsFile, resolve(flags.data ?? DATA_DEFAULT));
@@ -201,12 +209,14 @@ export class UpCommand extends GatewayCommand {
         if (front === undefined) this.noteHealth(output, started[0]?.http ?? "", READY_ROUTE);
         else this.noteHealth(output, front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
         if (this.secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(this.secretsFile, front.s3);
+        await mirror?.start(cluster.address);
         printReady(output, { processes: started, address: cluster.address, dataDir, front }, this.secretsFile);
         await output.flush();
         await stopped;
       }
     } finally {
       await front?.drain();
+      await mirror?.stop();
       await cluster.stop();
       if (this.temp) await removeUnused(output, dataDir);
     }

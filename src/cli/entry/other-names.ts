@@ -21,7 +21,7 @@ export const OTHER_NAMES: readonly OtherName[] = [
   { names: ["upload", "rcat", "pipe"], use: "`qdfs put`", note: "`qdfs put - PATH` stores standard input" },
   { names: ["download", "fetch"], use: "`qdfs get`" },
   { names: ["copyurl", "curl", "wget"], use: "`curl URL | qdfs put - PATH`" },
-  { names: ["mirror", "rsync", "bisync"], use: "`qdfs sync`", note: "it deletes only with --delete" },
+  { names: ["rsync", "bisync"], use: "`qdfs sync`", note: "it deletes only with --delete" },
   { names: ["move", "moveto", "rename", "ren"], use: "`qdfs mv`" },
   { names: ["delete", "deletefile", "del"], use: "`qdfs rm`", note: "with -r for directories" },
   { names: ["rmdir", "rmr", "rb"], use: "`qdfs rm -r`", note: "it also deletes what is in the directory" },

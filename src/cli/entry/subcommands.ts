@@ -48,6 +48,8 @@ export async function select(verb: Verb, words: readonly string[]): Promise<Sele
   const valueFlags = valueFlagsOf(definitionsOf(group.subcommands));
   const index = words.findIndex((_, at) => arrange(words.slice(0, at + 1), valueFlags).includes("--"));
   const word = words[index];
+  const forUrl = word?.includes("://") ? group.subcommands.find(({ name }) => name === group.forUrl) : undefined;
+  if (forUrl !== undefined) return { group, runnable: forUrl, word, rest: words };
   const runnable = group.subcommands.find((one) => lastWordOf(one) === (word === "list" ? "ls" : word));
   const rest = words.filter((_, at) => at !== index);
   return { group, runnable, word, rest: withoutFlags(rest, runnable?.ignoredFlags ?? [], valueFlags) };
@@ -66,7 +68,10 @@ export function requireRunnable(verb: Verb, { group, runnable, word }: Selection
   refuseEmpty(verb.name, [word]);
   const near = SYNONYMS.find((same) => same.includes(word))?.find((one) => names.includes(one)) ?? nearestOf(word, names);
   throw new QdfsError("BAD_USAGE", `${verb.name} takes ${choices}, not ${JSON.stringify(word)}`, {
-    hint: near === undefined ? help : `did you mean \`${shellCommand`qdfs ${verb.name} ${near}`}\`?`,
+    hint:
+      near === undefined
+        ? ((word.includes("/") ? group?.forPath : undefined) ?? help)
+        : `did you mean \`${shellCommand`qdfs ${verb.name} ${near}`}\`?`,
   });
 }
 

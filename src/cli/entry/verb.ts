@@ -37,6 +37,10 @@ export interface CommandGroup extends Required<Pick<Usage, "details" | "examples
   readonly subcommands: readonly Runnable[];
   /** The name of the subcommand that runs if the command line names none. */
   readonly byDefault?: string;
+  /** The name of the subcommand that runs if a URL stands in the place of a subcommand. */
+  readonly forUrl?: string;
+  /** The advice if a path stands there, as it does in the command of this name of other tools. */
+  readonly forPath?: string;
 }
 
 /** The context of a running command. It has the table of commands, which `help` and `completion` need. */

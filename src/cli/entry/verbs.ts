@@ -171,6 +171,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/import.ts")).ImportCommand,
   },
   {
+    name: "mirror",
+    category: "S3",
+    summary: "keep a copy of buckets from another site",
+    load: async () => (await import("../commands/mirror.ts")).MIRROR_COMMANDS,
+  },
+  {
     name: "status",
     category: "Monitoring",
     summary: "show the state of the cluster",

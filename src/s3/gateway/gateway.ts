@@ -278,6 +278,16 @@ function changesSettings({ method, key }: S3Request): boolean {
   return key === "" && (method === "PUT" || method === "DELETE");
 }
 
+function changesObjects({ method, key }: S3Request, operation: string): boolean {
+  return key === "" ? ["DeleteObjects", "DeleteBucket"].includes(operation) : method !== "GET" && method !== "HEAD";
+}
+
+/** Only its mirror writes to a copy. @throws S3Error AccessDenied */
+async function refuseIfCopy({ buckets }: ClusterAccess, bucket: string): Promise<void> {
+  if ((await buckets.settings(bucket))?.copyOf === undefined) return;
+  throw new S3Error("AccessDenied", "The bucket is a read-only copy of another one, until `qdfs mirror end` is run for it.");
+}
+
 /** An upload from an HTML form. The form is signed, not the request. */
 function isForm({ method, key, headers }: S3Request): boolean {
   return method === "POST" && key === "" && (headers.get("content-type") ?? "").startsWith("multipart/form-data");
@@ -323,6 +333,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const caller = signer?.caller;
   const own = (): ClusterAccess => (caller === undefined || caller.kind === "user" ? owners.nobody : owners.storeFor(caller));
   const store = AUTHORIZED_BY_HANDLER.includes(name) ? own() : await authorizer.permit();
+  if (changesObjects(request, name)) await refuseIfCopy(store, request.bucket);
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
   const currentAuthorizer = async () =>
     new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });

@@ -28,6 +28,7 @@ import {
 import { always, createBucket, deleteBucket, getLocation, headBucket, listBuckets, unset } from "./bucket-operations.ts";
 import type { Handler } from "./call.ts";
 import { BYPASS } from "./call.ts";
+import { getChanges } from "./changes.ts";
 import { completeMultipartUpload } from "./complete-upload.ts";
 import { copyObject } from "./copies.ts";
 import { deleteCors, getCors, putCors } from "./cors.ts";
@@ -211,6 +212,13 @@ export const OPERATIONS: Readonly<Record<string, Row>> = {
     handler: listenBucketNotification,
     query: ["prefix", "suffix", "ping"],
     isCached: true,
+  },
+  // An extension of qdfs, for `qdfs mirror`.
+  GetBucketChanges: {
+    route: "GET /bucket?qdfs-changes",
+    action: "ListBucketVersions",
+    handler: getChanges,
+    query: ["after"],
   },
   GetBucketCors: { ...setting("cors", getCors), action: "GetBucketCORS" },
   PutBucketCors: {

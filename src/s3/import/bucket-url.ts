@@ -13,6 +13,8 @@ export interface BucketUrlContext {
   /** From the environment or a profile. */
   readonly usualEndpoint?: string | undefined;
   readonly region: string;
+  /** The URL may name a whole service. Its bucket is then "". */
+  readonly mayLackBucket?: boolean;
   /** Whether this name is a known host name. */
   isKnownHost(name: string): Promise<boolean>;
 }
@@ -31,7 +33,7 @@ export async function parseBucketUrl(text: string, context: BucketUrlContext): P
   if (/[?#]/.test(rest) || !isEncoded(rest))
     throw new QdfsError("BAD_USAGE", "in the prefix of this URL, write ? as %3F, # as %23 and % as %25");
   const [bucket = "", ...prefix] = decodeURIComponent(rest).split("/");
-  if (bucket === "") throw badUrl(text);
+  if (bucket === "" && !(context.mayLackBucket && rest === "")) throw badUrl(text);
   return { endpoint: parseEndpoint(`${isS3 ? "https" : scheme}://${first}`), bucket, prefix: prefix.join("/") };
 }
 

@@ -47,17 +47,17 @@ export class RemoteBucket implements SourceBucket {
    * For each object whose key begins with `prefix`: its current version, or all its versions and delete markers, oldest first.
    * The keys come in any order. It ends only after the page that says that it is the last.
    */
-  list(prefix: string, withVersions: boolean): AsyncIterable<readonly RemoteObject[]> {
-    return groupByKey(this.#pages(prefix, withVersions ? VERSIONS : OBJECTS));
+  list(prefix: string, withVersions: boolean, pageMax?: number): AsyncIterable<readonly RemoteObject[]> {
+    return groupByKey(this.#pages(prefix, withVersions ? VERSIONS : OBJECTS, pageMax === undefined ? "" : `max-keys=${pageMax}`));
   }
 
-  async *#pages(prefix: string, { query, root, parse }: typeof OBJECTS): AsyncGenerator<Page> {
+  async *#pages(prefix: string, { query, root, parse }: typeof OBJECTS, limit: string): AsyncGenerator<Page> {
     const asked = new Set<string>();
     let idlePages = 0;
     let lastBefore = "";
     for (let next: string | undefined = ""; next !== undefined; ) {
       asked.add(next);
-      const path = this.#pathOf("", next, "encoding-type=url", `prefix=${uriEncoded(prefix)}`, query);
+      const path = this.#pathOf("", next, "encoding-type=url", limit, `prefix=${uriEncoded(prefix)}`, query);
       const page: Page = await this.#connection.retrying(async () => {
         const parsed = parse(await this.#connection.getXml(path, this.#bucket, [root]), prefix);
         if (parsed.next !== undefined && asked.has(parsed.next)) throw brokenListing("it goes round in a circle");
@@ -76,7 +76,7 @@ export class RemoteBucket implements SourceBucket {
   async setting(name: SettingName): Promise<XmlNode | undefined> {
     try {
       // A service that does not know the setting may list the bucket instead.
-      const found = await this.#xml("", [...SETTINGS[name], OBJECTS.root], name);
+      const found = await this.xml("", [...SETTINGS[name], OBJECTS.root], name);
       return found.name === OBJECTS.root ? undefined : found;
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;
@@ -125,14 +125,21 @@ export class RemoteBucket implements SourceBucket {
     }
   }
 
+  /** The headers that a GET of the version returns. Unlike a HEAD, a GET says why it is refused. */
+  async headers(object: RemoteObject): Promise<ReadonlyMap<string, string>> {
+    const answer = await this.#connection.retrying(() => this.#get(object, object.sizeBytes > 0 ? "bytes=0-0" : undefined));
+    // Reading the one byte keeps the connection open for the next request.
+    if (Number(answer.headers["content-length"]) <= 1) answer.on("error", () => {}).resume();
+    else answer.destroy();
+    return headersIn(answer);
+  }
+
   /** Passes the object to `work`, and again if that throws a TransientError. */
   async read(object: RemoteObject, work: (opened: OpenedObject) => Promise<void>): Promise<void> {
     await this.#connection.retrying(async () => {
       const answer = await this.#get(object);
       try {
-        const headers = new Map(
-          Object.entries(answer.headers).map(([name, value]) => [name, Buffer.from(String(value), "latin1").toString()]),
-        );
+        const headers = headersIn(answer);
         const etag = parseEtag(answer.headers.etag) || object.etag;
         const isReplaced = etag !== object.etag && object.etag !== "";
         // A proxy's error page may have an ETag too.
@@ -173,10 +180,10 @@ export class RemoteBucket implements SourceBucket {
 
   /** The tags, encoded as in the header `x-amz-tagging`. */
   async tags({ key, versionId }: RemoteObject): Promise<string> {
-    return taggingIn(await this.#xml(key, ["Tagging"], "tagging", versionQuery(versionId)));
+    return taggingIn(await this.xml(key, ["Tagging"], "tagging", versionQuery(versionId)));
   }
 
-  #xml(key: string, roots: readonly string[], ...query: readonly string[]): Promise<XmlNode> {
+  protected xml(key: string, roots: readonly string[], ...query: readonly string[]): Promise<XmlNode> {
     return this.#connection.retrying(() => this.#connection.getXml(this.#pathOf(key, ...query), this.#nameOf(key), roots));
   }
 
@@ -192,6 +199,10 @@ export class RemoteBucket implements SourceBucket {
     const query = parameters.filter((parameter) => parameter !== "").join("&");
     return `/${uriEncoded(this.#nameOf(key), "/")}${query && `?${query}`}`;
   }
+}
+
+function headersIn({ headers }: IncomingMessage): ReadonlyMap<string, string> {
+  return new Map(Object.entries(headers).map(([name, value]) => [name, Buffer.from(String(value), "latin1").toString()]));
 }
 
 function versionQuery(versionId: string | undefined): string {

@@ -12,6 +12,7 @@ import { type LargeObjects, type LargeSettings, measureLargeObjects } from "./la
 import { largeObjectBlocks } from "./large-objects-page.ts";
 import { describeMachine } from "./machine.ts";
 import { type Competitor, measureCommands, measureStores, type Settings } from "./measure.ts";
+import { type MirrorLag, measureMirrorLag, mirrorLagBlocks } from "./mirror-lag.ts";
 import { type MountSettings, type MountTimes, measureMounts } from "./mounts.ts";
 import { mountBlocks } from "./mounts-page.ts";
 import { formatHeadlines, formatPage, type Run, WRITTEN_BY_HAND } from "./page.ts";
@@ -62,6 +63,8 @@ const MOUNTS_QUICK: MountSettings = { files: 100, largeBytes: 16 * MIB, rounds: 
 const PARQUET_FULL: ParquetSettings = { rowGroups: 48, rounds: 5 };
 const PARQUET_QUICK: ParquetSettings = { rowGroups: 8, rounds: 1 };
 
+const [MIRROR_FULL_MS, MIRROR_QUICK_MS] = [30_000, 2_000];
+
 const SAVED = "build/bench.json";
 const TAKE_OVERS = 30;
 const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
@@ -71,6 +74,7 @@ Writes docs/reference/performance.md and the figures in README.md. It needs Linu
   --only large   measure only large objects and erasure coding; prints that part, and without --quick keeps it for --again
   --only mounts  measure only mounts, likewise. That needs /dev/fuse, fusermount3, git, rsync and sqlite3
   --only parquet measure only a DuckDB query over a Parquet file, likewise
+  --only mirror  measure only the lag of a mirror, likewise
   --only take-overs
                  measure only what happens when the leading SuperNode fails; prints that part, and keeps it for --again
   --take-overs K kill the leader K times, and freeze it K times (default: ${TAKE_OVERS}; with --quick, 1; with --only NAME, 0)
@@ -82,6 +86,7 @@ const PARTS = new Map([
   ["large", printLargeObjects],
   ["mounts", printMounts],
   ["parquet", printParquet],
+  ["mirror", printMirrorLag],
 ]);
 
 function say(text: string): void {
@@ -112,7 +117,11 @@ async function main(): Promise<void> {
     const mounts = await mountsWith(MOUNTS_FULL);
     const largeObjects = await largeObjectsWith(LARGE_FULL);
     const parquet = await parquetWith(PARQUET_FULL);
-    writeFileSync(join(ROOT, SAVED), JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts, parquet }));
+    const mirrorLag = await mirrorLagWith(MIRROR_FULL_MS);
+    writeFileSync(
+      join(ROOT, SAVED),
+      JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts, parquet, mirrorLag }),
+    );
   }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
   const page = join(ROOT, "docs/reference/performance.md");
@@ -144,6 +153,19 @@ async function printParquet(isQuick: boolean): Promise<void> {
   const parquet = await parquetWith(isQuick ? PARQUET_QUICK : PARQUET_FULL);
   process.stdout.write(joinBlocks(parquetBlocks(parquet)));
   if (!isQuick) keep({ parquet });
+}
+
+async function printMirrorLag(isQuick: boolean): Promise<void> {
+  const mirrorLag = await mirrorLagWith(isQuick ? MIRROR_QUICK_MS : MIRROR_FULL_MS);
+  process.stdout.write(joinBlocks(mirrorLagBlocks(mirrorLag)));
+  if (!isQuick) keep({ mirrorLag });
+}
+
+function mirrorLagWith(durationMs: number): Promise<MirrorLag> {
+  say("the lag of a mirror");
+  return inScratch(({ cleanup, setupOf }) =>
+    measureMirrorLag(setupOf("mirror-source", BINARY, cleanup), setupOf("mirror-copy", BINARY, cleanup), durationMs),
+  );
 }
 
 function parquetWith(settings: ParquetSettings): Promise<ParquetQuery> {

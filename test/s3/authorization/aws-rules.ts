@@ -20,6 +20,8 @@ const RIGHTS = {
   DeleteObjects: ["DeleteObject"],
   DeletePublicAccessBlock: ["PutBucketPublicAccessBlock"],
   GetBucketAccelerateConfiguration: ["GetAccelerateConfiguration"],
+  // qdfs: the change feed shows what a listing of versions shows.
+  GetBucketChanges: ["ListBucketVersions"],
   GetBucketCors: ["GetBucketCORS"],
   GetBucketEncryption: ["GetEncryptionConfiguration"],
   GetBucketLifecycleConfiguration: ["GetLifecycleConfiguration"],

@@ -1,0 +1,51 @@
+/** Connects `qdfs mirror` and `qdfs server --mirror` to their source. */
+import { lookup } from "node:dns/promises";
+import { QdfsError } from "../base/errors.ts";
+import { parseCount, parseSeconds } from "../base/units.ts";
+import type { Runtime } from "../ports.ts";
+import { loadAwsProfile } from "../s3/import/aws-profile.ts";
+import { parseBucketUrl } from "../s3/import/bucket-url.ts";
+import type { FollowOptions } from "../s3/mirror/follower.ts";
+import type { SourceService } from "../s3/mirror/run.ts";
+import { listBuckets, RemoteSource } from "../s3/mirror/source.ts";
+import { REGION_DEFAULT } from "./serve/s3-access.ts";
+
+const EVERY_DEFAULT = "5m";
+const EVERY_MS_MIN = 1_000;
+const MAX_DELETE_DEFAULT = "10";
+
+export interface MirroredService extends SourceService {
+  /** The bucket that the URL names. Undefined: it names the whole service. */
+  readonly bucket: string | undefined;
+}
+
+/** Sends no request yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export async function openService(
+  url: string,
+  flags: { readonly endpointUrl?: string | undefined; readonly profile?: string | undefined },
+  runtime: Runtime,
+): Promise<MirroredService> {
+  const { endpointUrl, region = REGION_DEFAULT, ...keys } = loadAwsProfile(process.env, flags.profile);
+  const isKnownHost = (name: string) => lookup(name).then(Boolean, () => false);
+  const context = { chosenEndpoint: flags.endpointUrl, usualEndpoint: endpointUrl, region, isKnownHost, mayLackBucket: true };
+  const { endpoint, bucket, prefix } = await parseBucketUrl(url, context);
+  if (prefix !== "")
+    throw new QdfsError("BAD_USAGE", "a mirror copies whole buckets", { hint: "`qdfs import` copies a part of one" });
+  const options = { endpoint, ...keys, region, runtime };
+  return {
+    bucket: bucket || undefined,
+    buckets: async () => (bucket === "" ? await listBuckets(options) : [bucket]),
+    open: (name) => new RemoteSource({ ...options, bucket: name }),
+  };
+}
+
+/** `prefix` begins the names of the flags, as in `--mirror-`. @throws QdfsError BAD_USAGE */
+export function parseFollowFlags(
+  every = EVERY_DEFAULT,
+  maxDelete = MAX_DELETE_DEFAULT,
+  prefix = "--",
+): Pick<FollowOptions, "everyMs" | "lossMax"> {
+  const everyMs = parseSeconds(every);
+  if (everyMs < EVERY_MS_MIN) throw new QdfsError("BAD_USAGE", `${prefix}every must be at least 1s`);
+  return { everyMs, lossMax: parseCount(maxDelete.replace(/%$/, ""), `${prefix}max-delete`, 0, 100) / 100 };
+}

@@ -1,0 +1,16 @@
+/** The mirrors for `qdfs status` and `qdfs doctor`, which must stay quick when the cluster is in trouble. */
+import type { Client } from "../client/connect.ts";
+import { hasFeature } from "../cluster/features.ts";
+import type { MirrorStatus } from "../cluster/mirror-status.ts";
+
+const TIMEOUT_MS = 2_000;
+
+/** Undefined: the cluster has not answered in time. */
+export async function mirrorsIfAny(client: Client): Promise<readonly MirrorStatus[] | undefined> {
+  if (!hasFeature(client.map, "mirrors")) return [];
+  const [{ Mirrors }, { realRuntime }] = await Promise.all([import("../buckets/mirrors.ts"), import("../runtime/runtime.ts")]);
+  const runtime = realRuntime("quiet");
+  const late = Promise.withResolvers<undefined>();
+  const cancel = runtime.timers.after(TIMEOUT_MS, () => late.resolve(undefined));
+  return await Promise.race([new Mirrors(client, runtime).listIfPossible(), late.promise]).finally(cancel);
+}

@@ -1,0 +1,26 @@
+/** What commands, the doctor, the metrics and the web console show of a mirror. buckets/mirrors.ts reads it. Pure. */
+
+export interface MirrorStatus {
+  readonly bucket: string;
+  /** `https://HOST[:PORT]/BUCKET` */
+  readonly source: string;
+  /** "stopped": the source looks emptied, rolled back or replaced, and the mirror waits for `qdfs mirror accept`. */
+  readonly state: "running" | "not running" | "stopped" | "ended";
+  /** Every write that the source acknowledged before this time is at the copy, or a later one of its key. 0: no such time yet. */
+  readonly completeAtMs: number;
+  /** The time since then. Before the copy is complete for the first time, the time since the mirror began. */
+  readonly ageMs: number;
+  /** Above this age, the copy counts as behind. */
+  readonly ageMsMax: number;
+  /** When the last comparison of all objects, tags and locks began. 0: none has ended yet. */
+  readonly comparedAtMs: number;
+  /** The interval of full passes. Undefined: the source has a change feed. */
+  readonly everyMs: number | undefined;
+  /** Whether the copy has versioning. Without it, only the usual number of earlier versions is kept. */
+  readonly hasVersions: boolean;
+  readonly failedCount: number;
+  /** The keys that could not be copied, or some of them. */
+  readonly failed: readonly { readonly key: string; readonly why: string }[];
+  /** Why the mirror has stopped, or why its last attempt has failed. */
+  readonly problem: string | undefined;
+}

@@ -1,0 +1,36 @@
+/** Findings about the mirrors that copy buckets into this cluster. */
+import { shellCommand } from "../base/shell.ts";
+import { formatDuration, formatMany, formatTime } from "../base/units.ts";
+import type { MirrorStatus } from "../cluster/mirror-status.ts";
+import { type DoctorFinding, finding } from "./finding.ts";
+import type { Observations } from "./observations.ts";
+
+/** As in "complete as of TIME, 4 s ago". */
+export function formatCompleteness({ completeAtMs, ageMs }: MirrorStatus): string {
+  const age = formatDuration(Math.round(ageMs));
+  return completeAtMs === 0 ? `not complete yet, begun ${age} ago` : `complete as of ${formatTime(completeAtMs)}, ${age} ago`;
+}
+
+export function mirrorFindings({ mirrors = [] }: Observations): readonly DoctorFinding[] {
+  return mirrors.flatMap((mirror) => findingOf(mirror) ?? []);
+}
+
+function findingOf(mirror: MirrorStatus): DoctorFinding | undefined {
+  const { bucket, source, state, problem, failedCount, failed, ageMs, ageMsMax } = mirror;
+  const warning = (kind: string, what: string, rest: Parameters<typeof finding>[3] = {}) =>
+    finding(kind, "warning", `the mirror of the bucket ${bucket} ${what}. The copy is ${formatCompleteness(mirror)}`, rest);
+  const end = shellCommand`qdfs mirror end ${bucket}   # or make the copy an ordinary bucket`;
+  if (state === "ended") return warning("mirror-ending", "has ended, but the bucket still refuses writes", { fix: [end] });
+  if (state === "stopped") {
+    const accept = shellCommand`qdfs mirror accept ${bucket}   # only if the source is right as it is`;
+    return warning("mirror-stopped", `has stopped, because ${problem}`, { fix: [accept, end] });
+  }
+  if (state === "not running")
+    return warning("mirror-not-running", "does not run", { fix: [shellCommand`qdfs mirror ${source} ${bucket}`, end] });
+  if (failedCount > 0) {
+    const examples = failed.map(({ key, why }) => `${bucket}/${key}: ${why}`);
+    return warning("mirror-failing", `cannot copy ${formatMany(failedCount, "object")}`, { count: failedCount, examples });
+  }
+  if (problem !== undefined) return warning("mirror-behind", `makes no progress: ${problem}`);
+  return ageMs > ageMsMax ? warning("mirror-behind", "is behind") : undefined;
+}

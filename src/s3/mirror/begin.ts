@@ -1,0 +1,102 @@
+/** Checks that a bucket may become the copy of a source, and makes it one. */
+import { QdfsError } from "../../base/errors.ts";
+import { inParallel } from "../../base/parallel.ts";
+import { markerOf } from "../../base/register-name.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { BucketError } from "../../buckets/bucket-error.ts";
+import { Buckets } from "../../buckets/buckets.ts";
+import { type MirrorState, Mirrors, mirrorRegister } from "../../buckets/mirrors.ts";
+import { currentVersion, storedId } from "../../buckets/versions.ts";
+import { formatOrigin, originIn, UPLOAD } from "../attributes.ts";
+import { BOUNDS } from "../import/copy-bucket.ts";
+import { isCopy } from "../import/objects.ts";
+import { pairsOf } from "../import/pairing.ts";
+import { type CopyParts, MIRROR_AUTHOR, throwIfAborted } from "./copy.ts";
+import { matcher } from "./plan.ts";
+import { hasVersioning } from "./settings.ts";
+
+/**
+ * Stores the first state of a mirror. `isAgain`: the bucket had a mirror that has ended.
+ * @throws QdfsError WRONG_STATE: the bucket has other content; BAD_USAGE: it is the source; and what the source answers
+ */
+export async function beginMirror(parts: CopyParts, isAgain: boolean): Promise<void> {
+  const { client, runtime, source, bucket } = parts;
+  const feed = await source.changes("");
+  if (feed?.identity.clusterId === client.map.clusterId && source.address.endsWith(`/${bucket}`))
+    throw new QdfsError("BAD_USAGE", `${source.address} is the bucket ${bucket} of this cluster, which cannot be its own copy`, {
+      hint: "run the command at the other cluster, or name it with --supernode",
+    });
+  const hasVersions = feed?.hasVersions ?? (await hasVersioning(source));
+  // Nothing changes here before the source has shown that the bucket exists, and that the key may list it.
+  for await (const _ of source.list("", hasVersions)) break;
+  const buckets = new Buckets(client, runtime);
+  const { versioned = [], importedFrom } = (await buckets.readSettings(bucket)) ?? {};
+  const marker = markerOf(`/${bucket}`);
+  const isEmpty = !(await buckets.hasVersions(versioned, marker, marker));
+  if (!isEmpty && isAgain) throw notEmpty(bucket, "its mirror has ended, and it is not empty");
+  if (!isEmpty && importedFrom !== source.address) await adoptImported(parts, hasVersions);
+  await client.requireFeature("mirrors", "a bucket can be the copy of another one");
+  await buckets.create(bucket, MIRROR_AUTHOR).catch((error: unknown) => {
+    if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
+  });
+  const first: MirrorState = {
+    source: source.address,
+    beganAtMs: runtime.clock.wallMs(),
+    owner: "",
+    beatAtMs: 0,
+    reachedAtMs: 0,
+    comparedAtMs: 0,
+    failed: [],
+  };
+  const begun = (before: MirrorState | undefined) => (before === undefined || (isAgain && before.endedAtMs) ? first : before);
+  await mirrorRegister(client, bucket).update(begun, { by: MIRROR_AUTHOR });
+}
+
+/**
+ * Accepts a bucket that an import has filled without leaving a record, if each of its objects is one of the source. Objects
+ * without an origin get one, so that the mirror knows them as its own.
+ */
+async function adoptImported({ client, source, bucket, signal }: CopyParts, hasVersions: boolean): Promise<void> {
+  const directory = `/${bucket}`;
+  const foreign = (path: string) => notEmpty(bucket, `it has ${JSON.stringify(path)}, which is not the same at the source`);
+  // The first round only checks, so a bucket that is refused stays as it is.
+  for (const isChecked of [false, true]) {
+    const unlisted = new Map<string, number>();
+    const pairs = pairsOf(client, source.list("", hasVersions), { prefix: "", directory }, unlisted);
+    await inParallel(
+      pairs,
+      BOUNDS,
+      () => 0,
+      async ({ path, versions, file }) => {
+        throwIfAborted(signal);
+        const current = file && (await currentVersion({ client }, path));
+        if (current === undefined || matcher(versions)(current) !== -1) return;
+        const same = versions.findLast((version) => isCopy(current.headers.etag, current.sizeBytes, version));
+        if (same === undefined || originIn(current.headers) !== undefined) throw foreign(path);
+        if (isChecked) await client.amend(path, storedId(current), { [UPLOAD]: formatOrigin(same) }, { by: MIRROR_AUTHOR });
+      },
+    );
+    for (const path of unlisted.keys()) throw foreign(path);
+  }
+}
+
+function notEmpty(bucket: string, why: string): QdfsError {
+  return new QdfsError("WRONG_STATE", `the bucket ${bucket} cannot become a copy, because ${why}`, {
+    hint: `name a new bucket after the URL, as in: ${shellCommand`qdfs mirror URL ${`${bucket}-copy`}`}`,
+  });
+}
+
+/** Whether the bucket lacks the mark of a copy, as it does at the beginning, and after somebody has deleted it. */
+export async function isUnmarked({ client, runtime, bucket, source }: CopyParts): Promise<boolean> {
+  return (await new Buckets(client, runtime).readSettings(bucket))?.copyOf !== source.address;
+}
+
+/** Makes gateways refuse writes to the bucket, and DataNodes keep its current objects. */
+export async function markAsCopy({ client, runtime, bucket, source }: CopyParts): Promise<void> {
+  const buckets = new Buckets(client, runtime);
+  await buckets.makeDirectory(bucket, MIRROR_AUTHOR);
+  await buckets.changeEverywhere(bucket, () => ({ copyOf: source.address, importedFrom: undefined }), MIRROR_AUTHOR);
+  // `qdfs mirror end` may have removed the mark just before it was set.
+  const mirrors = new Mirrors(client, runtime);
+  if ((await mirrors.state(bucket))?.endedAtMs !== undefined) await mirrors.end(bucket, MIRROR_AUTHOR);
+}

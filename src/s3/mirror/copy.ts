@@ -1,0 +1,212 @@
+/** Compares single objects of a mirror's source with their copies, and brings the copies up to date. */
+import { isDeepStrictEqual } from "node:util";
+import { codeOf, lostRace, QdfsError } from "../../base/errors.ts";
+import type { Path } from "../../base/ids.ts";
+import { inParallel, several } from "../../base/parallel.ts";
+import { isMarker } from "../../base/register-name.ts";
+import { retry } from "../../base/retry.ts";
+import { BucketError } from "../../buckets/bucket-error.ts";
+import { type Condition, unchanged } from "../../buckets/unchanged.ts";
+import { storedId, storedVersions } from "../../buckets/versions.ts";
+import type { Client } from "../../client/client.ts";
+import type { FileVersion } from "../../client/types.ts";
+import type { Runtime } from "../../ports.ts";
+import { attributesIn, fingerprintOf, originIn } from "../attributes.ts";
+import { BOUNDS, weigh } from "../import/copy-bucket.ts";
+import { parseEtag, type RemoteObject } from "../import/listing.ts";
+import { copyVersion, isCopy, taggingAndLock, timeOf } from "../import/objects.ts";
+import { keyOf, type Pair, pairsOf, pathOf, type Scope } from "../import/pairing.ts";
+import { S3Error } from "../s3-error.ts";
+import { amendmentFor, matcher, originTimeOf, type Plan, planFor } from "./plan.ts";
+import type { MirrorSource, SourceKey, SourceVersion } from "./source.ts";
+
+/** The author of the versions in an open cluster. In a secure one, DataNodes name the token. */
+export const MIRROR_AUTHOR = "mirror";
+/** How often an object is listed again at once, if it changes while it is copied. */
+const TRIES_MAX = 3;
+
+export interface CopyParts {
+  readonly client: Client;
+  readonly runtime: Pick<Runtime, "clock" | "timers" | "random">;
+  readonly source: MirrorSource;
+  /** The bucket in this cluster. */
+  readonly bucket: string;
+  readonly signal: AbortSignal;
+}
+
+/** Of which versions the tags, lock and metadata are read. "changed": of those that the feed's fingerprints point at. */
+export type Depth = "none" | "changed" | "all";
+
+/** An object to look at. Without `versions`, the source is asked for them. */
+export type Item = Pick<SourceKey, "key"> & Partial<SourceKey>;
+
+export interface Difference extends Plan {
+  readonly versions: readonly SourceVersion[];
+  /** The versions of the copy that were read, newest first. */
+  readonly stored: readonly FileVersion[];
+  readonly amendments: readonly { readonly version: FileVersion; readonly headers: FileVersion["headers"] }[];
+}
+
+export function isSame({ missing, removes, amendments }: Difference): boolean {
+  return missing.length === 0 && !removes && amendments.length === 0;
+}
+
+/** Whether this is an operating failure, and not a bug. */
+export function isFailure(error: unknown): boolean {
+  return codeOf(error) !== undefined || error instanceof S3Error || error instanceof BucketError;
+}
+
+export class Copy {
+  readonly #parts: CopyParts;
+  readonly #scope: Scope;
+  /** Whether the source has versioning. */
+  readonly hasVersions: boolean;
+
+  constructor(parts: CopyParts, hasVersions: boolean) {
+    this.#parts = parts;
+    this.#scope = { prefix: "", directory: `/${parts.bucket}` };
+    this.hasVersions = hasVersions;
+  }
+
+  pathOf(key: string): Path {
+    return pathOf(this.#scope, key);
+  }
+
+  /**
+   * Visits every object of the source and of the copy, several at a time. `looksSame`: both listings show the same write.
+   * `isListingTrusted`: the version listing is known to skip no object between its pages, unlike that of SeaweedFS.
+   */
+  async visitAll(isListingTrusted: boolean, visit: (item: Item, looksSame: boolean) => Promise<void>): Promise<void> {
+    const { client, source, signal } = this.#parts;
+    const unlisted = new Map<Path, number>();
+    const visitPairs = (pairs: AsyncIterable<Pair>, work: (key: string, pair: Pair) => Promise<void>) =>
+      inParallel(pairs, BOUNDS, weigh, async (pair) => {
+        throwIfAborted(signal);
+        await work(keyOf(this.#scope, pair.path), pair);
+      });
+    await visitPairs(pairsOf(client, source.list("", this.hasVersions), this.#scope, unlisted), (key, pair) =>
+      visit({ key, versions: pair.versions }, looksSame(pair)),
+    );
+    if (this.hasVersions && !isListingTrusted)
+      await visitPairs(pairsOf(client, source.list("", false), this.#scope), async (key, pair) => {
+        if (unlisted.delete(pair.path) || !looksSame(pair)) await visit({ key }, false);
+      });
+    await several(unlisted.keys(), BOUNDS.count, (path) => visit({ key: keyOf(this.#scope, path), versions: [] }, false));
+  }
+
+  /** Changes nothing. @throws QdfsError WRONG_STATE: somebody else has written the current version of the copy */
+  async compare(item: Item, depth: Depth): Promise<Difference> {
+    const { source, signal } = this.#parts;
+    throwIfAborted(signal);
+    const { key, isPartial } = item;
+    const versions: readonly SourceVersion[] = item.versions ?? (await source.versionsOf(key, this.hasVersions));
+    const latest = versions.at(-1);
+    if (latest?.isLatest === false) throw changedMeanwhile("the source has listed old versions without the current one");
+    const stored = await this.#stored(key, versions, depth);
+    const [top] = stored;
+    if (top !== undefined && !top.tombstone && originIn(top.headers) === undefined)
+      throw new QdfsError("WRONG_STATE", "it was written at the copy, and is not overwritten. Move or delete it there");
+    const plan = planFor(versions, stored);
+    const indexOf = matcher(versions);
+    if (isPartial && stored.every((version) => indexOf(version) === -1)) return await this.compare({ key }, depth);
+    const { amendments, hasOtherMetadata } = await this.#compareHeaders(versions, stored, depth);
+    const missing = hasOtherMetadata && latest !== undefined && plan.missing.length === 0 ? [latest] : plan.missing;
+    return { ...plan, missing, versions, stored, amendments };
+  }
+
+  /** The copy's versions, newest first, as far down as they can match one of `versions` that matters at this depth. */
+  async #stored(key: string, versions: readonly RemoteObject[], depth: Depth): Promise<readonly FileVersion[]> {
+    const indexOf = matcher(versions);
+    const oldestMs = versions[0] === undefined ? Number.POSITIVE_INFINITY : (timeOf(versions[0]) ?? 0);
+    const stored: FileVersion[] = [];
+    for await (const version of storedVersions(this.#parts, this.pathOf(key))) {
+      stored.push(version);
+      const at = indexOf(version);
+      if (at === 0 || (at > 0 && depth === "none") || (originTimeOf(version) ?? oldestMs) < oldestMs) break;
+    }
+    return stored;
+  }
+
+  async #compareHeaders(versions: readonly SourceVersion[], stored: readonly FileVersion[], depth: Depth) {
+    const { source, runtime } = this.#parts;
+    const indexOf = matcher(versions);
+    const seen = new Set<number>();
+    const amendments: Difference["amendments"][number][] = [];
+    let hasOtherMetadata = false;
+    for (const version of depth === "none" ? [] : stored) {
+      const at = indexOf(version);
+      const object = versions[at];
+      if (object === undefined || seen.has(at)) continue;
+      seen.add(at);
+      const isLatest = at === versions.length - 1;
+      if (depth === "changed" && !isLatest && object.fingerprint === fingerprintOf(version.headers)) continue;
+      const answer = await source.headers(object);
+      const isReplaced = object.versionId === undefined && object.etag !== "" && parseEtag(answer.get("etag")) !== object.etag;
+      if (isReplaced) throw changedMeanwhile("the object was replaced at the source");
+      const headers = amendmentFor(version.headers, await taggingAndLock(source, object, answer), runtime.clock.wallMs());
+      if (Object.keys(headers).length > 0) amendments.push({ version, headers });
+      // A mount changes the metadata of a file without making a new version.
+      const { metadata } = attributesIn({ request: { headers: answer } });
+      if (isLatest) hasOtherMetadata = !isDeepStrictEqual({ ...version.metadata }, metadata);
+    }
+    return { amendments, hasOtherMetadata };
+  }
+
+  /**
+   * Brings the copy of an object up to date. Resolves with "withheld", and changes nothing, if that would be a loss and
+   * `mayLose` is false. `confirmLease` rejects if this mirror may no longer write.
+   */
+  async update(item: Item, depth: Depth, mayLose: boolean, confirmLease: () => Promise<void>): Promise<"done" | "withheld"> {
+    let next = item;
+    const on = (error: unknown): boolean => lostRace(error) || codeOf(error) === "NOT_FOUND";
+    return await retry<"done" | "withheld">({ limit: TRIES_MAX, on }, async () => {
+      const asked = next;
+      next = { key: item.key };
+      const difference = await this.compare(asked, depth);
+      if (isSame(difference)) return "done";
+      if (difference.isLoss && !mayLose) return "withheld";
+      // The copy was read before the lease is confirmed, and every write depends on what was read. So the mirror cannot
+      // overwrite what a client writes after `qdfs mirror end`, however long it is frozen in between.
+      if (difference.stored.length > 0) await confirmLease();
+      await this.#apply(item.key, difference);
+      return "done";
+    });
+  }
+
+  async #apply(key: string, { missing, removes, amendments, stored }: Difference): Promise<void> {
+    const { client, source, signal } = this.#parts;
+    const path = this.pathOf(key);
+    const by = MIRROR_AUTHOR;
+    for (const { version, headers } of amendments) await client.amend(path, storedId(version), headers, { by, bypass: true });
+    let condition: Condition = unchanged(stored[0]);
+    for (const version of missing) {
+      throwIfAborted(signal);
+      const { version: number, random } = await copyVersion(client, source, version, path, by, {
+        ...condition,
+        keepsTime: true,
+        signal,
+      });
+      condition = { ifVersion: { version: number, random } };
+    }
+    if (!removes) return;
+    // A listing can look whole and still lack objects. Services that keep objects in directories answer for a directory, too.
+    if (!(await source.has(key))) await client.remove(path, { ifVersion: condition.ifVersion, by });
+    else if (!isMarker(path)) throw changedMeanwhile("the source has this object, but has not listed it");
+  }
+}
+
+function looksSame({ versions, file }: Pair): boolean {
+  const latest = versions.at(-1);
+  if (latest === undefined || file === undefined || file === "unknown" || latest.isDeleteMarker) return false;
+  // Several versions with the same content can have one time, most of all at a service that counts whole seconds.
+  const isOnlyOne = versions.at(-2)?.modifiedAt !== latest.modifiedAt;
+  return isOnlyOne && file.writtenAtMs === timeOf(latest) && isCopy(file.etag, file.sizeBytes, latest);
+}
+
+function changedMeanwhile(why: string): QdfsError {
+  return new QdfsError("VERSION_DIFFERS", why);
+}
+
+export function throwIfAborted(signal: AbortSignal): void {
+  if (signal.aborted) throw new QdfsError("INTERRUPTED", "the mirror is stopping");
+}

@@ -1,0 +1,334 @@
+/**
+ * Keeps a copy up to date while this process holds the lease of its mirror. It follows the source's change feed. At the beginning
+ * and after a gap, or periodically if there is no feed, it makes a full pass. docs/internals/mirror.md has the rules.
+ */
+import { backoffMs } from "../../base/backoff.ts";
+import { messageOf, QdfsError } from "../../base/errors.ts";
+import { inParallel } from "../../base/parallel.ts";
+import { pause } from "../../base/sleep.ts";
+import { formatCount, formatMany } from "../../base/units.ts";
+import type { FailedKey, MirrorState } from "../../buckets/mirrors.ts";
+import { DAY_MS } from "../../cluster/lifecycle.ts";
+import { BOUNDS, weigh } from "../import/copy-bucket.ts";
+import { isUnmarked, markAsCopy } from "./begin.ts";
+import { Copy, type CopyParts, type Depth, type Item, isFailure, isSame, throwIfAborted } from "./copy.ts";
+import type { MirrorLease } from "./lease.ts";
+import { copySettings, hasVersioning } from "./settings.ts";
+import type { Changes, Identity } from "./source.ts";
+
+export interface FollowOptions {
+  /** The interval of full passes, if the source has no change feed. */
+  readonly everyMs: number;
+  /** The share of the objects, from 0 to 1, that one pass may delete or set back. */
+  readonly lossMax: number;
+  /** Tells the operator what happens. `isTrouble`: it needs attention. */
+  readonly say: (text: string, isTrouble?: boolean) => void;
+}
+
+/** The pauses between two requests to the feed: after changes, and after none. */
+const BUSY_PAUSE_MS = 200;
+const IDLE_PAUSE_MS = 1_000;
+const ERROR_PAUSE_MS_MAX = 10_000;
+const SETTINGS_MS = 60_000;
+const HOUR_MS = 3_600_000;
+/** Failed keys are tried again after this time, or after ten times as long as their last attempt took. */
+const RETRY_MS = 5_000;
+/** The failed keys that the register lists, and the length of each reason. */
+const FAILED_MAX = 20;
+const WHY_LENGTH_MAX = 300;
+/** How often a page of the feed is repeated if more of its keys fail than the register can list, as during an outage. */
+const PAGE_TRIES_MAX = 3;
+/** If the daily comparison finds more differences, a full pass repairs them. */
+const SUSPECTS_MAX = 1_000;
+/** A pass may always lose this many objects, or a small bucket would stop its mirror with each deletion. */
+const PASS_LOSSES_MIN = 2;
+/** The feed shows deletions one by one. They stop the mirror if the copy shrinks by this share and number within an hour. */
+const FEED_LOSS_SHARE_MIN = 0.5;
+const FEED_LOSSES_MIN = 20;
+
+/** The source looks emptied, rolled back or replaced. */
+class Stop extends QdfsError {
+  constructor(why: string) {
+    super("WRONG_STATE", why);
+  }
+}
+
+/** The outcome of updating some objects. */
+class Outcome {
+  /** The first failures, by key. */
+  readonly failures = new Map<string, string>();
+  /** The number of further ones. */
+  overflow = 0;
+  /** The objects whose update would be a loss. It waits until all of them are counted. */
+  readonly withheld = new Map<string, Item>();
+
+  fail(key: string, why: string): void {
+    if (this.failures.size < FAILED_MAX || this.failures.has(key)) this.failures.set(key, why.slice(0, WHY_LENGTH_MAX));
+    else this.overflow += 1;
+  }
+}
+
+export class Follower {
+  readonly #parts: CopyParts;
+  readonly #lease: MirrorLease;
+  readonly #options: FollowOptions;
+  /** When each periodic task is due, by the monotonic clock. */
+  readonly #dueMs = { pass: 0, settings: 0, retry: 0, comparison: 0 };
+  /** Whether the source had versioning when the settings were last copied. */
+  #hadVersions: boolean | undefined;
+  #pageTries = 0;
+  /** The most objects that the copy had before a deletion within the last hour. */
+  #peak = { count: 0, atMs: 0 };
+  /** The result of the daily comparison, which runs beside the feed and changes nothing itself. */
+  #compared: { readonly suspects: ReadonlySet<string>; readonly atMs: number } | undefined;
+  readonly #said = new Set<string>();
+
+  constructor(parts: CopyParts, lease: MirrorLease, options: FollowOptions) {
+    this.#parts = { ...parts, signal: lease.signal };
+    this.#lease = lease;
+    this.#options = options;
+  }
+
+  /** Runs until the lease is lost, or the mirror has stopped. Other failures are shown in the status, and tried again. */
+  async run(): Promise<void> {
+    const { runtime, signal } = this.#parts;
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        const pauseMs = await this.#step();
+        if (failures > 0) this.#options.say("the mirror works again");
+        failures = 0;
+        await pause(runtime.timers, pauseMs, signal);
+      } catch (error) {
+        if (!isFailure(error)) throw error;
+        if (signal.aborted) return;
+        const why = messageOf(error).slice(0, WHY_LENGTH_MAX);
+        if (error instanceof Stop) return this.#lease.note({ stopped: why, problem: undefined });
+        if (failures === 0) this.#options.say(`${why}; trying again`, true);
+        this.#lease.note({ problem: why });
+        this.#dueMs.pass = 0;
+        await pause(runtime.timers, backoffMs(runtime.random, IDLE_PAUSE_MS, failures, ERROR_PAUSE_MS_MAX), signal);
+        failures += 1;
+      }
+    }
+  }
+
+  #isDue(task: "pass" | "settings" | "retry" | "comparison"): boolean {
+    return this.#parts.runtime.clock.monotonicMs() >= this.#dueMs[task];
+  }
+
+  /** Does the next piece of work, and returns how long to pause after it. */
+  async #step(): Promise<number> {
+    const { runtime, source } = this.#parts;
+    const { everyMs, isAccepted, repairAskedAtMs = 0, comparedAtMs, overflow } = this.#lease.state;
+    const isAsked = isAccepted === true || repairAskedAtMs > comparedAtMs;
+    if (everyMs !== undefined && !isAsked && !this.#isDue("pass") && this.#compared === undefined) return IDLE_PAUSE_MS;
+    if (this.#isDue("settings") && (await isUnmarked(this.#parts))) await this.#mark();
+    // The time is taken before the source is asked, and by our clock, so the clocks of the two sites need not agree.
+    const askedAtMs = runtime.clock.wallMs();
+    const page = await source.changes(this.#lease.state.position ?? "");
+    if (page !== undefined) this.#checkIdentity(page.identity);
+    const copy = new Copy(this.#parts, page?.hasVersions ?? (await hasVersioning(source)));
+    await this.#keepSettings(copy.hasVersions);
+    this.#lease.note({ everyMs: page === undefined ? this.#options.everyMs : undefined });
+    const needsHeaders = (await this.#repairSuspects(copy)) || isAsked || comparedAtMs === 0;
+    if (page === undefined || page.isGap || needsHeaders || (overflow !== undefined && this.#isDue("pass")))
+      await this.#pass(copy, page, askedAtMs, needsHeaders || page !== undefined ? "all" : "none");
+    else await this.#follow(copy, page, askedAtMs);
+    this.#compareIfDue(copy, page !== undefined);
+    if (page?.hasMore) return 0;
+    return page === undefined || (page.keys.length === 0 && !page.isGap) ? IDLE_PAUSE_MS : BUSY_PAUSE_MS;
+  }
+
+  /** A bucket without the mark is new, so nothing is known about its content. */
+  async #mark(): Promise<void> {
+    await this.#lease.save({ position: undefined, reachedAtMs: 0 });
+    await markAsCopy(this.#parts);
+  }
+
+  #checkIdentity(now: Identity): void {
+    const { identity: before = now, isAccepted } = this.#lease.state;
+    const isSameBucket = before.createdAt === undefined || before.createdAt === now.createdAt;
+    if (before.clusterId === now.clusterId && isSameBucket) this.#lease.note({ identity: now });
+    else if (isAccepted) this.#lease.note({ identity: now, reachedAtMs: 0 });
+    else if (before.clusterId === now.clusterId) throw new Stop("the bucket at the source was deleted and created again");
+    else throw new Stop(`the source is now the cluster ${now.clusterId}, and was ${before.clusterId}`);
+  }
+
+  /** Versioning must be on here before the first version of a source that has turned it on is copied. */
+  async #keepSettings(hasVersions: boolean): Promise<void> {
+    if (hasVersions === this.#hadVersions && !this.#isDue("settings")) return;
+    await copySettings(this.#parts, hasVersions, (what) => {
+      if (!this.#said.has(what) && this.#said.size < FAILED_MAX) this.#options.say(what, true);
+      if (this.#said.size < FAILED_MAX) this.#said.add(what);
+    });
+    this.#hadVersions = hasVersions;
+    this.#dueMs.settings = this.#parts.runtime.clock.monotonicMs() + SETTINGS_MS;
+  }
+
+  /** `page` was read before the listing begins, so the feed after its position has whatever the listing misses. */
+  async #pass(copy: Copy, page: Changes | undefined, beganAtMs: number, depth: Depth): Promise<void> {
+    const { clock } = this.#parts.runtime;
+    const { everyMs, say } = this.#options;
+    const { isAccepted = false, failed, overflow, repairAskedAtMs = 0 } = this.#lease.state;
+    if (depth === "all") say("comparing all objects");
+    this.#lease.note({ problem: undefined });
+    const nextMs = clock.monotonicMs() + everyMs;
+    const count = await this.#count();
+    const outcome = new Outcome();
+    const suspects = new Set(failed.map(({ key }) => key));
+    await copy.visitAll(page !== undefined, async (item, looksSame) => {
+      const own = suspects.has(item.key) ? "all" : depth;
+      if (!looksSame || own === "all" || overflow !== undefined) await this.#update(copy, item, own, outcome);
+    });
+    if (!isAccepted) this.#checkPassLosses(outcome.withheld.size, count);
+    const keys = [...outcome.withheld.keys()].map((key) => ({ key }));
+    await this.#updateAll(copy, keys, depth, outcome, true);
+    this.#dueMs.pass = page === undefined ? nextMs : clock.monotonicMs() + everyMs;
+    await this.#lease.save({
+      ...this.#failuresAfter(outcome, () => true, true),
+      ...(page !== undefined && { position: page.position }),
+      ...(depth === "all" && { comparedAtMs: Math.max(beganAtMs, repairAskedAtMs) }),
+      ...(isAccepted && { isAccepted: undefined }),
+      reachedAtMs: beganAtMs,
+    });
+    const failedCount = outcome.failures.size + outcome.overflow;
+    if (depth === "all" && failedCount === 0) say("the copy is complete");
+  }
+
+  #checkPassLosses(losses: number, count: number): void {
+    const { lossMax } = this.#options;
+    if (lossMax < 1 && losses > Math.max(PASS_LOSSES_MIN, lossMax * count))
+      throw new Stop(`${formatCount(losses)} of ${formatMany(count, "object")} are gone or older at the source`);
+  }
+
+  async #follow(copy: Copy, page: Changes, askedAtMs: number): Promise<void> {
+    const { clock } = this.#parts.runtime;
+    const { failed } = this.#lease.state;
+    const failedKeys = new Set(failed.map(({ key }) => key));
+    const retried = this.#isDue("retry") ? [...failedKeys].map((key) => ({ key })) : [];
+    const outcome = new Outcome();
+    const changed = page.keys.filter(({ key }) => !failedKeys.has(key));
+    await this.#updateAll(copy, changed, "changed", outcome, false);
+    if (outcome.withheld.size > 0) await this.#checkFeedLosses(outcome.withheld.size);
+    await this.#updateAll(copy, [...outcome.withheld.values()], "changed", outcome, true);
+    this.#pageTries = outcome.overflow === 0 ? 0 : this.#pageTries + 1;
+    if (outcome.overflow > 0 && this.#pageTries < PAGE_TRIES_MAX)
+      throw new QdfsError("NODE_UNREACHABLE", `many objects cannot be copied: ${outcome.failures.values().next().value}`);
+    const beganMs = clock.monotonicMs();
+    await this.#updateAll(copy, retried, "all", outcome, true);
+    if (retried.length > 0) this.#dueMs.retry = clock.monotonicMs() + Math.max(RETRY_MS, 10 * (clock.monotonicMs() - beganMs));
+    const isStuck = !page.isComplete && !page.hasMore;
+    this.#lease.note({
+      ...this.#failuresAfter(outcome, () => retried.length > 0, false),
+      ...(page.isComplete && { reachedAtMs: askedAtMs }),
+      position: page.position,
+      problem: isStuck
+        ? "the source cannot tell whether it has reported all changes, because too many of its DataNodes are down"
+        : undefined,
+    });
+    if (page.keys.length + retried.length > 0) await this.#lease.save();
+  }
+
+  async #checkFeedLosses(losses: number): Promise<void> {
+    const share = Math.max(FEED_LOSS_SHARE_MIN, this.#options.lossMax);
+    const [count, atMs] = [await this.#count(), this.#parts.runtime.clock.monotonicMs()];
+    if (count >= this.#peak.count || atMs - this.#peak.atMs > HOUR_MS) this.#peak = { count, atMs };
+    const lost = this.#peak.count - count + losses;
+    if (share < 1 && lost > Math.max(FEED_LOSSES_MIN, share * this.#peak.count))
+      throw new Stop(
+        `${formatCount(lost)} of ${formatMany(this.#peak.count, "object")} were deleted at the source within an hour`,
+      );
+  }
+
+  /** The number of current objects in the copy. */
+  async #count(): Promise<number> {
+    return (await this.#parts.client.usage(`/${this.#parts.bucket}`)).files;
+  }
+
+  async #updateAll(copy: Copy, items: readonly Item[], depth: Depth, outcome: Outcome, mayLose: boolean): Promise<void> {
+    const weightOf = ({ versions = [] }: Item): number => weigh({ versions });
+    await inParallel(items, BOUNDS, weightOf, (item) => this.#update(copy, item, depth, outcome, mayLose));
+  }
+
+  async #update(copy: Copy, item: Item, depth: Depth, outcome: Outcome, mayLose = false): Promise<void> {
+    try {
+      if ((await copy.update(item, depth, mayLose, () => this.#lease.confirm())) === "withheld")
+        outcome.withheld.set(item.key, item);
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      throwIfAborted(this.#parts.signal);
+      outcome.fail(item.key, messageOf(error));
+    }
+  }
+
+  /**
+   * The failed keys after some work. Each holds the time back at what was reached before it first failed.
+   * `wasTried`: whether the work included a key that had failed before. `wasAll`: it included every key.
+   */
+  #failuresAfter(
+    outcome: Outcome,
+    wasTried: (key: string) => boolean,
+    wasAll: boolean,
+  ): Pick<MirrorState, "failed" | "overflow"> {
+    const { failed: before, overflow, reachedAtMs } = this.#lease.state;
+    const sinceMs = Math.min(reachedAtMs, overflow?.sinceMs ?? reachedAtMs);
+    const all: FailedKey[] = before.filter(({ key }) => !wasTried(key) && !outcome.failures.has(key));
+    for (const [key, why] of outcome.failures) {
+      const known = before.find((one) => one.key === key);
+      if (known === undefined) this.#options.say(`${JSON.stringify(key)} cannot be copied: ${why}`, true);
+      all.push({ key, why, sinceMs: known?.sinceMs ?? sinceMs });
+    }
+    const added = outcome.overflow + Math.max(0, all.length - FAILED_MAX);
+    if (added === 0) return { failed: all, overflow: wasAll ? undefined : overflow };
+    // The keys beyond the list may include some that had failed before.
+    const oldestMs = Math.min(sinceMs, ...before.map((one) => one.sinceMs));
+    return {
+      failed: all.slice(0, FAILED_MAX),
+      overflow: { count: added + (wasAll ? 0 : (overflow?.count ?? 0)), sinceMs: oldestMs },
+    };
+  }
+
+  /** Starts the daily comparison of all headers. It takes long, so it must not hold up the changes. */
+  #compareIfDue(copy: Copy, hasFeed: boolean): void {
+    const { clock } = this.#parts.runtime;
+    const atMs = clock.wallMs();
+    if (atMs - this.#lease.state.comparedAtMs < DAY_MS || !this.#isDue("comparison")) return;
+    this.#dueMs.comparison = Number.POSITIVE_INFINITY;
+    const suspects = new Set<string>();
+    const look = async (item: Item): Promise<void> => {
+      if (suspects.size > SUSPECTS_MAX) return;
+      const difference = await copy.compare(item, "all").catch(ifFailure);
+      if (difference === undefined || !isSame(difference)) suspects.add(item.key);
+    };
+    const compare = async (): Promise<void> => {
+      await copy.visitAll(hasFeed, look);
+      this.#compared = { suspects, atMs };
+    };
+    void compare()
+      .catch(ifFailure)
+      .finally(() => {
+        this.#dueMs.comparison = clock.monotonicMs() + HOUR_MS;
+      });
+  }
+
+  /** Updates the objects in which the daily comparison has found a difference. Returns true if they need a full pass instead. */
+  async #repairSuspects(copy: Copy): Promise<boolean> {
+    if (this.#compared === undefined) return false;
+    const { suspects, atMs } = this.#compared;
+    this.#compared = undefined;
+    if (suspects.size > SUSPECTS_MAX) return true;
+    const outcome = new Outcome();
+    const items = [...suspects].map((key) => ({ key }));
+    await this.#updateAll(copy, items, "all", outcome, false);
+    // These may be ordinary deletions that the feed is about to report, so a full pass judges them if they are many.
+    if (outcome.withheld.size > PASS_LOSSES_MIN) return true;
+    await this.#updateAll(copy, [...outcome.withheld.values()], "all", outcome, true);
+    await this.#lease.save({ ...this.#failuresAfter(outcome, (key) => suspects.has(key), false), comparedAtMs: atMs });
+    return false;
+  }
+}
+
+function ifFailure(error: unknown): undefined {
+  if (!isFailure(error)) throw error;
+  return undefined;
+}

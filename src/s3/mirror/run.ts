@@ -1,0 +1,131 @@
+/** Runs the mirror of one bucket, or those of all buckets of a source. */
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
+import { pause } from "../../base/sleep.ts";
+import { Mirrors } from "../../buckets/mirrors.ts";
+import { beginMirror } from "./begin.ts";
+import { type CopyParts, isFailure, MIRROR_AUTHOR } from "./copy.ts";
+import { Follower, type FollowOptions } from "./follower.ts";
+import { MirrorLease } from "./lease.ts";
+import type { MirrorSource } from "./source.ts";
+
+/** How long a mirror waits after it could not begin, or could not read its register. */
+const RETRY_MS = 5_000;
+/** How often the source is asked for new buckets. */
+const BUCKETS_MS = 60_000;
+
+export interface RunOptions extends FollowOptions {
+  /** Follow the source as it is now, even if it has another address or identity, or has lost many objects. */
+  readonly accepts?: boolean;
+  /** Begin anew in an empty bucket whose mirror has ended. */
+  readonly beginsAgain?: boolean;
+}
+
+/**
+ * Runs the mirror of one bucket until the signal fires or the mirror is ended.
+ * @throws QdfsError WRONG_STATE: it cannot begin, or has stopped; and what the source answers to the first requests of a new one
+ */
+export async function runMirror(parts: CopyParts, options: RunOptions): Promise<"ended" | "interrupted"> {
+  const { client, runtime, source, bucket, signal } = parts;
+  const mirrors = new Mirrors(client, runtime);
+  const first = await mirrors.state(bucket);
+  if (first?.endedAtMs !== undefined && !options.beginsAgain) return "ended";
+  if (first === undefined || first.endedAtMs !== undefined) await beginMirror(parts, first !== undefined);
+  else if (options.accepts) await mirrors.accept(bucket, MIRROR_AUTHOR, source.address);
+  while (!signal.aborted) {
+    try {
+      const state = await mirrors.state(bucket);
+      if (state === undefined || state.endedAtMs !== undefined) return "ended";
+      if (state.source !== source.address) throw otherSource(bucket, state.source);
+      if (state.stopped !== undefined) throw stoppedError(bucket, state.stopped);
+      await followWithLease(parts, options);
+    } catch (error) {
+      if (signal.aborted && isFailure(error)) break;
+      if (!(error instanceof QdfsError) || error.retry === "never") throw error;
+      await pause(runtime.timers, RETRY_MS, signal);
+    }
+  }
+  return "interrupted";
+}
+
+async function followWithLease(parts: CopyParts, options: RunOptions): Promise<void> {
+  let isWaiting = false;
+  const lease = await MirrorLease.take(parts, () => {
+    if (!isWaiting) options.say("another process runs this mirror, or did until a moment ago; waiting to take over");
+    isWaiting = true;
+  });
+  if (lease === undefined) return;
+  options.say(`copying from ${parts.source.address}`);
+  // A request to the source can take minutes to fail. Whatever is left of the work can change nothing without the lease.
+  const lost = new Promise((resolve) => lease.signal.addEventListener("abort", resolve));
+  await Promise.race([new Follower(parts, lease, options).run(), lost]).finally(() => lease.release());
+}
+
+function otherSource(bucket: string, source: string): QdfsError {
+  return new QdfsError("WRONG_STATE", `the bucket ${bucket} is a copy of ${source}`, {
+    hint: "if the source has only got another address, add --accept",
+  });
+}
+
+function stoppedError(bucket: string, why: string): QdfsError {
+  return new QdfsError("WRONG_STATE", `the mirror of ${bucket} has stopped, because ${why}`, {
+    hint:
+      `if the source is right as it is: ${shellCommand`qdfs mirror accept ${bucket}`}. ` +
+      `To use the copy instead: ${shellCommand`qdfs mirror end ${bucket}`}`,
+  });
+}
+
+export interface SourceService {
+  buckets(): Promise<readonly string[]>;
+  open(bucket: string): MirrorSource;
+}
+
+export interface ServiceOptions extends Omit<RunOptions, "say" | "beginsAgain"> {
+  readonly say: (bucket: string | undefined, text: string, isTrouble?: boolean) => void;
+}
+
+/**
+ * Mirrors each bucket of a source into the bucket of its name, including later ones, until the signal fires. A mirror that cannot
+ * begin or has stopped is reported and tried again. One that was ended does not begin again.
+ */
+export async function runMirrors(
+  parts: Omit<CopyParts, "source" | "bucket">,
+  service: SourceService,
+  options: ServiceOptions,
+): Promise<void> {
+  const { runtime, signal } = parts;
+  const running = new Map<string, Promise<void>>();
+  const crashed = Promise.withResolvers<never>();
+  /** Repeats `work` until it returns true. The same failure is reported only once in a row. */
+  const repeat = async (bucket: string | undefined, pauseMs: number, work: () => Promise<boolean>): Promise<void> => {
+    for (let said = ""; !signal.aborted; await pause(runtime.timers, said === "" ? pauseMs : RETRY_MS, signal)) {
+      try {
+        if (await work()) return;
+        said = "";
+      } catch (error) {
+        if (!isFailure(error)) throw error;
+        const hint = error instanceof QdfsError && typeof error.details.hint === "string" ? `; ${error.details.hint}` : "";
+        if (said !== messageOf(error) && codeOf(error) !== "INTERRUPTED") options.say(bucket, messageOf(error) + hint, true);
+        said = messageOf(error);
+      }
+    }
+  };
+  const start = (bucket: string): Promise<void> => {
+    const own = { ...parts, source: service.open(bucket), bucket };
+    const say = (text: string, isTrouble?: boolean): void => options.say(bucket, text, isTrouble);
+    let { accepts } = options;
+    return repeat(bucket, RETRY_MS, async () => {
+      const running = runMirror(own, { ...options, accepts, say });
+      accepts = false;
+      if ((await running) === "ended") say("the mirror has ended");
+      return true;
+    }).catch(crashed.reject);
+  };
+  const listing = repeat(undefined, BUCKETS_MS, async () => {
+    for (const bucket of await service.buckets()) if (!running.has(bucket) && !signal.aborted) running.set(bucket, start(bucket));
+    return false;
+  }).catch(crashed.reject);
+  const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
+  await Promise.race([listing, aborted, crashed.promise]);
+  await Promise.all(running.values());
+}

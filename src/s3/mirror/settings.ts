@@ -1,0 +1,66 @@
+/**
+ * Keeps the settings of a copy in step with those of its source: versioning, object lock, tags and lifecycle rules. None of them
+ * may let the source destroy anything here. So versioning and object lock are never turned off, and the source's lifecycle rules
+ * are stored disabled. Policies, public access and notifications are not copied, so the copy is private.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { Buckets } from "../../buckets/buckets.ts";
+import type { BucketSettings } from "../../buckets/settings.ts";
+import { statusOf } from "../../buckets/versions.ts";
+import { rulesIn } from "../gateway/lifecycle.ts";
+import { objectLockIn } from "../gateway/object-lock.ts";
+import { bucketTagsIn } from "../gateway/tags.ts";
+import { refusalIn } from "../import/connection.ts";
+import { ALWAYS_VERSIONED, isUnreadable, whyInvalid } from "../import/settings.ts";
+import type { SettingName } from "../import/source.ts";
+import type { XmlNode } from "../parse-xml.ts";
+import { type CopyParts, MIRROR_AUTHOR } from "./copy.ts";
+import type { MirrorSource } from "./source.ts";
+
+/** @throws QdfsError NOT_ALLOWED: the key may not ask, so old versions would be left out unnoticed */
+export async function hasVersioning(source: MirrorSource): Promise<boolean> {
+  try {
+    return ["Enabled", "Suspended"].includes((await source.setting("versioning"))?.textOf("Status") ?? "");
+  } catch (error) {
+    if (isUnreadable(error) && refusalIn(error).status !== 403) return false;
+    throw error;
+  }
+}
+
+/** `onSkipped` is called with each setting that cannot be copied, and why. */
+export async function copySettings(parts: CopyParts, hasVersions: boolean, onSkipped: (what: string) => void): Promise<void> {
+  const { client, runtime, source, bucket } = parts;
+  const read = async <Value>(name: SettingName, parse: (node: XmlNode) => Value): Promise<Value | undefined> => {
+    let value: Value | undefined;
+    const why = await whyInvalid(async () => {
+      const node = await source.setting(name);
+      value = node && parse(node);
+    }).catch((error: unknown) => {
+      if (!isUnreadable(error)) throw error;
+      return refusalIn(error).status === 403 ? "the key may not read it" : undefined;
+    });
+    if (why !== undefined) onSkipped(`the setting ${name} is not copied: ${why}`);
+    return value;
+  };
+  const objectLock = hasVersions ? await read("object-lock", objectLockIn) : undefined;
+  const tags = await read("tagging", (node) => bucketTagsIn(node.first("TagSet")));
+  const rules = await read("lifecycle", rulesIn);
+  const changed = (own: BucketSettings): Partial<BucketSettings> => {
+    if (own.copyOf === undefined) return {}; // the mirror has ended
+    const hasOwnRules = own.lifecycle.some(({ isOff }) => !isOff);
+    return {
+      hasNoTrash: undefined,
+      // An operator may also turn versioning on for the copy alone.
+      ...((hasVersions || statusOf(own.versioned) === "Enabled") && { versioned: ALWAYS_VERSIONED }),
+      ...(hasVersions && { hasImportedIds: true }),
+      ...(objectLock && { objectLock }),
+      ...(tags && { tags }),
+      ...(rules && !hasOwnRules && { lifecycle: rules.map((rule) => ({ ...rule, isOff: true })) }),
+    };
+  };
+  const buckets = new Buckets(client, runtime);
+  const own = await buckets.requireCurrent(bucket);
+  const stored = (settings: BucketSettings): unknown => JSON.parse(JSON.stringify(settings));
+  if (!isDeepStrictEqual(stored(own), stored({ ...own, ...changed(own) })))
+    await buckets.changeEverywhere(bucket, changed, MIRROR_AUTHOR);
+}

@@ -1,0 +1,82 @@
+/**
+ * How far a mirror is behind. A client writes small objects to one cluster at a fixed rate, and a second cluster mirrors them.
+ * The lag of a write is the time from its acknowledgement until the stored status of the mirror first covers it.
+ */
+import { formatCount } from "../../base/units.ts";
+import { Mirrors } from "../../buckets/mirrors.ts";
+import { connect } from "../../client/connect.ts";
+import { realRuntime } from "../../runtime/runtime.ts";
+import { type Block, markdownTable, wrap } from "../markdown.ts";
+import { Daemon } from "./daemon.ts";
+import { ACCESS, BUCKET } from "./s3-client.ts";
+import { eventually, type Setup } from "./store.ts";
+import { qdfsThroughS3, startServers } from "./stores/qdfs.ts";
+
+const WRITES_PER_SEC = 100;
+const OBJECT_BYTES = 4_096;
+const POLL_MS = 25;
+/** How long the mirror may take for the last writes before the measurement fails. */
+const TIMEOUT_MS = 60_000;
+
+export interface MirrorLag {
+  readonly writes: number;
+  /** The rate that the client has reached. */
+  readonly writesPerSec: number;
+  readonly medianMs: number;
+  readonly p99Ms: number;
+  readonly longestMs: number;
+}
+
+export async function measureMirrorLag(source: Setup, copy: Setup, durationMs: number): Promise<MirrorLag> {
+  const { client: s3 } = await qdfsThroughS3.start(source);
+  const servers = await startServers(copy);
+  const keys = { AWS_ACCESS_KEY_ID: ACCESS.accessKey, AWS_SECRET_ACCESS_KEY: ACCESS.secretKey };
+  new Daemon(copy, "mirror", ["mirror", `http://${s3.address}/${BUCKET}`], { ...servers.env, ...keys });
+  const runtime = realRuntime("quiet");
+  const client = await connect({ addresses: [servers.address], cacheDir: null, runtime });
+  copy.cleanup.defer(() => client.close());
+  const mirrors = new Mirrors(client, runtime);
+  const completeAtMs = async (): Promise<number> => (await mirrors.status(BUCKET))?.completeAtMs ?? 0;
+  await eventually(async () => {
+    if ((await completeAtMs()) === 0) throw new Error("the mirror has not finished its first pass");
+  });
+
+  const writes = Math.round((WRITES_PER_SEC * durationMs) / 1_000);
+  const acknowledgedMs: number[] = [];
+  const content = crypto.getRandomValues(new Uint8Array(OBJECT_BYTES));
+  const beganMs = Date.now();
+  const write = async (_: unknown, index: number): Promise<void> => {
+    await Bun.sleep((1_000 * index) / WRITES_PER_SEC);
+    await s3.put(`object-${index}`, content);
+    acknowledgedMs.push(Date.now());
+  };
+  const lagsMs: number[] = [];
+  const observe = async (): Promise<void> => {
+    for (; lagsMs.length < writes; await Bun.sleep(POLL_MS)) {
+      if (Date.now() > beganMs + durationMs + TIMEOUT_MS) throw new Error("the mirror does not catch up");
+      const shownMs = await completeAtMs();
+      for (const atMs of acknowledgedMs.slice(lagsMs.length)) if (atMs < shownMs) lagsMs.push(Date.now() - atMs);
+    }
+  };
+  await Promise.all([observe(), ...Array.from({ length: writes }, write)]);
+  const { files } = await client.usage(`/${BUCKET}`);
+  if (files < writes) throw new Error(`the mirror shows ${writes} writes as copied, but the copy has ${files} objects`);
+  lagsMs.sort((a, b) => a - b);
+  const quantile = (share: number): number => lagsMs[Math.ceil(share * writes) - 1] ?? 0;
+  const writesPerSec = (1_000 * writes) / ((acknowledgedMs.at(-1) ?? 0) - beganMs);
+  return { writes, writesPerSec, medianMs: quantile(0.5), p99Ms: quantile(0.99), longestMs: quantile(1) };
+}
+
+/** The part of docs/reference/performance.md about mirrors. No sentence here may assume a result. */
+export function mirrorLagBlocks({ writes, writesPerSec, medianMs, p99Ms, longestMs }: MirrorLag): readonly Block[] {
+  return [
+    ["## The lag of a mirror"],
+    wrap(`An S3 client writes objects of 4 KiB to one cluster at a fixed rate, and \`qdfs mirror\` copies them to another. Both
+      have three DataNodes, and run on this machine. The lag of a write is the time in ms from its acknowledgement until \`qdfs mirror
+      status\` would show a later time.`),
+    markdownTable(
+      ["writes", "writes per second", "median lag", "p99", "longest"],
+      [[writes, writesPerSec, medianMs, p99Ms, longestMs].map((figure) => formatCount(Math.round(figure)))],
+    ),
+  ];
+}
