@@ -52,7 +52,7 @@ const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/reports"
 /** The parts of bench and chaos that start real processes. */
 const PROCESSES = ["verify/bench/processes", "verify/chaos/processes"];
 /** Parts that work with the files and processes of this machine. */
-const HOST = ["local", "sync", "supervisor"];
+const HOST = ["local", "sync", "minio", "supervisor"];
 const ADAPTERS = ["transport", "telemetry", "storage", "runtime"];
 const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
 const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "erasure", "access", "workers"];
@@ -100,6 +100,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "verify/sim": [...PURE, "verify/check", "verify/reports", "mount", "supernode", "datanode", "client", ...ADAPTERS],
   local: ["base", "limits.ts", "client"],
   sync: ["base", "limits.ts", "wire", "client", "local"],
+  minio: [...BUCKETS, "base", "limits.ts", "ports.ts", "cluster", "client", "s3", "local"],
   supervisor: [...PURE, "client", "storage", "transport", "local"],
   "verify/bench/processes": [...PURE, "client", "runtime", "local", "supervisor", "verify/bench", "verify/check"],
   "verify/chaos/processes": [...PURE, "client", "runtime", "local", "supervisor", "verify/chaos", "verify/check"],

@@ -249,10 +249,10 @@ function foreignKey(): QdfsError {
   return new QdfsError("BAD_USAGE", `this cluster is secure, so QDFS_S3_ACCESS_KEY cannot be used. Add the key with ${instead}`);
 }
 
-function asListenFailure(error: unknown, host: string, port: number): unknown {
+export function asListenFailure(error: unknown, host: string, port: number, flag = "--port"): unknown {
   if (codeOf(error) !== undefined || !(error instanceof Error) || !("code" in error)) return error;
   if (error.code === "EADDRINUSE")
-    return new QdfsError("ADDRESS_IN_USE", `port ${port} is in use; choose another one with --port`, { host, port });
+    return new QdfsError("ADDRESS_IN_USE", `port ${port} is in use; choose another one with ${flag}`, { host, port });
   return new QdfsError("BAD_USAGE", `cannot listen on ${host}:${port}: ${error.message}`, { host, port });
 }
 

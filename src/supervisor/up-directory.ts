@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { messageOf, QdfsError, withDetails } from "../base/errors.ts";
+import { messageOf, withDetails } from "../base/errors.ts";
 import type { Reporter } from "../base/reporter.ts";
 import { shellCommand } from "../base/shell.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
@@ -40,15 +40,9 @@ export function asDataDirFailure(error: unknown, dataDir: string): unknown {
   return withDetails(failure, { hint: `give it to the user of this process: ${chown} (for a container, on its host)` });
 }
 
-/** @throws QdfsError LOCAL_FILE; DATA_DIR_UNUSABLE: it is MinIO's */
+/** @throws QdfsError LOCAL_FILE */
 export function makeDataDir(data: string | undefined, isTemporary: boolean): string {
   const wanted = resolve(data ?? DATA_DEFAULT);
-  if (!isTemporary && existsSync(join(wanted, ".minio.sys"))) {
-    const hint = "give qdfs an empty directory, keep MinIO running beside it, and copy each bucket with `qdfs import`";
-    throw new QdfsError("DATA_DIR_UNUSABLE", `${wanted} holds MinIO's data, which qdfs cannot read. Nothing was changed`, {
-      hint,
-    });
-  }
   try {
     if (isTemporary) return mkdtempSync(join(tmpdir(), "qdfs-up-"));
     mkdirSync(wanted, { recursive: true });

@@ -1,13 +1,15 @@
 /** Runs the commands that the documents tell people to type, exactly as they are written there. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { LONG } from "../long.ts";
+import { MinioWriter } from "../minio/writer.ts";
 import { canMount } from "../mount/harness.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { Receiver } from "../s3/receiver.ts";
 import { Collector } from "../telemetry/collector.ts";
-import { BINARY, startCluster, until } from "./harness.ts";
+import { BINARY, scratch, startCluster, until } from "./harness.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 import { TypedDocument } from "./typed.ts";
@@ -292,6 +294,16 @@ test.if(LONG)("docs/start/moving.md brings the objects of another service", asyn
   const there = { "=KEY": "=minioadmin", "=SECRET": "=minioadmin", "http://10.0.0.7:9000": service.ready.endpoint };
   await guide.type("import", there);
   expect(await guide.run("qdfs cat /photos/a.txt")).toBe("from there\n");
+  using volume = scratch();
+  const minio = new MinioWriter(volume.path);
+  minio.object("kept/b.txt", { body: "from a directory" });
+  await guide.type("directory", { "/old/minio": minio.root });
+  expect(await guide.run("qdfs cat /kept/b.txt")).toBe("from a directory\n");
+  const here = { "server /data": "server /data --port 0 --address 127.0.0.1:0", "/data": minio.root };
+  expect(await guide.type("volume", here)).toContain("this would copy 1 bucket");
+  await guide.type("remove", here);
+  await until(() => !existsSync(join(minio.root, "kept")), "MinIO's files are deleted");
+  await guide.stop("");
   expect(guide.left).toEqual([]);
 });
 

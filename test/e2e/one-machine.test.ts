@@ -198,7 +198,7 @@ test("MinIO's command and variables start a server, and `qdfs s3` finds it throu
   expect(await statusOf(`${gateway.endpoint}/minio/health/cluster?maintenance=true`)).toBe(200);
 });
 
-test("a directory of MinIO is refused, and stays as it is", async () => {
+test("an incomplete directory of MinIO is refused, and stays as it is", async () => {
   using dir = scratch();
   mkdirSync(join(dir.path, ".minio.sys"));
   const { exit, stderr } = await runCommand(BINARY, ["server", dir.path, "--address", "127.0.0.1:0"], {

@@ -17,7 +17,7 @@ const FIRST_PORT = 7000;
 const PORTS = 500;
 /** What the test replaces by 127.0.0.1. */
 const HOST = /\b10\.0\.0\.(\d+)\b/g;
-const SERVER = /^(?:\w+=\S+ )*(?:dist\/)?qdfs (up|supernode|datanode|s3)\b/;
+const SERVER = /^(?:\w+=\S+ )*(?:dist\/)?qdfs (up|server|supernode|datanode|s3)\b/;
 
 type Line = Ready & Partial<S3Access>;
 

@@ -25,6 +25,7 @@ import { VERSION } from "../../src/base/version.ts";
 import { bootstrapDebian, ImageStore } from "../../src/tools/release/image.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { LONG } from "../long.ts";
+import { MinioWriter } from "../minio/writer.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";
 import { commitSources, User } from "./user.ts";
@@ -461,7 +462,7 @@ describe.if(LONG)("installation", () => {
     });
 
     test.each([
-      ["MinIO's data", ".minio.sys/format.json", "qdfs import"],
+      ["a part of MinIO's data", ".minio.sys/config.json", "qdfs import"],
       ["other files of root's", "notes/todo.txt", "chown -R 1000:1000"],
     ])("leaves a volume with %s as it is, and says what to do", async (_, file, advice) => {
       const volume = hostDirectory();
@@ -472,6 +473,24 @@ describe.if(LONG)("installation", () => {
       expect(await container.process.ended).toBeGreaterThan(0);
       expect(container.process.stderr).toContain(advice);
       expect({ owner: statSync(volume).uid, names: readdirSync(volume) }).toEqual({ owner: 0, names: [dirname(file)] });
+    });
+
+    test("starts on root's volume of MinIO and changes no owner, or names the one directory that it needs", async () => {
+      const minio = new MinioWriter(hostDirectory());
+      minio.object("uploads/old", { body: "from MinIO" });
+      const service = { environment: KEY_VARIABLES, volumes: { "/data": minio.root } };
+      using network = new Network(1);
+      {
+        await using confined = await start(network, { ...service, isConfined: true });
+        expect(await confined.process.ended).toBe(Exit.LOCAL);
+        expect(confined.process.stderr).toContain("install -d -o 1000 /data/.qdfs");
+      }
+      await using container = await start(network, service);
+      await healthy(container);
+      const signed = `--aws-sigv4 aws:amz:us-east-1:s3 -u '${KEY.accessKey}:${KEY.secretKey}' -H x-amz-content-sha256:UNSIGNED-PAYLOAD`;
+      expect(await network.run(`curl -fsS --noproxy '*' ${signed} ${bucket.url}/old`)).toBe("from MinIO");
+      expect(run(bash("find . -path ./.qdfs -prune -uid 1000 -print -o ! -uid 0 -print"), minio.root).trim()).toBe("./.qdfs");
+      expect(await container.stop()).toBe(0);
     });
 
     test("is built by the Dockerfile from the sources alone", async () => {

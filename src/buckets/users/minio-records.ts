@@ -41,8 +41,16 @@ export interface ConvertedUsers {
 /** Claims that show that the owner of a service account came from LDAP or OpenID, even if a user has the same name. */
 const EXTERNAL_CLAIMS = ["ldapUser", "ldapUsername", "sub", "roleArn"];
 
-/** `rootUser`: the name of MinIO's root user, which its records do not tell apart from a removed or an external user. */
-export function fromMinio(records: MinioRecords, rootUser: string | undefined, nowMs: number): ConvertedUsers {
+/**
+ * `rootUser`: the name of MinIO's root user, which its records do not tell apart from a removed or an external user.
+ * `howToNameRoot` completes the advice for service accounts of an unknown owner.
+ */
+export function fromMinio(
+  records: MinioRecords,
+  rootUser: string | undefined,
+  nowMs: number,
+  howToNameRoot = "with --root-user",
+): ConvertedUsers {
   const times = { createdAtMs: nowMs, updatedAtMs: nowMs };
   const policies = new Map<string, NamedPolicy>();
   for (const [name, document] of records.policies) policies.set(name, { name, text: JSON.stringify(document), ...times });
@@ -66,7 +74,7 @@ export function fromMinio(records: MinioRecords, rootUser: string | undefined, n
     const { parent, secretKey, status, name } = record;
     const description = record.description.replace(/\p{Cc}+/gu, " "); // MinIO allows line breaks
     const isOfRoot = parent === rootUser && !records.users.has(parent) && !records.users.has(ROOT_USER);
-    const limits = isOfRoot || records.users.has(parent) ? limitsOf(record) : unknownParent(parent);
+    const limits = isOfRoot || records.users.has(parent) ? limitsOf(record) : unknownParent(parent, howToNameRoot);
     if (typeof limits === "string") {
       leftOut.push(`the service account ${JSON.stringify(accessKey)}: ${limits}`);
       continue;
@@ -99,8 +107,8 @@ function isOn(status: string): boolean {
   return status === "enabled" || status === "on";
 }
 
-function unknownParent(parent: string): string {
-  return `its owner ${JSON.stringify(parent)} is not among the users. If that is MinIO's root user, name it with --root-user`;
+function unknownParent(parent: string, howToNameRoot: string): string {
+  return `its owner ${JSON.stringify(parent)} is not among the users. If that is MinIO's root user, name it ${howToNameRoot}`;
 }
 
 /** The expiry and the own policy of a service account, or the reason why they cannot be known. */

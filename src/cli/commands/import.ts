@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
-import type { Exit } from "../../base/errors.ts";
+import { type Exit, QdfsError } from "../../base/errors.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
+import { isMinioVolume } from "../../minio/move-record.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 
@@ -33,12 +34,16 @@ export class ImportCommand extends ClientCommand {
 
       --delete asks the other service about each file before it deletes any. It deletes nothing if the listing was broken or
       empty, or if an object could not be copied.
+
+      Instead of a URL, you can name the data directory of a single-drive MinIO that is stopped. All its buckets are then
+      checked and copied, with everything that --preserve keeps, and so are its users. --dry-run needs no cluster for that.
     `,
     examples: [
       ["Copy a bucket from a MinIO server", "$0 import http://10.0.0.7:9000/photos"],
       ["Keep times, version IDs, policy, quota and tags, too", "$0 import --preserve all http://10.0.0.7:9000/photos"],
       ["Copy what has changed, and delete what was deleted at the source", "$0 import --delete http://10.0.0.7:9000/photos"],
       ["Copy one directory of a bucket at Amazon", "$0 import --profile work s3://photos/2025/ /photos/2025"],
+      ["See what MinIO's directory holds, and what cannot be copied", "$0 import --dry-run /old/minio"],
     ],
   });
 
@@ -49,12 +54,21 @@ export class ImportCommand extends ClientCommand {
   readonly preserve = Option.String("--preserve", {
     description: "LIST also keep these, separated by commas: times, ids, policy, quota, tags, or all",
   });
+  readonly leaveOut = Option.Boolean("--leave-out", false, {
+    description: "copy MinIO's directory although some of it cannot be copied; the users that this concerns are disabled",
+  });
+  readonly rootUser = Option.String("--root-user", {
+    description: "NAME the root user of MinIO's directory, who may own service accounts (default: MINIO_ROOT_USER)",
+  });
   readonly url = Option.String({ name: "URL" });
   readonly target = Option.String({ name: "TARGET", required: false });
 
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
+    if (!this.url.includes("://") && (/^[./]/.test(this.url) || isMinioVolume(this.url))) return await this.fromDirectory(output);
+    if (this.leaveOut || this.rootUser !== undefined)
+      throw new QdfsError("BAD_USAGE", "--leave-out and --root-user apply only to a directory of MinIO");
     const { importBucket, openSource, parsePreserve } = await import("../import-bucket.ts");
     const keep = parsePreserve(this.preserve);
     const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
@@ -66,5 +80,16 @@ export class ImportCommand extends ClientCommand {
       const cluster = { client, addresses: this.addresses(), runtime: source.runtime };
       return await withPolicyAuthor(cluster, (policyAuthor) => importBucket(client, output, { ...options, policyAuthor }));
     });
+  }
+
+  private async fromDirectory(output: Output): Promise<Exit> {
+    const { target, endpointUrl, profile, preserve } = this;
+    if (this.deletes || [target, endpointUrl, profile, preserve].some((value) => value !== undefined))
+      throw new QdfsError("BAD_USAGE", "a directory of MinIO takes no TARGET, --delete, --endpoint-url, --profile or --preserve");
+    const { importDirectory, previewDirectory } = await import("../import-directory.ts");
+    const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
+    const options = { directory: this.url, leavesOut: this.leaveOut, rootUser };
+    if (this.dryRun) return await previewDirectory(output, options);
+    return await this.withClient((client) => importDirectory(client, this.addresses(), output, options));
   }
 }

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
+import { isMinioVolume } from "../../minio/move-record.ts";
 import { habitualFlag } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import {
@@ -10,6 +11,7 @@ import {
   minioSettingsOf,
   parseListenAddress,
 } from "../serve/minio-settings.ts";
+import type { MinioTakeover } from "../serve/minio-takeover.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../serve/service-command.ts";
 import { UpCommand } from "./up.ts";
 
@@ -28,7 +30,9 @@ export class MinioServerCommand extends UpCommand {
       The access key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
       come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
 
-      qdfs cannot read MinIO's data directory. Give it an empty one, and copy the buckets with \`qdfs import\`.
+      If DIR holds the data of a single-drive MinIO, the first start checks it and copies it into DIR/.qdfs: objects, versions,
+      bucket settings, policies and users. S3 answers 503 until that is done, and an interrupted copy continues. MinIO's files
+      are not changed, so you can go back to it. See docs/start/moving.md.
     `,
     examples: [
       ["As in a compose file", "$0 server /data --console-address :9001"],
@@ -61,6 +65,15 @@ export class MinioServerCommand extends UpCommand {
   readonly compat = habitualFlag("--compat");
   /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
   readonly anonymous = habitualFlag("--anonymous");
+  readonly leaveOut = Option.Boolean("--leave-out", false, {
+    description: "copy MinIO's data although some of it cannot be copied; the users that this concerns are disabled",
+  });
+  readonly ignoreMinio = Option.Boolean("--ignore-minio", false, {
+    description: "start although MinIO has run since its data was copied; its later changes are not copied",
+  });
+  readonly removeMinio = Option.Boolean("--remove-minio", false, {
+    description: "delete the files of MinIO that an earlier start has copied, if they are unchanged",
+  });
   override readonly nodes = Option.String("--nodes", {
     description: "K number of DataNodes (default: as at the last start, initially 1)",
   });
@@ -87,6 +100,7 @@ export class MinioServerCommand extends UpCommand {
       bucket: [...minio.buckets, ...this.bucket],
     };
     if (isDirectoryList(volumes)) {
+      if (this.removeMinio) throw new QdfsError("BAD_USAGE", "--remove-minio needs the single directory that MinIO had");
       const { runMachine } = await import("../machines/run-machine.ts");
       const onEndpoint = (endpoint: string): void => this.noteHealth(output, endpoint, CLUSTER_HEALTH_ROUTE);
       return await runMachine(output, { flags: this, volumes, front, wildcard, notices: minio.notices, onEndpoint });
@@ -95,8 +109,16 @@ export class MinioServerCommand extends UpCommand {
     if (data === undefined && !this.temp) throw new QdfsError("BAD_USAGE", "a directory is required, as in: qdfs server /data");
     if (this.machine !== undefined)
       throw new QdfsError("BAD_USAGE", "--machine needs a list of URLs, as in http://node{1...3}/data");
-    const { empty = [], filled = [] } = data === undefined ? {} : bucketDirectories(data);
-    const flags = { ...front, data, nodesDefault: 1, s3Port: front.s3Port ?? "9000", bucket: [...empty, ...front.bucket] };
+    const hooks = await this.takeoverOf(data, output);
+    const { empty = hooks?.volume.newBuckets() ?? [], filled = [] } = hooks || data === undefined ? {} : bucketDirectories(data);
+    const flags = {
+      ...front,
+      data: hooks?.volume.clusterDir ?? data,
+      hooks,
+      nodesDefault: 1,
+      s3Port: front.s3Port ?? "9000",
+      bucket: [...empty, ...front.bucket],
+    };
     const unserved = filled.map((name) => `the files in ${data}/${name} are not served. \`qdfs sync\` copies them into a bucket`);
     return await this.up(output, flags, [...minio.notices, ...unserved]);
   }
@@ -106,6 +128,14 @@ export class MinioServerCommand extends UpCommand {
     if (this.directories.length > 0) return this.directories;
     if (this.volumes !== undefined) return this.volumes.flatMap((text) => text.split(/\s+(?=\/|https?:\/\/)/));
     return this.data === undefined ? (ofMinio?.trim().split(/\s+/) ?? []) : [this.data];
+  }
+
+  /** Undefined unless the directory is or was one of MinIO. */
+  private async takeoverOf(data: string | undefined, output: Output): Promise<MinioTakeover | undefined> {
+    if (data !== undefined && !this.temp && isMinioVolume(data))
+      return new (await import("../serve/minio-takeover.ts")).MinioTakeover(data, this, output);
+    if (this.removeMinio) throw new QdfsError("BAD_USAGE", "--remove-minio needs a directory whose data was copied from MinIO");
+    return undefined;
   }
 }
 

@@ -6,6 +6,7 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatMany, parseCount } from "../../base/units.ts";
 import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
+import { refuseMinioVolume } from "../../minio/move-record.ts";
 import type { Ready } from "../../supervisor/child-protocol.ts";
 import { UpCluster } from "../../supervisor/up-cluster.ts";
 import {
@@ -35,6 +36,7 @@ import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
+import type { StartupHooks } from "../serve/startup-hooks.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
 import { setStorage } from "../storage.ts";
@@ -163,6 +165,9 @@ export class UpCommand extends GatewayCommand {
     if (this.temp && flags.data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
     if (this.secretsFile !== undefined) requireWritable(this.secretsFile, resolve(flags.data ?? DATA_DEFAULT));
     const stopped = stopSignal(() => cluster.kill());
+    const stopping = new AbortController();
+    void stopped.then(() => stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping")));
+    if (!this.temp && flags.hooks === undefined) refuseMinioVolume(flags.data ?? DATA_DEFAULT);
     const dataDir = makeDataDir(flags.data, this.temp);
     // The servers get all flags that they know. UpCluster chooses their directories and ports, and who gets --restored.
     const passedOn = {
@@ -201,17 +206,21 @@ export class UpCommand extends GatewayCommand {
     output.notice(`starting ${isSole ? "a SuperNode" : "the SuperNodes"} and ${formatMany(nodes, "DataNode")} …`);
     try {
       const started = await Promise.race([cluster.start(), stopped]);
-      if (started !== undefined) {
+      const runtime = await serverRuntime(this, "s3");
+      const running = { address: cluster.address, front: wanted, runtime, signal: stopping.signal };
+      if (started !== undefined && !this.temp) noteNodeCount(output, dataDir, nodes);
+      if (started !== undefined) await flags.hooks?.beforeServing(running);
+      if (started !== undefined && !stopping.signal.aborted) {
         const nodeDirectory = started.find(({ role }) => role === "datanode")?.dataDir;
         const local = wanted && { ...wanted, s3: { ...wanted.s3, nodeDirectory } };
-        front = local && (await serveFront(local, await serverRuntime(this, "s3"), cluster.address, output));
-        if (!this.temp) noteNodeCount(output, dataDir, nodes);
+        front = local && (await serveFront(local, runtime, cluster.address, output));
         if (front === undefined) this.noteHealth(output, started[0]?.http ?? "", READY_ROUTE);
         else this.noteHealth(output, front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
         if (this.secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(this.secretsFile, front.s3);
         await mirror?.start(cluster.address);
         printReady(output, { processes: started, address: cluster.address, dataDir, front }, this.secretsFile);
         await output.flush();
+        await flags.hooks?.whileServing(running);
         await stopped;
       }
     } finally {
@@ -236,6 +245,7 @@ export class UpCommand extends GatewayCommand {
 interface UpFlags extends FrontFlags {
   readonly data: string | undefined;
   readonly nodesDefault: number;
+  readonly hooks?: StartupHooks | undefined;
 }
 
 interface Running {

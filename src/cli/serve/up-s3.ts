@@ -41,10 +41,7 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
       if (key !== undefined && rest.keyUse === "replacing") await inheritOpenPolicies(client, runtime, key, notice);
       return await serveGateways({ ...common, addresses: [address], key }, group);
     }
-    const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });
-    // Clients can keep using their access key after the next start, because the same seed yields the same one.
-    const { accessKey, secretKey } = await putAccount(client, runtime, token, key ?? drawnPair(admin.seed), notice);
-    await (await import("./up-users.ts")).prepareUsers(client, runtime, notice);
+    const { token, accessKey, secretKey } = await prepareAccounts(client, runtime, address, key ?? drawnPair(admin.seed), notice);
     await makeBuckets(client, runtime, buckets);
     return { ...(await serveGateways({ ...common, addresses: [token] }, group)), accessKey, secretKey };
   } finally {
@@ -53,6 +50,26 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
 }
 
 type Notice = NonNullable<UpS3Options["notice"]>;
+
+/** Stores the access key as `serveUpS3` does, for work that needs it before the gateway starts. */
+export async function storeUpKey(client: Client, runtime: Runtime, address: string, options: UpS3Options): Promise<void> {
+  const { key, keyUse, notice = () => {} } = options;
+  const admin = tokenIn([address]);
+  if (admin !== undefined) return void (await prepareAccounts(client, runtime, address, key ?? drawnPair(admin.seed), notice));
+  if (key !== undefined && keyUse === "replacing") await inheritOpenPolicies(client, runtime, key, notice);
+  await (await import("../../s3/gateway/open-keys.ts")).openKeys(client, runtime, key, keyUse);
+}
+
+/**
+ * Makes the accounts of a secure cluster for the gateway, the access key and the users. If `key` is derived from the
+ * administrator's seed, it is the same after the next start.
+ */
+async function prepareAccounts(client: Client, runtime: Runtime, address: string, key: AccessKey, notice: Notice) {
+  const { token } = await newToken(client, [address], { ...ALL, name: "gateway-of-up", role: "gateway" });
+  const { accessKey, secretKey } = await putAccount(client, runtime, token, key, notice);
+  await (await import("./up-users.ts")).prepareUsers(client, runtime, notice);
+  return { token, accessKey, secretKey };
+}
 
 /** Transfers bucket policies to the new key before it revokes the old ones, so that a start which fails can be repeated. */
 async function inheritOpenPolicies(client: Client, runtime: Runtime, { accessKey }: AccessKey, notice: Notice): Promise<void> {

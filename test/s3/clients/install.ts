@@ -4,8 +4,8 @@ import { join } from "node:path";
  * Installs the S3 clients that are missing, with the install.sh in `from`. Adds their directory to the PATH of this process, and
  * returns it. Rejects if one cannot be installed.
  */
-export async function installClients(from = import.meta.dir): Promise<string> {
-  const script = Bun.spawn(["bash", join(from, "install.sh")], {
+export async function installClients(from = import.meta.dir, args: readonly string[] = []): Promise<string> {
+  const script = Bun.spawn(["bash", join(from, "install.sh"), ...args], {
     env: process.env,
     stdin: "ignore",
     stdout: "pipe",

@@ -1,7 +1,7 @@
 #!/bin/bash
-# Installs MinIO's server if it is missing, and prints the directory that has it. differences.ts describes this release.
+# Installs MinIO's server if it is missing, and prints the directory that has it. differences.ts describes the default release.
 set -euo pipefail
-release=2025.01.20
+release=${1:-2025.01.20}
 home=${XDG_CACHE_HOME:-$HOME/.cache}/qdfs-s3-clients/minio-server-$release
 exec 3>&1 >&2
 

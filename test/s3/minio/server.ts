@@ -4,10 +4,13 @@ import { freeAddress } from "../../../src/tools/bench/daemon.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { installClients } from "../clients/install.ts";
 
-export async function startMinio(directory: string) {
-  const program = join(await installClients(import.meta.dir), "minio");
+export async function startMinio(
+  directory: string,
+  { release = "", accessKey = "reference", secretKey = crypto.randomUUID() } = {},
+) {
+  const program = join(await installClients(import.meta.dir, [release]), "minio");
   const address = await freeAddress();
-  const access = { endpoint: `http://${address}`, accessKey: "reference", secretKey: crypto.randomUUID() };
+  const access = { endpoint: `http://${address}`, accessKey, secretKey };
   const quiet = { MINIO_BROWSER: "off", MINIO_UPDATE: "off", MINIO_CALLHOME_ENABLE: "off" };
   const env = { HOME: directory, MINIO_ROOT_USER: access.accessKey, MINIO_ROOT_PASSWORD: access.secretKey, ...quiet };
   const stderr = process.env.QDFS_DEBUG ? "inherit" : "ignore";

@@ -1,0 +1,102 @@
+/** `qdfs import DIR`: copies all of a stopped MinIO's directory into any cluster. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { Exit } from "../base/errors.ts";
+import { RUN_AGAIN } from "../base/reporter.ts";
+import { formatMany, formatSize } from "../base/units.ts";
+import type { Client } from "../client/connect.ts";
+import { canHoldBytes } from "../doctor/storage.ts";
+import { author } from "../local/author.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
+import { requireSingleDrive } from "../minio/directory.ts";
+import { formatContents, Move, spaceFor, totalsOf } from "../minio/move.ts";
+import { Pace } from "../minio/pace.ts";
+import type { Survey } from "../minio/survey.ts";
+import { adviseIfInterrupted } from "./entry/signals.ts";
+import { MoveReport } from "./output/move-report.ts";
+import type { Output } from "./output/output.ts";
+import { withPolicyAuthor } from "./policy-author.ts";
+
+export interface DirectoryImport {
+  readonly directory: string;
+  readonly leavesOut: boolean;
+  readonly rootUser: string | undefined;
+}
+
+/** Checks everything without a cluster. @throws QdfsError WRONG_STATE: something cannot be copied; as `requireSingleDrive` */
+export async function previewDirectory(output: Output, options: DirectoryImport): Promise<Exit> {
+  return await withMove(output, options, async (move) => {
+    const survey = await move.verify(await move.survey());
+    for (const { name, objects, versions, sizeBytes } of survey.buckets) {
+      const text = `copy ${name}: ${formatMany(objects, "object")}, ${formatMany(versions, "version")}, ${formatSize(sizeBytes)}`;
+      output.row({ action: "copy", bucket: name, objects, versions, sizeBytes }, text);
+    }
+    const neededBytes = spaceFor(totalsOf(survey));
+    const text = `this would copy ${formatContents(survey)}. Each replica needs about ${formatSize(neededBytes)}`;
+    output.row({ event: "done", dryRun: true, ...totalsOf(survey), neededBytes, leftOut: move.obstacles }, text);
+    move.requireNoObstacles();
+  });
+}
+
+/** @throws QdfsError as `Move` */
+export async function importDirectory(
+  client: Client,
+  addresses: readonly string[],
+  output: Output,
+  options: DirectoryImport,
+): Promise<Exit> {
+  adviseIfInterrupted(RUN_AGAIN);
+  return await withMove(output, options, async (move) => {
+    const target = { client, by: author() };
+    let survey = await move.survey();
+    await move.checkUsers(survey, target);
+    move.requireNoObstacles();
+    const roomBytes = (await client.status()).nodes.reduce((sum, node) => sum + canHoldBytes(node) - node.usedBytes, 0);
+    await move.requireRoom(survey, client, roomBytes, "add a DataNode, or free some space");
+    survey = await move.verify(survey);
+    move.requireNoObstacles();
+    if (!hasPolicies(survey)) await move.copy(survey, target);
+    else {
+      const cluster = { client, addresses, runtime: move.runtime };
+      await withPolicyAuthor(cluster, (policyAuthor) => move.copy(survey, { ...target, policyAuthor }));
+    }
+    const leftOut = move.obstacles > 0 ? `; ${formatMany(move.obstacles, "item")} left out` : "";
+    output.row(
+      { event: "done", dryRun: false, ...totalsOf(survey), leftOut: move.obstacles },
+      `copied ${formatContents(survey)}${leftOut}`,
+    );
+  });
+}
+
+function hasPolicies({ buckets }: Survey): boolean {
+  return buckets.some(({ record }) => record.policy !== undefined);
+}
+
+async function withMove(
+  output: Output,
+  { directory, ...options }: DirectoryImport,
+  work: (move: Move) => Promise<void>,
+): Promise<Exit> {
+  const root = resolve(directory);
+  requireSingleDrive(root);
+  const { realRuntime } = await import("../runtime/runtime.ts");
+  const inventory = join(temporaryDirectory(), "inventory");
+  using report = new MoveReport(output);
+  const { progress, onObstacle } = report;
+  await work(
+    new Move({ ...options, root, inventory, runtime: realRuntime("quiet"), pace: new Pace(), progress, onObstacle, output }),
+  );
+  return Exit.DONE;
+}
+
+/** It is removed when the process exits, also after a signal. */
+function temporaryDirectory(): string {
+  try {
+    const directory = mkdtempSync(join(tmpdir(), "qdfs-import-"));
+    process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
+    return directory;
+  } catch (error) {
+    throw asLocalFailure(error, tmpdir());
+  }
+}

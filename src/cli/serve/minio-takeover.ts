@@ -1,0 +1,87 @@
+/** What `qdfs server` does on a directory of MinIO: the copy before S3 is served, and `--remove-minio` afterwards. */
+import { join } from "node:path";
+import { codeOf, QdfsError } from "../../base/errors.ts";
+import { formatMany } from "../../base/units.ts";
+import { author } from "../../local/author.ts";
+import { formatContents } from "../../minio/move.ts";
+import { SYSTEM } from "../../minio/move-record.ts";
+import { Pace } from "../../minio/pace.ts";
+import type { Removed } from "../../minio/remove.ts";
+import { MinioVolume, type VolumeFlags } from "../../minio/volume.ts";
+import { MoveReport } from "../output/move-report.ts";
+import type { Output } from "../output/output.ts";
+import { withPolicyAuthor } from "../policy-author.ts";
+import { minioKey } from "./s3-access.ts";
+import { serveStandby } from "./standby.ts";
+import type { StartedCluster, StartupHooks } from "./startup-hooks.ts";
+import { storeUpKey } from "./up-s3.ts";
+
+interface TakeoverFlags extends VolumeFlags {
+  readonly leaveOut: boolean;
+}
+
+export class MinioTakeover implements StartupHooks {
+  readonly volume: MinioVolume;
+  readonly #flags: TakeoverFlags;
+  readonly #output: Output;
+
+  /** @throws QdfsError as MinioVolume */
+  constructor(directory: string, flags: TakeoverFlags, output: Output) {
+    this.volume = new MinioVolume(directory, flags);
+    this.#flags = flags;
+    this.#output = output;
+  }
+
+  async beforeServing({ address, front, runtime, signal }: StartedCluster): Promise<void> {
+    if (this.volume.isDone || front === undefined) return;
+    const output = this.#output;
+    const { connect } = await import("../../client/connect.ts");
+    await using _standby = await serveStandby(front, runtime.timers);
+    output.notice("S3 answers 503 until MinIO's data has been checked and copied. MinIO's files stay as they are");
+    const client = await connect({ addresses: [address], runtime });
+    try {
+      await storeUpKey(client, runtime, address, { ...front.s3, notice: (text) => output.notice(text) });
+      using report = new MoveReport(output);
+      const { progress, onObstacle } = report;
+      const rootUser = minioKey()?.accessKey;
+      const parts = { rootUser, runtime, pace: new Pace(signal), progress, onObstacle, output, leavesOut: this.#flags.leaveOut };
+      const copied = await withPolicyAuthor({ client, addresses: [address], runtime }, (policyAuthor) =>
+        this.volume.copyInto({ client, by: author(), policyAuthor }, parts),
+      );
+      if (copied === undefined) return;
+      const leftOut = copied.leftOut > 0 ? `; ${formatMany(copied.leftOut, "item")} left out` : "";
+      output.notice(`copied ${formatContents(copied.survey)}${leftOut}. Later changes do not reach MinIO's files`);
+    } catch (error) {
+      if (!signal.aborted || codeOf(error) === undefined) throw error;
+      output.notice("the copy of MinIO's data is not finished. The next start continues it");
+    } finally {
+      await client.close();
+    }
+  }
+
+  /** A failure is reported, but does not stop the server. */
+  async whileServing({ address, runtime, signal }: StartedCluster): Promise<void> {
+    if (!this.#flags.removeMinio) return;
+    const { connect } = await import("../../client/connect.ts");
+    try {
+      const client = await connect({ addresses: [address], runtime });
+      const { clusterId } = client.map;
+      await client.close();
+      this.#output.notice("deleting the files of MinIO that were copied …");
+      this.#sayRemoved(await this.volume.removeOriginals(clusterId, new Pace(signal)));
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      const { message, details } = error;
+      const hint = typeof details.hint === "string" ? `. To fix that, ${details.hint}` : "";
+      this.#output.warning(`--remove-minio has not finished: ${message}${hint}`, { minioNotRemoved: message });
+    }
+  }
+
+  #sayRemoved({ deletedObjects, keptObjects, areRecordsKept }: Removed): void {
+    const kept = keptObjects === 0 ? "" : `; kept ${formatMany(keptObjects, "object")} that qdfs lacks or that changed`;
+    const rest = areRecordsKept
+      ? "MinIO's users and settings stay, because it has something that was not copied"
+      : `${join(this.volume.root, SYSTEM)} now holds only MinIO's server settings and temporary files, which qdfs does not need`;
+    this.#output.notice(`--remove-minio deleted ${formatMany(deletedObjects, "object")}${kept}. ${rest}`);
+  }
+}

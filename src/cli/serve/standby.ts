@@ -1,0 +1,44 @@
+/**
+ * Holds the S3 port while MinIO's data is being copied. Clients must not see a part of it, so they get 503. The liveness checks
+ * pass, or else Kubernetes would kill the copy.
+ */
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import type { Timers } from "../../ports.ts";
+import { connectionLimits } from "../../s3/connections.ts";
+import { LIVE } from "../../s3/health.ts";
+import { listenOn } from "../../s3/listen-on.ts";
+import { asListenFailure } from "../../s3/serve.ts";
+import type { WantedFront } from "./up-front.ts";
+
+const RETRY_AFTER_SEC = 10;
+const UNAVAILABLE =
+  '<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>ServiceUnavailable</Code>' +
+  "<Message>The server is copying the data of MinIO. Please try again later.</Message></Error>";
+
+/** @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE */
+export async function serveStandby({ s3, s3Port }: WantedFront, timers: Timers): Promise<AsyncDisposable> {
+  const { readCertificate } = await import("../../transport/certificate-files.ts");
+  const { host = "127.0.0.1", tls } = s3;
+  const limits = connectionLimits();
+  const server = tls ? createSecureServer({ ...limits, ...readCertificate(tls) }, answer) : createServer(limits, answer);
+  await listenOn(server, { host, port: s3Port.number }, timers).catch((error: unknown) => {
+    throw asListenFailure(error, host, s3Port.number, "--address");
+  });
+  return {
+    [Symbol.asyncDispose]: async () => {
+      const closed = new Promise((resolve) => server.close(resolve));
+      server.closeAllConnections();
+      await closed;
+    },
+  };
+}
+
+function answer({ method = "", url = "", headers }: IncomingMessage, response: ServerResponse): void {
+  const isProbe = ["GET", "HEAD"].includes(method) && headers.authorization === undefined;
+  if (isProbe && LIVE.includes(url.replace(/\/?(\?.*)?$/s, ""))) response.writeHead(200, { connection: "close" }).end("ok\n");
+  else
+    response
+      .writeHead(503, { "content-type": "application/xml", "retry-after": String(RETRY_AFTER_SEC), connection: "close" })
+      .end(UNAVAILABLE);
+}

@@ -1,0 +1,98 @@
+/** The settings of a bucket, which MinIO stores as an object of its own. */
+import { ExtData } from "@msgpack/msgpack";
+import * as v from "valibot";
+import { parseJson } from "../base/json.ts";
+import { allowsAnonymous } from "../buckets/policy/decide.ts";
+import { parsePolicy } from "../buckets/policy/parse.ts";
+import type { SettingName } from "../s3/import/source.ts";
+import { parseXml, type XmlNode } from "../s3/parse-xml.ts";
+import type { OnObstacle } from "./findings.ts";
+import { Bytes, decodeAll, shaped } from "./message-pack.ts";
+import { damaged, reasonOf, unsupported } from "./unreadable.ts";
+
+/** The settings that can be copied. */
+export interface BucketRecord {
+  readonly createdAtMs?: number | undefined;
+  readonly settings: Readonly<Partial<Record<SettingName, XmlNode | undefined>>>;
+  readonly policy?: string | undefined;
+  readonly quotaBytes?: number | undefined;
+}
+
+const FORMAT = "01000100";
+const Text = v.pipe(
+  v.nullish(Bytes, new Uint8Array()),
+  v.transform((bytes) => Buffer.from(bytes).toString()),
+);
+const KNOWN = {
+  PolicyConfigJSON: Text,
+  NotificationConfigXML: Text,
+  LifecycleConfigXML: Text,
+  ObjectLockConfigXML: Text,
+  VersioningConfigXML: Text,
+  EncryptionConfigXML: Text,
+  TaggingConfigXML: Text,
+  QuotaConfigJSON: Text,
+  ReplicationConfigXML: Text,
+  // The destinations of replication. They have no effect without its rules.
+  BucketTargetsConfigJSON: Text,
+  BucketTargetsConfigMetaJSON: Text,
+};
+const Stored = v.looseObject({ ...KNOWN, Created: v.instance(ExtData), LockEnabled: v.literal(false) });
+const Size = v.optional(v.pipe(v.number(), v.minValue(0)), 0);
+const Quota = v.object({ quota: Size, size: Size });
+
+/** Condition keys and variables that have a value only for signed requests. */
+const OF_SIGNED_REQUESTS = /aws:(user(name|id)|principal)|s3:(authtype|signature)/i;
+
+/** Reports the settings that cannot be copied. @throws QdfsError CORRUPT, WRONG_STATE; S3Error: none of them can be trusted */
+export function parseBucketRecord(bucket: string, bytes: Buffer, onObstacle: OnObstacle): BucketRecord {
+  if (bytes.toString("hex", 0, 4) !== FORMAT) throw unsupported("it has a format that qdfs does not know");
+  const stored = shaped(Stored, decodeAll(bytes.subarray(4))[0]);
+  const xml = (text: string) => (text === "" ? undefined : parseXml(text));
+  const settings = {
+    versioning: xml(stored.VersioningConfigXML),
+    "object-lock": xml(stored.ObjectLockConfigXML),
+    lifecycle: xml(stored.LifecycleConfigXML),
+    tagging: xml(stored.TaggingConfigXML),
+  };
+  const { quota, size } = shaped(Quota, parseJson(stored.QuotaConfigJSON || "{}"));
+  const createdAtMs = timeOf(stored.Created);
+  const refuse = (setting: string, why: string) => onObstacle({ kind: "setting", name: `${setting} of ${bucket}`, why });
+  const { versioning } = settings;
+  if (versioning?.first("ExcludedPrefixes") !== undefined || versioning?.textOf("ExcludeFolders") === "true")
+    refuse("versioning exclusions", "qdfs keeps versions of all objects in a bucket");
+  if (xml(stored.NotificationConfigXML)?.children.length)
+    refuse("notifications", "qdfs has its own webhooks, so the rules must be set again (docs/guides/notifications.md)");
+  if (stored.EncryptionConfigXML !== "")
+    refuse("default encryption", "qdfs encrypts whole data directories instead (docs/operations/encryption.md)");
+  if (stored.ReplicationConfigXML !== "") refuse("replication", "qdfs does not push objects to other servers");
+  for (const [name, value] of Object.entries(stored))
+    if (!(name in KNOWN) && value instanceof Uint8Array && value.length > 0) refuse(name, "qdfs does not know this setting");
+  const unusable = stored.PolicyConfigJSON === "" ? undefined : whyUnusable(stored.PolicyConfigJSON, bucket);
+  if (unusable !== undefined) refuse("policy", unusable);
+  const policy = unusable === undefined ? stored.PolicyConfigJSON || undefined : undefined;
+  return { createdAtMs, settings, policy, quotaBytes: size || quota || undefined };
+}
+
+/**
+ * MinIO applies a bucket policy only to anonymous requests, and qdfs to all. So a statement that allows something to signed
+ * requests alone has no effect in MinIO, and would grant a new right here.
+ */
+function whyUnusable(text: string, bucket: string): string | undefined {
+  try {
+    const widens = parsePolicy(text, bucket)
+      .statements.filter(({ effect }) => effect === "Allow")
+      .some((one) => !allowsAnonymous(one) || one.isNotPrincipal || OF_SIGNED_REQUESTS.test(JSON.stringify(one.source)));
+    return widens ? "it allows something to particular users. MinIO ignores that, but qdfs would grant it" : undefined;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}
+
+/** A time is stored as 64 bits of seconds and 32 bits of nanoseconds. Undefined: it was never set. */
+function timeOf({ data }: ExtData): number | undefined {
+  if (!(data instanceof Uint8Array) || data.length !== 12) throw damaged("its creation time has a wrong size");
+  const bytes = Buffer.from(data);
+  const ms = 1_000 * Number(bytes.readBigInt64BE(0)) + Math.floor(bytes.readUInt32BE(8) / 1_000_000);
+  return ms > 0 ? ms : undefined;
+}

@@ -1,0 +1,205 @@
+/** Checks a MinIO directory, and copies its users, buckets and objects into a cluster. None of MinIO's files is changed. */
+import { QdfsError, withDetails } from "../base/errors.ts";
+import { inParallel } from "../base/parallel.ts";
+import type { Batch, Reporter } from "../base/reporter.ts";
+import { oneLine } from "../base/text.ts";
+import { formatMany, formatSize } from "../base/units.ts";
+import { UserAdministration } from "../buckets/users/administration.ts";
+import { exportFile } from "../buckets/users/export-file.ts";
+import { isEmpty } from "../buckets/users/model.ts";
+import type { Client } from "../client/connect.ts";
+import { codeFor } from "../cluster/storage.ts";
+import { FILES_IN_FLIGHT } from "../limits.ts";
+import { copyBucket, type ImportOptions } from "../s3/import/copy-bucket.ts";
+import { fingerprintOf, lastRunMs } from "./directory.ts";
+import type { Obstacle } from "./findings.ts";
+import { readInventory } from "./inventory.ts";
+import { type Amount, estimatedMs, formatEstimate, sumOf } from "./progress.ts";
+import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
+import { type Survey, type SurveyedBucket, type SurveyParts, surveyMetadata, verifyContent } from "./survey.ts";
+
+/** What a version takes beyond its content: its head, its entry in the catalogue, and the rest of its last disk block. */
+const VERSION_OVERHEAD_BYTES = 2_048;
+/** Each setting of a bucket waits a second for all servers, so small buckets are copied together. The weight is in ms. */
+const BUCKET_BOUNDS = { count: 16, weight: 1_000 };
+const KEEP = { times: true, versionIds: true, quota: true, tags: true };
+
+export interface MoveParts extends SurveyParts {
+  readonly output: Reporter;
+  /** Copy the rest if there are obstacles. */
+  readonly leavesOut: boolean;
+}
+
+export interface Target {
+  readonly client: Client;
+  readonly by: string;
+  readonly policyAuthor?: ImportOptions["policyAuthor"];
+}
+
+export class Move {
+  readonly #parts: MoveParts;
+  readonly #obstacles = new Map<Obstacle["kind"], number>();
+
+  constructor(parts: MoveParts) {
+    const onObstacle = (obstacle: Obstacle): void => {
+      this.#obstacles.set(obstacle.kind, (this.#obstacles.get(obstacle.kind) ?? 0) + 1);
+      parts.onObstacle(obstacle);
+    };
+    this.#parts = { ...parts, onObstacle };
+  }
+
+  get runtime(): MoveParts["runtime"] {
+    return this.#parts.runtime;
+  }
+
+  /** How many things cannot be copied, as far as the checks have got. */
+  get obstacles(): number {
+    return this.#obstacles.values().reduce((sum, count) => sum + count, 0);
+  }
+
+  /** Reads all metadata, and says what there is. @throws QdfsError LOCAL_FILE */
+  async survey(): Promise<Survey> {
+    const { root, output } = this.#parts;
+    const survey = await surveyMetadata(this.#parts);
+    const { buckets, unverified, unfinishedUploads, strayFiles } = survey;
+    const total = sumOf(buckets);
+    const estimate = formatEstimate(estimatedMs(total) + estimatedMs(unverified) / 2);
+    output.notice(`MinIO's directory ${root} has ${formatContents(survey)}. Verifying and copying take about ${estimate}`);
+    if (unfinishedUploads > 0) output.notice(`${formatMany(unfinishedUploads, "unfinished upload")} will not be copied`);
+    if (strayFiles > 0) output.notice(`${formatMany(strayFiles, "plain file")} that MinIO does not serve will not be copied`);
+    return survey;
+  }
+
+  verify(survey: Survey): Promise<Survey> {
+    return verifyContent(this.#parts, survey);
+  }
+
+  /** Reports users that collide with those of the cluster. */
+  async checkUsers({ users }: Survey, { client, by }: Target): Promise<void> {
+    if (isEmpty(users)) return;
+    const administration = new UserAdministration(client, this.#parts.runtime, by);
+    for (const why of (await administration.import(exportFile(users), { dryRun: true })).leftOut)
+      this.#parts.onObstacle({ kind: "user", name: "", why });
+  }
+
+  /** @throws QdfsError WRONG_STATE */
+  requireNoObstacles(): void {
+    if (this.obstacles === 0 || this.#parts.leavesOut) return;
+    const ways = [
+      "--leave-out copies the rest: such objects and settings stay behind, and such users are disabled",
+      ...(this.#obstacles.has("object") ? [FROM_RUNNING_MINIO] : []),
+    ];
+    const details = { hint: ways.join(". "), obstacles: this.obstacles };
+    throw new QdfsError("WRONG_STATE", `${formatMany(this.obstacles, "item")} cannot be copied, so nothing was copied`, details);
+  }
+
+  /** `roomBytes`: the free space of all DataNodes together. @throws QdfsError STORAGE_FULL */
+  async requireRoom({ buckets }: Survey, client: Client, roomBytes: number, hint: string): Promise<void> {
+    const code = codeFor(client.map, Number.MAX_SAFE_INTEGER);
+    const factor = code === undefined ? client.map.policy.n : (code.k + code.m) / code.k;
+    let neededBytes = 0;
+    for (const bucket of buckets) {
+      // An interrupted copy has stored some of it already.
+      const { storedBytes, files } = await client.usage(`/${bucket.name}`);
+      const stored = { versions: files, sizeBytes: storedBytes / client.map.policy.n };
+      neededBytes += Math.ceil(factor * Math.max(0, spaceFor(bucket) - spaceFor(stored)));
+    }
+    if (neededBytes <= roomBytes) return;
+    const message = `the copy needs ${formatSize(neededBytes)}, but only ${formatSize(roomBytes)} are free. Nothing was copied`;
+    throw new QdfsError("STORAGE_FULL", message, { hint, neededBytes, roomBytes });
+  }
+
+  /**
+   * Copies the users first, because bucket policies may name them. Any failure stops the copy, and another run continues it.
+   * @param ledger knows the buckets that an earlier run has finished. Their lifecycle rules may have deleted objects since
+   * @throws QdfsError LOCAL_FILE: MinIO's directory has changed meanwhile; CORRUPT; and errors of the cluster
+   */
+  async copy(survey: Survey, target: Target, ledger?: Ledger): Promise<void> {
+    const { root, runtime, progress, pace, leavesOut } = this.#parts;
+    if (!isEmpty(survey.users))
+      await new UserAdministration(target.client, runtime, target.by).import(exportFile(survey.users), { partial: leavesOut });
+    progress.begin("copying", sumOf(survey.buckets));
+    await inParallel(survey.buckets, BUCKET_BOUNDS, estimatedMs, async (bucket) => {
+      if (await ledger?.has(bucket)) return progress.spare(bucket);
+      await this.#copyBucket(bucket, target);
+      await ledger?.add(bucket);
+    });
+    progress.begin("checking that MinIO's directory has not changed");
+    if ((await fingerprintOf(root, pace)) !== survey.fingerprint || lastRunMs(root) !== survey.lastRunMs)
+      throw changedMeanwhile(root);
+  }
+
+  async #copyBucket({ name, record, range }: SurveyedBucket, { client, by, policyAuthor }: Target): Promise<void> {
+    const { root, inventory, runtime, pace, progress, output } = this.#parts;
+    const items = () => readInventory(inventory, range);
+    const onRead = (sizeBytes: number) => progress.advance(0, sizeBytes);
+    const remote = new DirectoryBucket({ root, record, items, pace, onRead });
+    const scope = { bucket: name, prefix: "", directory: `/${name}` };
+    const keep = { ...KEEP, policy: record.policy !== undefined };
+    const how = { deletes: false, dryRun: false, keep, inFlight: FILES_IN_FLIGHT, policyAuthor };
+    await copyBucket(
+      client,
+      { remote, runtime, ...scope, ...how },
+      {
+        output: { options: output.options, row: () => {}, notice: (text) => output.notice(text), explain: () => {} },
+        report: new StrictBatch(),
+        progress: { advance: () => {} },
+        by,
+        onCopied: ({ versions }) => progress.advance(versions.length, 0),
+        onSkipped: (setting, why) => {
+          if (!this.#parts.leavesOut) throw new QdfsError("WRONG_STATE", `${setting} of ${name}: ${why}`);
+        },
+      },
+    );
+  }
+}
+
+export interface Ledger {
+  has(bucket: SurveyedBucket): Promise<boolean>;
+  add(bucket: SurveyedBucket): Promise<void>;
+}
+
+const FROM_RUNNING_MINIO =
+  "For compressed, encrypted and tiered objects, run MinIO beside qdfs, and copy their buckets with `qdfs import URL`";
+
+/** The space that one copy takes. */
+export function spaceFor({ versions, sizeBytes }: Amount): number {
+  return sizeBytes + versions * VERSION_OVERHEAD_BYTES;
+}
+
+export function totalsOf({ buckets, users }: Survey) {
+  const objects = buckets.reduce((sum, bucket) => sum + bucket.objects, 0);
+  const counts = { users: users.users.size, serviceAccounts: users.serviceAccounts.size };
+  return { buckets: buckets.length, objects, ...sumOf(buckets), ...counts };
+}
+
+export function formatContents(survey: Survey): string {
+  const { buckets, objects, versions, sizeBytes, users, serviceAccounts } = totalsOf(survey);
+  const stored = `${formatMany(objects, "object")} (${formatMany(versions, "version")}, ${formatSize(sizeBytes)})`;
+  const keys = `${formatMany(users, "user")} and ${formatMany(serviceAccounts, "service account")}`;
+  return `${formatMany(buckets, "bucket")} with ${stored}, ${keys}`;
+}
+
+/** Ends the copy at the first failure, because a bucket with a gap must not get its lifecycle rules or be served. */
+class StrictBatch implements Batch {
+  done = 0;
+  readonly failed = 0;
+
+  async attempt(name: string, work: () => Promise<void>): Promise<void> {
+    await this.guard(name, work);
+    this.done += 1;
+  }
+
+  async guard(name: string, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (error instanceof QdfsError) this.fail(name, error);
+      throw error;
+    }
+  }
+
+  fail(name: string, { code, message, details }: QdfsError): never {
+    throw withDetails(new QdfsError(code, `${oneLine(name)}: ${message}`, details), { name });
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Parses `xl.meta`, the file in which MinIO describes all versions of one object (docs/internals/minio-directory.md). Anything
+ * that has not been seen in the files of a real MinIO is refused. Pure.
+ */
+import * as v from "valibot";
+import { DATE_MS_MAX, PARTS_MAX } from "../limits.ts";
+import { Bytes, decodeAll, shaped } from "./message-pack.ts";
+import { damaged, unsupported } from "./unreadable.ts";
+
+export interface Part {
+  /** Relative to the directory of `xl.meta`. */
+  readonly file: string;
+  readonly sizeBytes: number;
+}
+
+export interface StoredContent {
+  readonly sizeBytes: number;
+  readonly blockBytes: number;
+  /** The blocks with their hashes, if they are inside `xl.meta`. Then `parts` is empty. */
+  readonly inline: Uint8Array | undefined;
+  readonly parts: readonly Part[];
+  /** The ETag, HTTP headers, user metadata, tags and lock. Names are in lower case. */
+  readonly headers: ReadonlyMap<string, string>;
+  /** The checksum that the client sent, in MinIO's encoding. */
+  readonly checksum: Uint8Array | undefined;
+}
+
+export interface StoredVersion {
+  /** A UUID, or "null". */
+  readonly id: string;
+  readonly modifiedAtMs: number;
+  /** Undefined for a delete marker. */
+  readonly content: StoredContent | undefined;
+}
+
+const MAGIC = "XL2 ";
+const FILE_FORMAT = "1.3";
+/** The values that the two format numbers of the list of versions may have. */
+const LIST_FORMATS: readonly unknown[] = [2, 3];
+const INLINE_FORMAT = 1;
+const BLOCK_BYTES_MAX = 16 * 1024 * 1024;
+
+const INTERNAL = "x-minio-internal-";
+const INLINE = `${INTERNAL}inline-data`;
+const CHECKSUM = `${INTERNAL}crc`;
+/** Internal keys that do not change the meaning of the content. */
+const HARMLESS: ReadonlySet<string> = new Set([
+  INLINE,
+  CHECKSUM,
+  ...["actual-size", "tagging-timestamp", "objectlock-legalhold-timestamp", "objectlock-retention-timestamp"].map(
+    (name) => INTERNAL + name,
+  ),
+]);
+const TRANSFORMS: readonly (readonly [RegExp, string])[] = [
+  [/encrypt/, "it is encrypted"],
+  [/compression/, "it is compressed"],
+  [/transition|tier|free-version/, "it is on another storage tier"],
+];
+
+const Integer = v.union([v.bigint(), v.pipe(v.number(), v.safeInteger())]);
+const Count = v.pipe(Integer, v.transform(Number), v.safeInteger(), v.minValue(0));
+const Counts = v.pipe(v.array(Count), v.maxLength(PARTS_MAX));
+const Uuid = v.pipe(
+  Bytes,
+  v.check((bytes) => bytes.length === 16),
+);
+const Common = {
+  ID: Uuid,
+  MTime: v.pipe(
+    Integer,
+    v.transform((ns) => Number(BigInt(ns) / 1_000_000n)),
+    v.minValue(1),
+    v.maxValue(DATE_MS_MAX),
+  ),
+  MetaSys: v.nullish(v.record(v.string(), Bytes), {}),
+};
+const ObjectEntry = v.object({
+  ...Common,
+  DDir: Uuid,
+  // One data shard without parity is the content itself. The only known hash is HighwayHash.
+  EcM: v.literal(1),
+  EcN: v.literal(0),
+  CSumAlgo: v.literal(1),
+  EcBSize: v.pipe(Count, v.minValue(1), v.maxValue(BLOCK_BYTES_MAX)),
+  PartNums: Counts,
+  PartSizes: Counts,
+  Size: Count,
+  MetaUsr: v.nullish(v.record(v.string(), v.string()), {}),
+});
+const Entry = v.variant("Type", [
+  v.object({ Type: v.literal(1), V2Obj: ObjectEntry }),
+  v.object({ Type: v.literal(2), DelObj: v.object(Common) }),
+]);
+const InlineContents = v.optional(v.record(v.string(), Bytes), {});
+
+/** The versions, oldest first. @throws QdfsError CORRUPT: it is damaged; WRONG_STATE: only MinIO can read it */
+export function parseXlMeta(file: Buffer): readonly StoredVersion[] {
+  if (file.length < 8 || file.toString("latin1", 0, 4) !== MAGIC) throw damaged("xl.meta does not begin with XL2");
+  const format = `${file.readUInt16LE(4)}.${file.readUInt16LE(6)}`;
+  if (format !== FILE_FORMAT) throw unknownFormat(format);
+  const [list, hash, inlineFormat = INLINE_FORMAT, inline] = decodeAll(file.subarray(8));
+  if (!(list instanceof Uint8Array) || hash !== Number(BigInt.asUintN(32, Bun.hash.xxHash64(list))))
+    throw damaged("the hash of xl.meta is wrong");
+  if (inlineFormat !== INLINE_FORMAT) throw damaged("the content in xl.meta has an unknown format");
+  const [headerFormat, entryFormat, count, ...pairs] = decodeAll(list);
+  if (!LIST_FORMATS.includes(headerFormat) || !LIST_FORMATS.includes(entryFormat))
+    throw unknownFormat(`${format}.${shaped(Count, headerFormat)}.${shaped(Count, entryFormat)}`);
+  if (pairs.length / 2 !== count) throw damaged("xl.meta has a wrong number of versions");
+  const contents = shaped(InlineContents, inline);
+  const versions = pairs.filter((_, index) => index % 2 === 1).map((entry) => versionOf(shaped(Bytes, entry), contents));
+  if (new Set(versions.map(({ id }) => id)).size < versions.length) throw damaged("two versions have the same ID");
+  return versions.reverse();
+}
+
+function versionOf(encoded: Uint8Array, contents: Readonly<Record<string, Uint8Array>>): StoredVersion {
+  const entry = shaped(Entry, decodeAll(encoded)[0]);
+  const { ID, MTime: modifiedAtMs, MetaSys } = entry.Type === 1 ? entry.V2Obj : entry.DelObj;
+  const id = ID.some(Boolean) ? formatUuid(ID) : "null";
+  const internal = inLowerCase(MetaSys);
+  requireHarmless([...internal.keys()]);
+  if (entry.Type === 2) return { id, modifiedAtMs, content: undefined };
+  const { DDir, EcBSize: blockBytes, PartNums, PartSizes, Size: sizeBytes, MetaUsr } = entry.V2Obj;
+  if (PartNums.length !== PartSizes.length || PartSizes.reduce((sum, size) => sum + size, 0) !== sizeBytes)
+    throw damaged("the sizes of its parts do not add up");
+  requireUtf8(MetaUsr, encoded);
+  const isInline = internal.has(INLINE);
+  const inline = isInline ? (contents[id] ?? new Uint8Array()) : undefined;
+  const parts = isInline
+    ? []
+    : PartNums.map((number, index) => ({ file: `${formatUuid(DDir)}/part.${number}`, sizeBytes: PartSizes[index] ?? 0 }));
+  const content = { sizeBytes, blockBytes, inline, parts, headers: inLowerCase(MetaUsr), checksum: internal.get(CHECKSUM) };
+  return { id, modifiedAtMs, content };
+}
+
+/** The hashes of compressed or encrypted content are valid, so without this check it would be copied as garbage. */
+function requireHarmless(keys: readonly string[]): void {
+  const unknown = keys.filter((key) => !HARMLESS.has(key));
+  if (unknown.length === 0) return;
+  const known = TRANSFORMS.find(([pattern]) => unknown.some((key) => pattern.test(key)));
+  throw unsupported(known?.[1] ?? `it has MinIO's internal field ${JSON.stringify(unknown[0])}, which qdfs does not know`);
+}
+
+/** HTTP headers may hold any bytes, and the decoder silently replaces those that are not UTF-8. */
+function requireUtf8(headers: Readonly<Record<string, string>>, encoded: Uint8Array): void {
+  for (const [name, value] of Object.entries(headers))
+    if (/\P{ASCII}/u.test(value) && !Buffer.from(encoded).includes(value))
+      throw unsupported(`its header ${JSON.stringify(name)} is not UTF-8`);
+}
+
+/** If a name occurs in two spellings, the one in lower case counts. */
+function inLowerCase<Value>(record: Readonly<Record<string, Value>>): ReadonlyMap<string, Value> {
+  const map = new Map<string, Value>();
+  for (const [name, value] of Object.entries(record)) {
+    const lower = name.toLowerCase();
+    if (name === lower || !map.has(lower)) map.set(lower, value);
+  }
+  return map;
+}
+
+function formatUuid(bytes: Uint8Array): string {
+  return Buffer.from(bytes)
+    .toString("hex")
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
+function unknownFormat(format: string): Error {
+  return unsupported(`its xl.meta has the format ${format}, which qdfs does not know`);
+}

@@ -1,0 +1,183 @@
+/** The rules of a move out of a MinIO directory, with a cluster in this process. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { existsSync, mkdirSync, utimesSync } from "node:fs";
+import { join } from "node:path";
+import { Move } from "../../src/minio/move.ts";
+import { refuseMinioVolume } from "../../src/minio/move-record.ts";
+import { Pace } from "../../src/minio/pace.ts";
+import { MoveProgress } from "../../src/minio/progress.ts";
+import { MinioVolume } from "../../src/minio/volume.ts";
+import { realRuntime } from "../../src/runtime/runtime.ts";
+import { ServedS3 } from "../s3/served.ts";
+import { temporaryDirs } from "../temporary-dirs.ts";
+import { keyOf, send, statusOf } from "./requests.ts";
+import { hashesIn, MinioWriter, policyOf, statement, TIME_MS, uuid, VERSIONED } from "./writer.ts";
+
+setDefaultTimeout(300_000);
+const newDir = temporaryDirs();
+const FLAGS = { ignoreMinio: false, removeMinio: false };
+const LARGE = Buffer.alloc(200_000, "large");
+const PART = `${uuid(1_000)}/part.1`;
+
+function partsOf(obstacles: string[] = [], more = {}) {
+  const output = { options: { json: false }, row() {}, notice() {}, explain() {} };
+  const onObstacle = ({ name, why }) => obstacles.push(`${name}: ${why}`);
+  const common = { rootUser: "admin", runtime: realRuntime("quiet"), pace: new Pace(), progress: new MoveProgress() };
+  return { ...common, output, onObstacle, leavesOut: false, ...more };
+}
+
+function copy(s3: ServedS3, minio: MinioWriter, parts = partsOf()) {
+  const { client, gateway } = s3;
+  const policyAuthor = { client, caller: { name: gateway.accessKey, accessKey: gateway.accessKey } };
+  return new MinioVolume(minio.root, FLAGS).copyInto({ client, by: "test", policyAuthor }, parts);
+}
+
+/** Calls `act` when the copy itself begins, after all checks. */
+function whenCopying(act: () => void) {
+  const progress = new MoveProgress();
+  const begin = progress.begin.bind(progress);
+  progress.begin = (step, total) => {
+    begin(step, total);
+    if (step === "copying") act();
+  };
+  return progress;
+}
+
+test.concurrent("objects, versions and settings arrive, and no key gains a right", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  const anybody = statement("Allow", "GetObject", "super/public/*", { Principal: { AWS: ["*"] } });
+  minio.bucket("super", { PolicyConfigJSON: JSON.stringify(policyOf(anybody)), QuotaConfigJSON: '{"quota":9000000}' });
+  minio.object("super/public/a", { body: "a", headers: { "X-Amz-Meta-Color": "red", "X-Amz-Tagging": "k=v" } });
+  minio.object("super/parts", { body: [LARGE, Buffer.from("end")], blockBytes: 70_000 });
+  const rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>9</Days></DefaultRetention></Rule>";
+  const ObjectLockConfigXML = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
+  minio.bucket("history", { ...VERSIONED, ObjectLockConfigXML });
+  minio.object("history/a", { id: uuid(1), body: "first" }, { id: uuid(2), body: LARGE }, { id: uuid(3) });
+  minio.user("anna", "readwrite");
+  minio.user("bert", "readwrite", "off");
+  minio.serviceAccount("narrow", "anna", policyOf(statement("Allow", "GetObject", "super/parts")));
+  minio.serviceAccount("expired", "anna", undefined, { expiration: "2020-01-01T00:00:00Z" });
+  minio.serviceAccount("of-root", "admin");
+  const before = hashesIn(minio.root);
+  await copy(s3, minio);
+
+  const { gateway } = s3;
+  const { headers } = await send({ endpoint: gateway.endpoint }, "GET", "super/public/a");
+  expect(Object.fromEntries(headers)).toMatchObject({
+    "x-amz-meta-color": "red",
+    "last-modified": new Date(TIME_MS).toUTCString(),
+  });
+  expect((await send(gateway, "GET", "super/public/a", { query: "tagging" })).text()).toContain("<Key>k</Key>");
+  expect((await send(gateway, "GET", "super/parts", { query: "partNumber=2" })).text()).toBe("end");
+  expect(await statusOf(gateway, "GET", "history/a")).toBe(404);
+  const old = await send(gateway, "GET", "history/a", { query: `versionId=${uuid(2)}` });
+  expect(old.bytes).toEqual(LARGE);
+  // The default retention is for new versions. It must not lock one that MinIO had left unlocked.
+  expect(old.headers.get("x-amz-object-lock-mode")).toBeNull();
+  const rights = async (key) => [await statusOf(key, "GET", "super/parts"), await statusOf(key, "PUT", "super/new")];
+  const keys = [
+    ...["anna", "of-root", "narrow", "bert", "expired"].map((name) => keyOf(gateway, name)),
+    { endpoint: gateway.endpoint },
+  ];
+  expect((await Promise.all(keys.map(rights))).join(" ")).toBe("200,200 200,200 200,403 403,403 403,403 403,403");
+  expect(hashesIn(minio.root)).toEqual(before);
+
+  await send(gateway, "DELETE", "super/parts");
+  expect(await copy(s3, minio)).toBeUndefined();
+  expect(await statusOf(gateway, "GET", "super/parts")).toBe(404);
+});
+
+test.concurrent("obstacles stop the move before anything is copied, and --leave-out copies the rest", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  minio.bucket("photos", { ReplicationConfigXML: "<ReplicationConfiguration/>" });
+  minio.object("photos/good", { body: LARGE });
+  minio.object("photos/packed", { body: "x", internal: { "X-Minio-Internal-compression": "s2" } });
+  minio.object("photos/rotten", { body: [LARGE] });
+  minio.damage(`photos/rotten/${PART}`);
+  minio.object("photos/swapped", { body: LARGE, headers: { etag: "0".repeat(32) } });
+  minio.policy("odd", statement("Deny", "GetObject", "*", { Condition: { StringEquals: { "ldap:nothing": "x" } } }));
+  minio.user("anna", "readwrite");
+  minio.user("carl", "readwrite,odd");
+  minio.serviceAccount("of-carl", "carl");
+  const obstacles = [];
+  await expect(copy(s3, minio, partsOf(obstacles))).rejects.toThrow("5 items cannot be copied");
+  expect((await s3.client.names("/", {})).entries).toEqual([]);
+  expect(await statusOf(keyOf(s3.gateway, "anna"), "GET", "")).toBe(403);
+
+  obstacles.length = 0;
+  expect((await copy(s3, minio, partsOf(obstacles, { leavesOut: true }))).leftOut).toBe(7);
+  expect(obstacles.join("\n")).toMatch(/photos\/rotten: it is damaged: a block/);
+  expect(obstacles.join("\n")).toMatch(/photos\/swapped: it is damaged: its content does not match its ETag/);
+  expect((await s3.client.names("/photos/", {})).entries.map(({ name }) => name)).toEqual(["/photos/", "/photos/good"]);
+  const statuses = ["anna", "carl", "of-carl"].map((name) => statusOf(keyOf(s3.gateway, name), "GET", "photos/good"));
+  expect(await Promise.all(statuses)).toEqual([200, 403, 403]);
+
+  const before = Object.keys(hashesIn(minio.root));
+  const removed = await new MinioVolume(minio.root, FLAGS).removeOriginals(s3.client.map.clusterId, new Pace());
+  expect(removed).toEqual({ deletedObjects: 1, keptObjects: 3, areRecordsKept: true });
+  expect(Object.keys(hashesIn(minio.root))).toEqual(before.filter((file) => !file.startsWith("photos/good/")));
+});
+
+test.concurrent("damaged content alone, or too little space, stops the move, too", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  minio.object("photos/a", { body: "a" });
+  minio.object("photos/rotten", { body: [LARGE] });
+  minio.damage(`photos/rotten/${PART}`);
+  await expect(copy(s3, minio)).rejects.toThrow("1 item cannot be copied");
+  expect((await s3.client.names("/", {})).entries).toEqual([]);
+  const move = new Move({ ...partsOf(), root: minio.root, inventory: join(newDir(), "inventory") });
+  const survey = await move.survey();
+  await move.requireRoom(survey, s3.client, 300_000, "");
+  await expect(move.requireRoom(survey, s3.client, 200_000, "")).rejects.toMatchObject({ code: "STORAGE_FULL" });
+});
+
+test.concurrent.each([
+  ["an encrypted policy", (minio) => minio.object(".minio.sys/config/iam/policies/p/policy.json", { body: "\x00sealed" })],
+  ["a policy plugin", (minio) => minio.record("config.json", { policy_plugin: { _: [{ key: "url", value: "http://x" }] } })],
+])("with %s, the rights of no user are known, so all are disabled", async (_, spoil) => {
+  const minio = new MinioWriter(newDir());
+  minio.user("anna", "readwrite,p");
+  spoil(minio);
+  const move = new Move({ ...partsOf(), root: minio.root, inventory: join(newDir(), "inventory") });
+  expect((await move.survey()).users.users.get("anna")).toMatchObject({ isEnabled: false, policies: [] });
+  expect(move.obstacles).toBe(1);
+});
+
+test.concurrent("an interrupted copy continues, unless MinIO's data has changed", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  for (const key of ["a", "b"]) minio.object(`photos/${key}`, { body: key });
+  const meddling = whenCopying(() => mkdirSync(join(minio.root, ".minio.sys/tmp/upload")));
+  await expect(copy(s3, minio, partsOf([], { progress: meddling }))).rejects.toThrow("MinIO seems to be running");
+  expect(() => refuseMinioVolume(join(minio.root, ".qdfs"))).toThrow("unfinished copy");
+  expect(() => new MinioVolume(minio.root, { ...FLAGS, removeMinio: true })).toThrow("needs a finished copy");
+  const adding = whenCopying(() => minio.object("photos/c", { body: "c" }));
+  await expect(copy(s3, minio, partsOf([], { progress: adding }))).rejects.toThrow("MinIO seems to be running");
+  await expect(copy(s3, minio)).rejects.toMatchObject({ details: { hint: expect.stringContaining("mv ") } });
+  expect(await s3.client.versions("/photos/a")).toHaveLength(1);
+});
+
+test.concurrent("after MinIO has run again, a start needs --ignore-minio, and only unchanged files are removed", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  minio.bucket("photos");
+  for (const key of ["same", "same/below", "rewritten", "touched"]) minio.object(`photos/${key}`, { body: LARGE });
+  await copy(s3, minio);
+  minio.object("photos/rewritten", { body: "other" });
+  minio.object("photos/same/new", { body: "new" });
+  for (const path of [".minio.sys/tmp", `photos/touched/${PART}`]) utimesSync(join(minio.root, path), 1, 1);
+  expect(() => new MinioVolume(minio.root, FLAGS)).toThrow("MinIO has run");
+  new MinioVolume(minio.root, { ...FLAGS, ignoreMinio: true });
+  const volume = new MinioVolume(minio.root, FLAGS);
+  await expect(volume.removeOriginals("another", new Pace())).rejects.toThrow("is not the one");
+  expect(await volume.removeOriginals(s3.client.map.clusterId, new Pace())).toMatchObject({ deletedObjects: 2, keptObjects: 3 });
+  const left = ["same", "same/below", "same/new", "rewritten", "touched"].map((key) =>
+    existsSync(join(minio.root, "photos", key, "xl.meta")),
+  );
+  expect(left).toEqual([false, false, true, true, true]);
+  mkdirSync(join(minio.root, "later"));
+  expect(volume.newBuckets()).toEqual(["later"]);
+});
