@@ -87,11 +87,11 @@ export async function untilSettled(machine: TestMachine, dataNodes: number, supe
     const { exit, stdout, stderr } = await machine.run(["status", "--json"]);
     last = `${stdout}${stderr}`;
     const status = exit === 0 ? JSON.parse(stdout.toString()) : undefined;
-    const voters = status?.supernodes?.filter(({ votes, up }) => votes && up).length || 1;
+    const voters = status?.supernodes?.filter(({ votes, state }) => votes && state === "up").length || 1;
     const isWhole = status?.state === "ok" && status.nodes.length === dataNodes && voters === superNodes;
     return isWhole && status.quorum.n === 3 && status.rebalance === null && status;
   };
-  return await until(look, "", 400_000).catch(() => {
+  return await until(look, "", 240_000).catch(() => {
     throw new Error(`the cluster has not settled: ${last}`);
   });
 }

@@ -11,6 +11,7 @@ import { runCommand } from "../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../console/browser.ts";
 import { LONG } from "../long.ts";
 import { BINARY, PATIENCE_MS, readLines, scratch, until } from "./harness.ts";
+import { freePorts } from "./typed.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -206,6 +207,21 @@ test("an incomplete directory of MinIO is refused, and stays as it is", async ()
   });
   expect([exit, stderr]).toEqual([7, expect.stringContaining("qdfs import")]);
   expect(readdirSync(dir.path)).toEqual([".minio.sys"]);
+});
+
+test.concurrent("two directories make a secure cluster with two copies, which their owner uses without a token", async () => {
+  using dir = scratch();
+  const port = await freePorts();
+  const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1", "--bucket", "photos"];
+  await using server = await start(dir.path, ["server", join(dir.path, "disk{1...2}"), ...flags], envOf(FIRST));
+  expect(await put(server.s3.endpoint, "photos/a", FIRST)).toBe(200);
+  const status = (env) => runCommand(BINARY, ["status", "--json"], { env: { HOME: dir.path, ...env } });
+  const [owner, other] = await Promise.all([
+    status({ QDFS_SERVER_DIR: join(dir.path, "disk2") }),
+    status({ QDFS_SUPERNODE: `127.0.0.1:${port}` }),
+  ]);
+  expect(JSON.parse(owner.stdout.toString())).toMatchObject({ state: "ok", quorum: { n: 2 } });
+  expect(other.stderr).toContain("ACCESS_DENIED");
 });
 
 test("a secure cluster starts from one file, with no token in an output or a process list", async () => {

@@ -215,10 +215,10 @@ function secureFlag(line: string): string {
 }
 
 /** The first of PORTS free ports, below the range from which the system assigns ports. */
-async function freePorts(): Promise<number> {
+export async function freePorts(): Promise<number> {
   for (;;) {
     const first = 10_000 + PORTS * Math.floor(Math.random() * 40);
-    const offsets = [0, 2, 3, 4, 80, 82, 83, 84, 101, 102, 103, 181, 182, 183, 201, 281, 301, 381, 401, 481];
+    const offsets = [0, 2, 3, 4, 80, 82, 83, 84, 100, 101, 102, 103, 181, 182, 183, 201, 281, 301, 381, 401, 481];
     const free = await Promise.all(offsets.map((offset) => isFree(first + offset)));
     if (free.every(Boolean)) return first;
   }

@@ -264,6 +264,17 @@ describe("admission", () => {
     expect(cluster.superNode.map.nodes[1]?.grpc).toBe("node:2");
   });
 
+  test("a DataNode that leaves loopback, and still answers there on the same port, is not taken for its own copy", async () => {
+    const cluster = await ScriptedCluster.of(3);
+    const node = cluster.addNode("127.0.0.1:7101");
+    await cluster.join(node);
+    const moved = { ...joinRequest(node), grpc: "node1:7101", clusterId: cluster.superNode.map.clusterId, alone: true };
+    for (const copy of [{ alone: false }, { grpc: "node1:7102" }])
+      expect(await refusal(cluster.until(cluster.superNode.join({ ...moved, ...copy })))).toContain("is already running");
+    await cluster.until(cluster.superNode.join(moved));
+    expect(cluster.superNode.map.nodes[3]?.grpc).toBe("node1:7101");
+  });
+
   test("a wiped disk at a member's address joins as a new node, and is not taken for the old one", async () => {
     const cluster = await ScriptedCluster.of(3);
     cluster.node(3).reach = "unreachable";

@@ -5,6 +5,7 @@
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
 import { type AccessKey, drawKey, isSameKey } from "../../buckets/open-keys.ts";
+import { ensureUsersAccount } from "../../buckets/users/account.ts";
 import { type Client, connect } from "../../client/connect.ts";
 import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
 import { type ServedConsole, serveSharedPage } from "../../console/serve.ts";
@@ -20,7 +21,6 @@ import { REGION_DEFAULT } from "../serve/s3-access.ts";
 import type { S3Access } from "../serve/serving.ts";
 import type { WantedFront } from "../serve/up-front.ts";
 import { makeBuckets, putAccount } from "../serve/up-s3.ts";
-import { prepareUsers } from "../serve/up-users.ts";
 import { serveWaitingS3 } from "./waiting-s3.ts";
 
 const RETRY_MS = 500;
@@ -116,7 +116,7 @@ export class MachineFront {
       await makeBuckets(admin, runtime, buckets);
       let root = await this.#readRootKey();
       if (own === list[0]) {
-        await prepareUsers(admin, runtime, notice);
+        await ensureUsersAccount(admin, runtime);
         const key = given ?? root ?? drawKey(runtime.random);
         // A first key needs no notice about the keys of an open cluster, because those have been carried over.
         if (root === undefined) await putAccount(admin, runtime, gatewayToken, key, () => {});

@@ -8,7 +8,9 @@
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { isLoopback, parseAddress } from "../../base/units.ts";
 import { levelOf } from "../../cluster/format-level.ts";
+import { hostOf } from "../../cluster/hosts.ts";
 import { isReplica, NO_ADDRESS } from "../../cluster/map.ts";
 import { isUntouched } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
@@ -73,7 +75,8 @@ export class Admission {
    */
   async #examine(map: ClusterMap, { request, number, member }: Applicant): Promise<"passed" | "tentative"> {
     const joinChecks = this.#joinChecks;
-    if (member !== undefined && member.grpc !== request.grpc && (await joinChecks.isRunning(member))) throw twin(member, request);
+    const isElsewhere = member !== undefined && member.grpc !== request.grpc && !hasLeftLoopback(member, request);
+    if (isElsewhere && (await joinChecks.isRunning(member))) throw twin(member, request);
     if (member !== undefined && !isUntouched(map, member)) {
       const haveAllAnswered = await joinChecks.checkWithPeers(map, member, request.runs);
       if (!haveAllAnswered && mayPutOff(this.#maps.map, number, request)) return "tentative";
@@ -127,6 +130,14 @@ function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinReque
   if (!request.tentative || !member?.run) return false;
   const isOlder = levelOf(request) < levelOf(member) || storeLevelOf(request) < storeLevelOf(member);
   return member.grpc === request.grpc && !member.entering && !isOlder;
+}
+
+/**
+ * Whether the DataNode keeps its port, but no longer advertises loopback. If it listens on all addresses, it answers at its old
+ * one itself, which must not count as a copy. `alone` proves that its old process has ended.
+ */
+function hasLeftLoopback({ grpc: before }: Node, { grpc, alone }: JoinRequest): boolean {
+  return alone === true && isLoopback(hostOf(before)) && parseAddress(before).port === parseAddress(grpc).port && !isLoopback(hostOf(grpc));
 }
 
 /** The members, including this new or changed node. Any other member at the same address loses its address. */

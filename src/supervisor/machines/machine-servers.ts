@@ -48,6 +48,10 @@ export class MachineServers {
     return [...this.#servers.values()].flatMap(({ serving }) => serving ?? []);
   }
 
+  get isStarting(): boolean {
+    return [...this.#servers.values()].some(({ isRunning, serving }) => isRunning && serving === undefined);
+  }
+
   /** Whether some server cannot start without `admitNewcomers`. */
   get hasNewcomers(): boolean {
     const { list, own } = this.#options;

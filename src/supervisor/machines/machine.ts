@@ -31,6 +31,8 @@ const POLL_MS = 500;
 const IDLE_MS = 30_000;
 /** Servers that start together need a moment to find each other, which is not worth a message. */
 const QUIET_MS = 3_000;
+/** S3 waits this long at most for the machine's own servers, so that its first requests need not be retried. */
+const OWN_SERVERS_MS = 5_000;
 
 /** The parts that exist once the machine is a member. */
 interface Member {
@@ -135,7 +137,8 @@ export class Machine {
 
   async #followCluster(member: Member): Promise<void> {
     const { state, servers } = member;
-    let reachedMs = performance.now();
+    const startedMs = performance.now();
+    let reachedMs = startedMs;
     let isOpen = false;
     for (; !this.#isStopped; await Bun.sleep(POLL_MS)) {
       const isBusy =
@@ -143,10 +146,10 @@ export class Machine {
       if (!isBusy && performance.now() - reachedMs < IDLE_MS) continue;
       try {
         const client = await this.#connected(state);
-        if (!state.record.isFounding) this.#opened.resolve();
-        await this.#tend(member, client);
-        isOpen = !state.record.isFounding;
+        // This comes first, because S3 can serve without a leader.
+        isOpen ||= !state.record.isFounding && (!servers.isStarting || performance.now() - startedMs >= OWN_SERVERS_MS);
         if (isOpen) this.#opened.resolve();
+        await this.#tend(member, client);
         reachedMs = performance.now();
         this.#log.note("cluster", undefined);
       } catch (error) {
