@@ -79,6 +79,8 @@ describe("the list", () => {
     await expect(find(undefined, "node10")).rejects.toThrow("node10, is not in the list");
     await expect(find(undefined, "c0ffee", "node1", "node2")).rejects.toThrow("--machine");
     await expect(find("node4", "node1")).rejects.toThrow("not in the list");
+    const withoutDns = findOwnMachine(THREE, { chosen: undefined, hostName: "c0ffee", isOwnAddress: async () => undefined });
+    await expect(withoutDns).rejects.toMatchObject({ retry: "later" });
   });
 
   test("sets N, and an erasure code must fit its machines before anything is created", () => {

@@ -1,10 +1,11 @@
 /** Turns the flags of `qdfs server` with a list into the settings of this machine. */
 import { lookup } from "node:dns/promises";
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { parseClusterSecret } from "../../access/cluster-secret.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { unquoted } from "../../base/text.ts";
 import { isLoopback, parseCount } from "../../base/units.ts";
 import { whyCodeDoesNotFit } from "../../cluster/domains.ts";
@@ -30,9 +31,9 @@ const SECRET_VARIABLE = "QDFS_CLUSTER_SECRET";
 const PORT_MAX = 65_000;
 
 export function findThisMachine(list: MachineList, chosen: string | undefined): Promise<ListedMachine> {
-  const isOwnAddress = async (name: string): Promise<boolean> => {
-    const found = await lookup(name, { all: true }).catch(() => []);
-    return found.some(({ address }) => isOwn(address));
+  const isOwnAddress = async (name: string): Promise<boolean | undefined> => {
+    const found = await lookup(name, { all: true }).catch(() => undefined);
+    return found?.some(({ address }) => isOwn(address));
   };
   return findOwnMachine(list, { chosen, hostName: hostname(), isOwnAddress });
 }
@@ -62,6 +63,14 @@ export function secretReader(file: string | undefined): () => string | undefined
     known = unquoted(text).trim();
     return known;
   };
+}
+
+/** What the operator should know about the secret's file. `isNew`: this machine has yet to join a cluster. */
+export function secretFileNotices(file: string | undefined, isNew: boolean): readonly string[] {
+  if (file === undefined) return [];
+  if (!existsSync(file)) return isNew ? [`there is no cluster secret, because ${file} does not exist or cannot be reached`] : [];
+  if ((statSync(file).mode & 0o004) === 0) return [];
+  return [`whoever can read the cluster secret controls the cluster, so restrict its file: ${shellCommand`chmod o-r ${file}`}`];
 }
 
 export interface ClusterShape {

@@ -1,11 +1,13 @@
 /** Runs `qdfs server` with a list of directories: this machine's servers, its S3 gateway and its web console. */
-import { resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { formatAddress, formatMany } from "../../base/units.ts";
 import type { Client } from "../../client/client.ts";
 import { Machine } from "../../supervisor/machines/machine.ts";
 import { parseToken } from "../../supervisor/machines/machine-accounts.ts";
 import { countDisks, type ListedMachine, type MachineList, parseMachineList } from "../../supervisor/machines/machine-list.ts";
+import { clusterRootOf, MACHINE_FILE } from "../../supervisor/up-directory.ts";
 import type { SetStorageRequest } from "../../wire/messages.ts";
 import { DataNodeCommand } from "../commands/datanode.ts";
 import { SuperNodeCommand } from "../commands/supernode.ts";
@@ -25,7 +27,7 @@ import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { setStorage } from "../storage.ts";
 import { carryOver } from "./carry-over.ts";
-import { clusterShapeOf, findThisMachine, listenHostOf, secretReader } from "./machine-flags.ts";
+import { clusterShapeOf, findThisMachine, listenHostOf, secretFileNotices, secretReader } from "./machine-flags.ts";
 import { MachineFront, type OpenFront } from "./machine-front.ts";
 
 export interface MachineCommand {
@@ -58,6 +60,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   // The servers get all flags that they know, except for those that the machine chooses.
   const chosen = { host: undefined, data: undefined, port: undefined, restored: undefined, quorum: undefined, secure: undefined };
   const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen };
+  const isNew = own.directories.every((path) => !existsSync(join(clusterRootOf(path), MACHINE_FILE)));
+  for (const notice of secretFileNotices(flags.clusterSecretFile, isNew)) say(notice);
   const machine = new Machine({
     list,
     own,

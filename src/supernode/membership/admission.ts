@@ -137,7 +137,12 @@ function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinReque
  * one itself, which must not count as a copy. `alone` proves that its old process has ended.
  */
 function hasLeftLoopback({ grpc: before }: Node, { grpc, alone }: JoinRequest): boolean {
-  return alone === true && isLoopback(hostOf(before)) && parseAddress(before).port === parseAddress(grpc).port && !isLoopback(hostOf(grpc));
+  return (
+    alone === true &&
+    isLoopback(hostOf(before)) &&
+    parseAddress(before).port === parseAddress(grpc).port &&
+    !isLoopback(hostOf(grpc))
+  );
 }
 
 /** The members, including this new or changed node. Any other member at the same address loses its address. */

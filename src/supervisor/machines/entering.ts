@@ -123,7 +123,7 @@ export class Entering {
     const { map, token } = await this.#founding.run(home, this.#directories, slots, secret);
     const reached = map.policy.n < parseQuorumSpec(quorum).n ? map.policy.n : copiesFor(list);
     return {
-      ...this.#newRecord(map, record?.token ?? token),
+      ...this.#newRecord(map, token),
       ...(this.#given === undefined && { secret }),
       slots,
       superNodeIn: home.path,

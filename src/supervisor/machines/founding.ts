@@ -16,7 +16,7 @@ import { type Ready, SECRET_ENV } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
 import { dataNodePort, type Slots } from "./disk-plan.ts";
-import { addJoinAccount, addMachineAccounts, parseToken } from "./machine-accounts.ts";
+import { addJoinAccount, addMachineAccounts, parseToken, removeMachineAccounts } from "./machine-accounts.ts";
 import { countDisks, LOCAL_MACHINE } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 
@@ -50,6 +50,8 @@ export class Founding {
       try {
         const dataNodes = directories.flatMap((directory) => directory.dataNodes.filter(isMember));
         await this.#secure(client, parseToken(admin), dataNodes, slots);
+        // These are left from an interrupted founding, or from the time when the list had plain directories.
+        for (const name of new Set([own.name, LOCAL_MACHINE])) await removeMachineAccounts(client, name);
         return { token: await addMachineAccounts(client, parseToken(admin), own.name), map: await client.refreshMap() };
       } finally {
         await client.close();

@@ -26,6 +26,12 @@ export async function addMachineAccounts(client: Client, admin: Token, machine: 
   return formatToken(token);
 }
 
+/** Revokes the accounts that a machine has made under this name. */
+export async function removeMachineAccounts(client: Client, machine: string): Promise<void> {
+  for (const { name } of await client.accounts())
+    if (/^(?:machine|gateway)-(.*)-[\da-f]{6}$/.exec(name)?.[1] === labelOf(machine)) await client.removeAccount(name);
+}
+
 /** Returns the token of the machine's gateway, and creates its account if that is missing. */
 export async function ensureGatewayAccount(client: Client, own: Token, machine: string): Promise<string> {
   const token = { ...own, seed: createHmac("sha256", own.seed).update("gateway").digest().subarray(0, SEED_BYTES) };
@@ -47,7 +53,11 @@ export async function addJoinAccount(client: Client, own: Token, machine: string
  */
 function nameOf(prefix: string, machine: string, { seed }: Token): string {
   const id = keyIdOf(publicPartOf(keyFromSeed(seed))).slice(0, 6);
-  return `${prefix}${machine.replaceAll(/[^\w.-]/g, "-").slice(0, 40)}-${id}`;
+  return `${prefix}${labelOf(machine)}-${id}`;
+}
+
+function labelOf(machine: string): string {
+  return machine.replaceAll(/[^\w.-]/g, "-").slice(0, 40);
 }
 
 async function addAccount(client: Client, { seed }: Token, name: string, role: Account["role"], validMs = 0): Promise<void> {

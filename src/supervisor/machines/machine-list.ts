@@ -65,11 +65,14 @@ export interface OwnNames {
   /** The value of --machine. */
   readonly chosen: string | undefined;
   readonly hostName: string;
-  /** Whether a name resolves to an address of this machine. */
-  readonly isOwnAddress: (name: string) => Promise<boolean>;
+  /** Whether a name resolves to an address of this machine. Undefined: it does not resolve. */
+  readonly isOwnAddress: (name: string) => Promise<boolean | undefined>;
 }
 
-/** Finds this machine in the list: by --machine, else by its host name, else by its addresses. @throws QdfsError BAD_USAGE */
+/**
+ * Finds this machine in the list: by --machine, else by its host name, else by its addresses.
+ * @throws QdfsError BAD_USAGE; CLUSTER_UNREACHABLE: DNS may not be ready yet, so a service manager should try again
+ */
 export async function findOwnMachine(list: MachineList, { chosen, hostName, isOwnAddress }: OwnNames): Promise<ListedMachine> {
   const names = (machines: readonly ListedMachine[]): string => andList(machines.map(({ name }) => name));
   if (chosen !== undefined) {
@@ -84,7 +87,10 @@ export async function findOwnMachine(list: MachineList, { chosen, hostName, isOw
   if (own[0] !== undefined && own.length === 1) return own[0];
   if (own.length > 1) throw usage(`${names(own)} are all addresses of this machine. Choose one with --machine`);
   const hint = "add its directories to the list, or say with --machine NAME which of the listed machines it is";
-  throw new QdfsError("BAD_USAGE", `this machine, ${hostName}, is not in the list, which has ${names(list)}`, { hint });
+  const why = `this machine, ${hostName}, is not in the list, which has ${names(list)}`;
+  const unknown = list.filter((_, index) => areOwn[index] === undefined);
+  if (unknown.length === 0) throw new QdfsError("BAD_USAGE", why, { hint });
+  throw new QdfsError("CLUSTER_UNREACHABLE", `${why}. No address was found for ${names(unknown)}`, { hint });
 }
 
 /** A short name matches the first label of a fully qualified one. */
