@@ -23,7 +23,7 @@ import type { CommandContext, Runnable, Verb } from "./verb.ts";
 import { findVerb, VERBS } from "./verbs.ts";
 
 /** Commands whose arguments such as `http://db:7000` and `db:7000` are addresses, not paths in clusters named `http` or `db`. */
-const TAKE_ADDRESSES: readonly string[] = ["cluster", "health", "login", "server"];
+const TAKE_ADDRESSES: readonly string[] = ["cluster", "health", "login", "mirror", "server"];
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
 /** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
 const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };

@@ -25,6 +25,7 @@ import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
+import { prepareMirror } from "../serve/up-mirror.ts";
 import { setStorage } from "../storage.ts";
 import { carryOver } from "./carry-over.ts";
 import { clusterShapeOf, findThisMachine, listenHostOf, secretFileNotices, secretReader } from "./machine-flags.ts";
@@ -54,6 +55,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   if (own.isHttps && wanted.s3.tls === undefined)
     throw new QdfsError("BAD_USAGE", "the list has https URLs, but there is no certificate: give --certs-dir, or write http");
   checkChildFlags(flags);
+  const mirror = await prepareMirror(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
   const runtime = await serverRuntime(flags, "s3");
   const say = (text: string, server?: string): void => output.notice(text, server);
@@ -86,6 +88,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     await machine.opened;
     const opened = await front.open(() => machine.record?.token ?? "");
     command.onEndpoint(opened.s3.endpoint);
+    await mirror?.start(machine.record?.token ?? "");
     const isKeyGenerated = own === list[0] && wanted.s3.key === undefined;
     if (isKeyGenerated && flags.secretsFile !== undefined) writeSecrets(flags.secretsFile, opened.s3);
     printReady(output, { machine, list, own, ...opened }, isKeyGenerated && flags.secretsFile === undefined);
@@ -95,6 +98,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     await Promise.race([Promise.all([machine.run(), serve()]), stopped]);
   } finally {
     await front.drain();
+    await mirror?.stop();
     await machine.stop();
   }
   return Exit.DONE;
