@@ -2,6 +2,7 @@
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { sha256, warmUpChecksums } from "../../src/base/checksum.ts";
 import { QdfsError } from "../../src/base/errors.ts";
+import { sleep } from "../../src/base/sleep.ts";
 import type { Client } from "../../src/client/client.ts";
 import { withStorage } from "../../src/cluster/storage-plan.ts";
 import { Holders } from "../../src/datanode/chunks/shard-holders.ts";
@@ -64,6 +65,26 @@ test("a put writes no copies, and its bytes count as unchecked until the parity 
     expect(store.stripesAfter("", 9).map(({ stripe }) => stripe.chunkDigest)).toEqual(chunkDigests);
   cluster.crash(1);
   expect(await read()).toEqual(BYTES);
+});
+
+test("checks that have begun on an idle cluster stop when a client uploads again", async () => {
+  await start();
+  const checks = cluster.members.map(({ node }) =>
+    spyOn(node.stripes.steps, "take").mockImplementation(() => sleep(cluster.runtime.timers, 200)),
+  );
+  const begun = () => checks.flatMap(({ mock }) => mock.calls).length;
+  const uploadFor = async (seconds) => {
+    for (let second = 0; second < seconds; second += 1) {
+      await cluster.until(client.put(`/g${seconds}-${second}`, BYTES));
+      cluster.runtime.advance(1_000);
+    }
+  };
+  await cluster.until(client.put("/f", new Uint8Array(60 * 4096)));
+  expect(cluster.runtime.advanceUntil(() => begun() > 0, 10_000)).toBe(true);
+  await uploadFor(2);
+  const before = begun();
+  await uploadFor(5);
+  expect(begun()).toBe(before);
 });
 
 test("without the option, puts write copies, a writer's shards are refused, and the store level stays 1", async () => {

@@ -234,7 +234,9 @@ export class StripeKeeper {
       .filter((task) => this.#isDue(task, isYielding))
       .toArray();
     await several(due, STEPS_IN_FLIGHT, async (task) => {
-      if (!this.worker.isStopped && clock.monotonicMs() < endMs) await this.#run(task);
+      // Clients may have become active since the tasks were chosen.
+      const isStillDue = clock.monotonicMs() < endMs && this.#isDue(task, this.worker.share < 1);
+      if (isStillDue && !this.worker.isStopped) await this.#run(task);
     });
     return due.length > 0;
   }
