@@ -2,15 +2,13 @@
 import { ExtData } from "@msgpack/msgpack";
 import * as v from "valibot";
 import { parseJson } from "../base/json.ts";
-import { allowsAnonymous } from "../buckets/policy/decide.ts";
-import { parsePolicy } from "../buckets/policy/parse.ts";
 import type { SettingName } from "../s3/import/source.ts";
 import { parseXml, type XmlNode } from "../s3/parse-xml.ts";
 import type { OnObstacle } from "./findings.ts";
 import { Bytes, decodeAll, shaped } from "./message-pack.ts";
-import { damaged, reasonOf, unsupported } from "./unreadable.ts";
+import { damaged, unsupported } from "./unreadable.ts";
 
-/** The settings that can be copied. */
+/** The settings that an import knows. It decides which of them it can store. */
 export interface BucketRecord {
   readonly createdAtMs?: number | undefined;
   readonly settings: Readonly<Partial<Record<SettingName, XmlNode | undefined>>>;
@@ -41,10 +39,7 @@ const Stored = v.looseObject({ ...KNOWN, Created: v.instance(ExtData), LockEnabl
 const Size = v.optional(v.pipe(v.number(), v.minValue(0)), 0);
 const Quota = v.object({ quota: Size, size: Size });
 
-/** Condition keys and variables that have a value only for signed requests. */
-const OF_SIGNED_REQUESTS = /aws:(user(name|id)|principal)|s3:(authtype|signature)/i;
-
-/** Reports the settings that cannot be copied. @throws QdfsError CORRUPT, WRONG_STATE; S3Error: none of them can be trusted */
+/** Reports the settings that an import does not know. @throws QdfsError CORRUPT, WRONG_STATE; S3Error */
 export function parseBucketRecord(bucket: string, bytes: Buffer, onObstacle: OnObstacle): BucketRecord {
   if (bytes.toString("hex", 0, 4) !== FORMAT) throw unsupported("it has a format that qdfs does not know");
   const stored = shaped(Stored, decodeAll(bytes.subarray(4))[0]);
@@ -52,7 +47,8 @@ export function parseBucketRecord(bucket: string, bytes: Buffer, onObstacle: OnO
   const settings = {
     versioning: xml(stored.VersioningConfigXML),
     "object-lock": xml(stored.ObjectLockConfigXML),
-    lifecycle: xml(stored.LifecycleConfigXML),
+    // MinIO adds the time of the last change, which is not a rule.
+    lifecycle: xml(stored.LifecycleConfigXML.replace(/<ExpiryUpdatedAt>[^<]*<\/ExpiryUpdatedAt>/, "")),
     tagging: xml(stored.TaggingConfigXML),
   };
   const { quota, size } = shaped(Quota, parseJson(stored.QuotaConfigJSON || "{}"));
@@ -68,25 +64,7 @@ export function parseBucketRecord(bucket: string, bytes: Buffer, onObstacle: OnO
   if (stored.ReplicationConfigXML !== "") refuse("replication", "qdfs does not push objects to other servers");
   for (const [name, value] of Object.entries(stored))
     if (!(name in KNOWN) && value instanceof Uint8Array && value.length > 0) refuse(name, "qdfs does not know this setting");
-  const unusable = stored.PolicyConfigJSON === "" ? undefined : whyUnusable(stored.PolicyConfigJSON, bucket);
-  if (unusable !== undefined) refuse("policy", unusable);
-  const policy = unusable === undefined ? stored.PolicyConfigJSON || undefined : undefined;
-  return { createdAtMs, settings, policy, quotaBytes: size || quota || undefined };
-}
-
-/**
- * MinIO applies a bucket policy only to anonymous requests, and qdfs to all. So a statement that allows something to signed
- * requests alone has no effect in MinIO, and would grant a new right here.
- */
-function whyUnusable(text: string, bucket: string): string | undefined {
-  try {
-    const widens = parsePolicy(text, bucket)
-      .statements.filter(({ effect }) => effect === "Allow")
-      .some((one) => !allowsAnonymous(one) || one.isNotPrincipal || OF_SIGNED_REQUESTS.test(JSON.stringify(one.source)));
-    return widens ? "it allows something to particular users. MinIO ignores that, but qdfs would grant it" : undefined;
-  } catch (error) {
-    return reasonOf(error);
-  }
+  return { createdAtMs, settings, policy: stored.PolicyConfigJSON || undefined, quotaBytes: size || quota || undefined };
 }
 
 /** A time is stored as 64 bits of seconds and 32 bits of nanoseconds. Undefined: it was never set. */

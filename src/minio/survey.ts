@@ -135,7 +135,7 @@ class MetadataPass {
       // A bucket that was made with mkdir has no record.
       const record = hasObject(root, path) ? parseBucketRecord(name, await this.#read(path), onObstacle) : { settings: {} };
       for (const { setting, why } of await uncarriedSettings(new DirectoryBucket({ root, record, pace, items: () => [] }), name))
-        onObstacle({ kind: "setting", name: `${setting} of ${name}`, why });
+        onObstacle({ kind: "setting", name: `${setting} setting of ${name}`, why });
       return record;
     } catch (error) {
       return refuse(`its settings cannot be used, because ${reasonOf(error)}`);

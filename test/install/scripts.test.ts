@@ -1,12 +1,14 @@
 /** The shell scripts in deploy/, run without containers. install.test.ts and helm.test.ts run them where they belong. */
 import { expect, test } from "bun:test";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { manPage } from "../../src/tools/release/man-page.ts";
 import { ROOT } from "../../src/tools/repository.ts";
-import { runCommand } from "../../src/tools/run-command.ts";
+import { run, runCommand } from "../../src/tools/run-command.ts";
 import { scratch } from "../e2e/harness.ts";
+import { LONG } from "../long.ts";
+import { MinioWriter } from "../minio/writer.ts";
 
 const isLinux = process.platform === "linux";
 
@@ -17,6 +19,29 @@ test.if(isLinux)("claim-volume runs no program from its caller's PATH", async ()
   const { exit } = await runCommand("/bin/bash", [join(ROOT, "deploy/image/claim-volume"), dir.path], { env });
   expect([exit, existsSync(join(dir.path, "was-run"))]).toEqual([0, false]);
 });
+
+test.if(isLinux && process.getuid() === 0 && LONG)(
+  "on root's volume of MinIO, claim-volume only adds .qdfs for the user",
+  async () => {
+    using dir = scratch();
+    const minio = new MinioWriter(join(dir.path, "data"));
+    minio.object("photos/a", { body: "a" });
+    writeFileSync(join(dir.path, "passwd"), "qdfs:x:1000:1000::/:/bin/sh\n");
+    writeFileSync(join(dir.path, "group"), "qdfs:x:1000:\n");
+    // The image's user exists only in this mount namespace.
+    const script = `mount --bind passwd /etc/passwd && mount --bind group /etc/group && SUDO_UID=1000 bash "$0" data`;
+    const claim = () =>
+      Bun.spawnSync(["unshare", "-m", "sh", "-c", script, join(ROOT, "deploy/image/claim-volume")], { cwd: dir.path });
+    const notRoots = () => run(["find", "data", "!", "-uid", "0"], dir.path).trim();
+    chmodSync(minio.root, 0o777);
+    expect([claim().exitCode, notRoots()]).toEqual([1, ""]);
+    chmodSync(minio.root, 0o755);
+    symlinkSync("photos", join(minio.root, ".qdfs"));
+    expect([claim().exitCode, notRoots()]).toEqual([1, ""]);
+    rmSync(join(minio.root, ".qdfs"));
+    expect([claim().exitCode, notRoots()]).toEqual([0, "data/.qdfs"]);
+  },
+);
 
 test.if(isLinux)("the chart revokes a replaced S3 key among 1,000 accounts, although it can write no file", async () => {
   using dir = scratch();

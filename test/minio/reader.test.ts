@@ -7,8 +7,10 @@ import { parseBucketRecord } from "../../src/minio/bucket-record.ts";
 import { blocksOf } from "../../src/minio/content.ts";
 import { requireSingleDrive } from "../../src/minio/directory.ts";
 import { MoveProgress } from "../../src/minio/progress.ts";
+import { DirectoryBucket } from "../../src/minio/source-bucket.ts";
 import { keyAt, walk } from "../../src/minio/walk.ts";
 import { parseXlMeta } from "../../src/minio/xl-meta.ts";
+import { uncarriedSettings } from "../../src/s3/import/settings.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 import { bucketRecord, encodeObject, MinioWriter, policyOf, statement } from "./writer.ts";
 
@@ -97,16 +99,29 @@ test("the walk finds objects in the order of their keys, also below objects, and
   expect([...found.stray, ...found.unreadable].map(({ path }) => path)).toEqual(["photos/plain.txt", "photos/link"]);
 });
 
+async function uncarried(settings: Record<string, string>) {
+  const record = parseBucketRecord("photos", bucketRecord(settings), () => {});
+  return (await uncarriedSettings(new DirectoryBucket({ record }), "photos")).map(({ setting }) => setting);
+}
+
 test.each([
   [true, { Principal: { AWS: ["*"] } }],
   [false, { Principal: { AWS: ["anna"] } }],
   [false, { Principal: "*", Condition: { StringEquals: { "aws:username": "anna" } } }],
   [false, { Principal: "*", Condition: { StringEquals: { "aws:Unknown": "x" } } }],
-])("a bucket policy is kept only if it grants users nothing beyond anonymous access: %p, %j", (isKept, more) => {
+])("a bucket policy is kept only if it grants users nothing beyond anonymous access: %p, %j", async (isKept, more) => {
   const PolicyConfigJSON = JSON.stringify(policyOf(statement("Allow", "GetObject", "photos/*", more)));
-  const names = [];
-  const { policy } = parseBucketRecord("photos", bucketRecord({ PolicyConfigJSON }), ({ name }) => names.push(name));
-  expect([policy, names]).toEqual(isKept ? [PolicyConfigJSON, []] : [undefined, ["policy of photos"]]);
+  expect(await uncarried({ PolicyConfigJSON })).toEqual(isKept ? [] : ["policy"]);
+});
+
+test("the time that MinIO stores with lifecycle rules is no obstacle, but a transition is", async () => {
+  const rules = (action) => ({
+    LifecycleConfigXML: `<LifecycleConfiguration><Rule><ID>a</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>${action}</Rule><ExpiryUpdatedAt>2025-01-01T00:00:00Z</ExpiryUpdatedAt></LifecycleConfiguration>`,
+  });
+  expect(await uncarried(rules("<Expiration><Days>30</Days></Expiration>"))).toEqual([]);
+  expect(await uncarried(rules("<Transition><Days>30</Days><StorageClass>COLD</StorageClass></Transition>"))).toEqual([
+    "lifecycle",
+  ]);
 });
 
 test("the progress has an estimate before anything is measured", () => {

@@ -22,6 +22,10 @@ const { values } = parseArgs({
 });
 const sizeBytes = parseSize(values.size);
 const perDirectory = parseCount(values["per-directory"], "--per-directory", 1);
+/** Like S3 clients, the benchmark stores larger objects in parts. Their ETags have no MD5 that could be verified. */
+const PART_BYTES = 16 * 1024 * 1024;
+const inParts = (body: Buffer) =>
+  Array.from({ length: Math.ceil(body.length / PART_BYTES) }, (_, at) => body.subarray(at * PART_BYTES, (at + 1) * PART_BYTES));
 const TICKS_PER_SEC = 100;
 
 function* objects(count: number) {
@@ -42,7 +46,7 @@ const peakOf = (pid: number) => formatSize(1024 * Number(/VmHWM:\s*(\d+)/.exec(r
 /** From the moment at which the cluster is up to the end of the copy, so all checks count. */
 async function measureMove(root: string, count: number) {
   const minio = new MinioWriter(root);
-  for (const { path, body } of objects(count)) minio.object(path, { body });
+  for (const { path, body } of objects(count)) minio.object(path, { body: body.length > PART_BYTES ? inParts(body) : body });
   Bun.spawnSync(["sync"]);
   await using server = await launch(root);
   const saidAtMs = async (words: string) => {

@@ -9,7 +9,7 @@ import { markerOf } from "../../base/register-name.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";
-import { EVERYBODY, type Policy, parsePolicy } from "../../buckets/policy/parse.ts";
+import { EVERYBODY, type Policy, parsePolicy, type Statement } from "../../buckets/policy/parse.ts";
 import { Policies } from "../../buckets/policy/policies.ts";
 import type { Client } from "../../client/client.ts";
 import type { LifecycleRule } from "../../cluster/lifecycle.ts";
@@ -88,11 +88,15 @@ export async function uncarriedSettings(
   return found;
 }
 
+/** Condition keys and variables that single out signed requests. MinIO applies a bucket policy only to anonymous ones. */
+const OF_SIGNED_REQUESTS = /aws:(user(name|id)|principal)|s3:(authtype|signature)/i;
+
 /** @throws BucketError MalformedPolicy: qdfs cannot enforce it, or it would grant somebody more here than at the source */
 function importablePolicy(text: string, bucket: string): Policy {
   const policy = parsePolicy(text, bucket);
   const named = policy.statements.flatMap(({ effect, principals }) => (effect === "Allow" ? [...principals] : []));
-  const name = named.find((one) => one !== EVERYBODY);
+  const isForSigned = ({ effect, source }: Statement) => effect === "Allow" && OF_SIGNED_REQUESTS.test(JSON.stringify(source));
+  const name = named.find((one) => one !== EVERYBODY) ?? (policy.statements.some(isForSigned) ? "some signed caller" : undefined);
   if (name === undefined) return policy;
   // MinIO ignores such a statement, and at other services the name stands for somebody else.
   throw new BucketError("MalformedPolicy", `It grants rights to ${name}, which may be somebody else here.`);
