@@ -276,6 +276,35 @@ describe.if(LONG)("installation", () => {
       await eventually(() => network.run(getObjects(bucket)));
     });
 
+    test("makes a cluster from one setting, the secret and one unit on each server", async () => {
+      using network = new Network(3);
+      await using first = await boot(network, 1, await freshRoot());
+      await using second = await boot(network, 2, await freshRoot());
+      await using third = await boot(network, 3, await freshRoot());
+      const servers = [first, second, third];
+      const [installation = ""] = guide("package").split("\n");
+      await Promise.all(servers.map((server) => server.run(installation, "/release")));
+      const secret = await first.run(`${guide("secret")}\ncat /etc/qdfs/cluster-secret`);
+      for (const server of [second, third]) await server.run(`echo ${secret.trim()} > /etc/qdfs/cluster-secret`);
+      await Promise.all(servers.map((server) => server.run(guide("servers"))));
+
+      const secrets = await eventually(() => first.run("cat /var/lib/qdfs/server-secrets"));
+      const key = { accessKey: variable(secrets, "QDFS_S3_ACCESS_KEY"), secretKey: variable(secrets, "QDFS_S3_SECRET_KEY") };
+      const bucketAt = (host: number) => ({ url: `http://10.0.0.${host}:9000/photos`, ...key });
+      await second.run("qdfs bucket create photos");
+      await eventually(() => network.run(putObjects(bucketAt(3))));
+      for (const text of [secret.trim(), key.secretKey]) expect(await first.run("journalctl")).not.toContain(text);
+      await first.run("! runuser -u nobody cat /etc/qdfs/cluster-secret");
+
+      await third.run("systemctl stop qdfs-server");
+      await network.run(getObjects(bucketAt(1)));
+      expect(await second.run("qdfs doctor || true")).toContain("> systemctl start qdfs-server   # on 10.0.0.3");
+      await third.run("rm -r /var/lib/qdfs/disk; systemctl start qdfs-server");
+      await second.run(runbook("replace-machine").replace("node2", "10.0.0.3"));
+      await first.stop("KILL");
+      await eventually(() => network.run(getObjects(bucketAt(3))));
+    });
+
     test("makes a cluster of three servers, which survives the failures of the runbooks", async () => {
       using network = new Network(4);
       await using first = await boot(network, 1, await freshRoot());
@@ -409,6 +438,36 @@ describe.if(LONG)("installation", () => {
       await container.run("mc alias set own http://localhost:9000 key secret && mc ready own");
       expect(await container.exec(["mc", "mb", "local/photos"]).ended).toBe(2);
       expect(await network.run("curl -sS -i --noproxy '*' --compressed http://10.0.0.1:9001")).toContain("text/html");
+    });
+
+    test("runs the three services of deploy/compose-cluster.yaml, of which one may fail", async () => {
+      const secret = run([join((await image()).rootfs, "usr/local/bin/qdfs"), "secret"]).trim();
+      const file = join(sources, "deploy/compose-cluster.yaml");
+      const compose = [join(tools, "docker-compose"), "-f", file, "config", "--format=json"];
+      const { services } = JSON.parse(
+        await new Running(compose, { env: { ...KEY_VARIABLES, QDFS_CLUSTER_SECRET: secret } }).ok(),
+      );
+      using network = new Network(3);
+      // In place of Docker's DNS.
+      const hosts = join(hostDirectory(), "hosts");
+      writeFileSync(hosts, `127.0.0.1 localhost\n${[1, 2, 3].map((host) => `10.0.0.${host} node${host}\n`).join("")}`);
+      const node = (host: number) => {
+        const { command, environment, volumes } = services[`node${host}`];
+        const own = Object.fromEntries(volumes.map(({ target }) => [target, hostDirectory()]));
+        return start(network, { command, environment, network: network.pathOf(host), volumes: { ...own, "/etc/hosts": hosts } });
+      };
+      await using first = await node(1);
+      await using second = await node(2);
+      await using third = await node(3);
+      for (const container of [first, second, third]) {
+        await healthy(container);
+        await eventually(() => container.exec(services.node1.healthcheck.test.slice(1)).ok());
+      }
+      await network.run(putObjects(bucket));
+      expect(await second.run("qdfs nodes --json | wc -l")).toBe("6\n");
+      await first.stop("KILL");
+      await network.run(getObjects({ ...bucket, url: bucket.url.replace("0.1:", "0.3:") }));
+      expect(await third.stop()).toBe(0);
     });
 
     test("is not healthy without a server", async () => {

@@ -7,10 +7,12 @@ import { DIST, ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";
 import { manPage } from "./man-page.ts";
 
-const CONFIGURATION = "etc/qdfs/qdfs.toml";
+/** qdfs-server has a file of its own, because dpkg interrupts an upgrade if a file has changed that the operator has edited. */
+const CONFIGURATIONS = ["qdfs.toml", "server.toml"];
 /** The systemd units. The maintainer scripts also list them. */
 const UNITS = [
   { name: "qdfs", command: "up", description: "on one machine" },
+  { name: "qdfs-server", command: "server", description: "machine of a cluster", configuration: "server.toml" },
   { name: "qdfs-supernode", command: "supernode", description: "SuperNode" },
   { name: "qdfs-datanode", command: "datanode", description: "DataNodes" },
   { name: "qdfs-s3", command: "s3", description: "S3 gateway" },
@@ -46,8 +48,10 @@ export async function buildDeb(executable: string, architecture: string, outfile
   // Where mount(8) looks for the helpers of the types `qdfs` and `fuse.qdfs`.
   mkdirSync(join(tree, "usr/sbin"));
   for (const helper of ["mount.qdfs", "mount.fuse.qdfs"]) symlinkSync("../bin/qdfs", join(tree, "usr/sbin", helper));
-  for (const { name, command, description } of UNITS)
-    install(`usr/lib/systemd/system/${name}.service`, fill("qdfs.service.in", { COMMAND: command, DESCRIPTION: description }));
+  for (const { name, command, description, configuration = "qdfs.toml" } of UNITS) {
+    const values = { NAME: name, COMMAND: command, DESCRIPTION: description, CONFIGURATION: configuration };
+    install(`usr/lib/systemd/system/${name}.service`, fill("qdfs.service.in", values));
+  }
   install("usr/share/bash-completion/completions/qdfs", completion("bash"));
   // zsh runs this file in place of the function that it defines, so it has to call it.
   install("usr/share/zsh/vendor-completions/_qdfs", `${completion("zsh")}_qdfs "$@"\n`);
@@ -57,10 +61,10 @@ export async function buildDeb(executable: string, architecture: string, outfile
   for (const file of [...new Bun.Glob("**/*").scanSync(join(ROOT, "docs"))].sort())
     install(`usr/share/doc/qdfs/${file}`, readFileSync(join(ROOT, "docs", file)));
   install("usr/share/man/man1/qdfs.1.gz", Buffer.from(Bun.gzipSync(await manPage(), { level: 9 })));
-  write(CONFIGURATION, read("deploy/debian/qdfs.toml"));
+  for (const file of CONFIGURATIONS) write(`etc/qdfs/${file}`, read(`deploy/debian/${file}`));
 
   write("DEBIAN/control", fill("control", { VERSION, ARCHITECTURE: architecture, SIZE: String(sizeKiB) }));
-  write("DEBIAN/conffiles", `/${CONFIGURATION}\n`);
+  write("DEBIAN/conffiles", CONFIGURATIONS.map((file) => `/etc/qdfs/${file}\n`).join(""));
   write("DEBIAN/md5sums", sums.join(""));
   for (const script of ["postinst", "prerm", "postrm"]) write(`DEBIAN/${script}`, read(`deploy/debian/${script}`), 0o755);
   // Every dpkg that comes with a glibc new enough for qdfs reads zstd.
