@@ -84,7 +84,7 @@ export abstract class ClientCommand extends QdfsCommand {
     const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
     if (!(this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE) && this.#hasNoSavedCluster()) {
       try {
-        this.#localToken = (await (await import("../supervisor/local-machine.ts")).findLocalMachine())?.token;
+        this.#localToken = await (await import("../supervisor/local-machine.ts")).findLocalToken();
       } catch (error) {
         this.#localRefusal = error;
       }

@@ -16,14 +16,9 @@ import { NO_ADDRESS } from "./map.ts";
 import { deadOf, losesWrites, standingOf } from "./standing.ts";
 import { withFeature } from "./store-level.ts";
 
-/** Whether a new DataNode may start at this HOST:PORT, because no member has it or an operator has given that member up. */
-export function isVacant({ nodes }: ClusterMap, address: string): boolean {
-  return nodes.every((node) => node.grpc !== address || node.vacated === address || standingOf(node) === Standing.DEAD);
-}
-
-/** Whether the DataNode with this disk was removed or declared dead. Neither can be undone, so even an old map proves it. */
-export function isGivenUp({ nodes, gone = [] }: ClusterMap, diskId: string): boolean {
-  return [...gone, ...nodes.filter((node) => standingOf(node) === Standing.DEAD)].some((one) => one.diskId === diskId);
+/** Whether this member keeps an empty directory from starting at HOST:PORT. It does until an operator has given it up. */
+export function holdsAddress(node: Node, address: string): boolean {
+  return node.grpc === address && node.vacated !== address && standingOf(node) !== Standing.DEAD;
 }
 
 /** The address that the DataNode has, or had until its replacement took it. */
@@ -49,7 +44,7 @@ export function withVacated(map: ClusterMap, numbers: readonly NodeNumber[]): Cl
   const nodes = numbers.map((number) => requireMember(map, number));
   const running = nodes.find((node) => node.state !== NodeState.DOWN && standingOf(node) !== Standing.DEAD);
   if (running !== undefined) throw stillRunning(running.number);
-  const vacating = nodes.filter(({ grpc }) => grpc !== NO_ADDRESS && !isVacant(map, grpc));
+  const vacating = nodes.filter((node) => node.grpc !== NO_ADDRESS && holdsAddress(node, node.grpc));
   if (vacating.length === 0) return map;
   const marked = map.nodes.map((node) => (vacating.includes(node) ? { ...node, vacated: node.grpc } : node));
   return { ...withFeature(map, "replacement"), nodes: marked };

@@ -11,6 +11,7 @@ import { partitionsOf } from "../cluster/leave.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map.ts";
 import { lastAddressOf } from "../cluster/replacement.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
+import { hasSeveral } from "../cluster/supernodes.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
@@ -210,8 +211,9 @@ function replacement(map: ClusterMap, name: string): string {
 
 /** Commands that permanently remove these DataNodes. This needs a leader, and is refused while fewer than N others are up. */
 export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
-  if (ledStatus(observations) === undefined) return [];
   const { map } = observations;
+  const canRebuild = isListed(map) && !hasSeveral(map);
+  if (ledStatus(observations) === undefined && !canRebuild) return [];
   const dead = deadOf(map);
   const lost = away.filter((number) => !dead.has(number));
   if (lost.length === 0) return [];

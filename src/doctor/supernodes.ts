@@ -52,7 +52,8 @@ function noneAnswers(map: ClusterMap, members: readonly ObservedSuperNode[]): Do
     examples: members.map(({ address, silence }) => `${address}: ${silence ?? "answers, but reports no status"}`),
     fix: [
       ...members.map(({ address }) => managedStart(map, "supernode", address) ?? superNodeStart(address)),
-      `${recovery(map)}   # only if ${lost} lost or refused`,
+      // In a list, `qdfs replace` rebuilds the only SuperNode along with its disk.
+      ...(isListed(map) && !hasSeveral(map) ? [] : [`${recovery(map)}   # only if ${lost} lost or refused`]),
     ],
   });
 }

@@ -3,8 +3,10 @@
  * file permissions decide who may do that: root and their owner. The server only tells local programs where the directories are.
  */
 import { connect } from "node:net";
+import { addressesIn } from "../access/token.ts";
 import { QdfsError } from "../base/errors.ts";
 import { parseJson } from "../base/json.ts";
+import { parseAddress } from "../base/units.ts";
 import { CONNECT_MS } from "../limits.ts";
 import { LOCAL_ROUTE, MACHINE_PORT_OFFSET } from "./machine-route.ts";
 import type { MachineRecord } from "./machines/machine-record.ts";
@@ -37,6 +39,21 @@ export async function findLocalMachine(): Promise<MachineRecord | undefined> {
   }
   const hint = "run the command as root or as the owner of the data directories, or log in with a token: qdfs login TOKEN";
   throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
+}
+
+/**
+ * The token of the `qdfs server` on this machine. If the cluster has only one SuperNode, the token also names this machine's
+ * DataNodes, so that `doctor` and `replace` find the cluster after the loss of that SuperNode's disk.
+ * @throws QdfsError as findLocalMachine
+ */
+export async function findLocalToken(): Promise<string | undefined> {
+  const record = await findLocalMachine();
+  if (record === undefined) return undefined;
+  const [only, other] = addressesIn([record.token]);
+  if (only === undefined || other !== undefined) return record.token;
+  const { dataNodeAddress } = await import("./machines/disk-plan.ts");
+  const machine = { name: record.name, port: parseAddress(only).port };
+  return [record.token, ...Object.values(record.slots).map((slot) => dataNodeAddress(machine, slot))].join(",");
 }
 
 /** This runs before every command that names no cluster, so it loads no HTTP client. */

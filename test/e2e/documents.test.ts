@@ -109,9 +109,10 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   await manual.kill("/var/lib/qdfs/super-2");
   await manual.type("restore");
   expect(await manual.run("qdfs ls /reports")).toContain("q3.pdf");
-  // test/install/install.test.ts runs these with the Debian package.
+  // test/install/install.test.ts runs these with the Debian package, and replacement.test.ts on machines in namespaces.
+  const runbooks = ["replace-disk", "replace-machine", "lost-majority", "new-disk", "alone"];
   const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
-  expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", "new-disk", "alone"]);
+  expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks]);
 });
 
 test.if(LONG)("docs/operations/backup.md keeps a copy, fails over to it, and restores a lost cluster from it", async () => {

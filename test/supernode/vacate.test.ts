@@ -1,8 +1,8 @@
 /** The first step of a replacement: an empty directory may take the address of a failed DataNode. */
 import { expect, test } from "bun:test";
 import { DOWN_AFTER_MS_MAX } from "../../src/cluster/phi-detector.ts";
-import { isGivenUp, isVacant, lastAddressOf } from "../../src/cluster/replacement.ts";
-import { LeaveStep } from "../../src/wire/messages.ts";
+import { holdsAddress, lastAddressOf } from "../../src/cluster/replacement.ts";
+import { LeaveStep, Standing } from "../../src/wire/messages.ts";
 import { refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 function vacate(cluster, nodes, flags = {}) {
@@ -17,7 +17,8 @@ async function without(...numbers) {
   return cluster;
 }
 
-const vacant = (cluster) => ["node:1", "node:2", "node:3"].filter((address) => isVacant(cluster.superNode.map, address));
+const vacant = (cluster) =>
+  ["node:1", "node:2", "node:3"].filter((address) => !cluster.superNode.map.nodes.some((node) => holdsAddress(node, address)));
 
 test("only an operator vacates an address, and only until the DataNode returns or the replacement is cancelled", async () => {
   const cluster = await without(2);
@@ -42,9 +43,8 @@ test("the old DataNode remembers its address after the new one has taken it, and
   await cluster.join(cluster.addNode("node:2"));
   await vacate(cluster, [2], { cancel: true });
   expect([vacant(cluster), lastAddressOf(cluster.superNode.map.nodes[1])]).toEqual([[], "node:2"]);
-  expect(isGivenUp(cluster.superNode.map, "disk2")).toBe(false);
   await cluster.until(cluster.superNode.leave({ node: 2, step: LeaveStep.REMOVE_DEAD, dryRun: false, acceptLoss: false }));
-  expect(["disk1", "disk2"].map((disk) => isGivenUp(cluster.superNode.map, disk))).toEqual([false, true]);
+  expect(cluster.superNode.map.nodes[1].standing).toBe(Standing.DEAD);
 });
 
 test("DataNodes that together may hold the only copies of writes need consent, and the last replica is never vacated", async () => {

@@ -4,7 +4,13 @@ import { nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies, formatMany } from "../../base/units.ts";
 import { inService } from "../../client/admin/goals.ts";
-import { giveUpNodes, planRecovery, type RecoveryPlan } from "../../client/admin/recover.ts";
+import { giveUpNodes, planRecovery, type RecoveryPlan, untilSurvivorLeads } from "../../client/admin/recover.ts";
+import { machineOf } from "../../client/admin/replace.ts";
+import type { Client } from "../../client/client.ts";
+import type { ObservedMap } from "../../cluster/health.ts";
+import { hostOf } from "../../cluster/hosts.ts";
+import { deadOf } from "../../cluster/standing.ts";
+import { isListed } from "../../doctor/launch.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
@@ -44,7 +50,6 @@ export class RecoverCommand extends ClientCommand {
   protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
-    const { realRuntime } = await import("../../runtime/runtime.ts");
     return await this.withClient(async (client) => {
       const observations = await client.examine(0, 1);
       const plan = planRecovery(observations);
@@ -60,20 +65,41 @@ export class RecoverCommand extends ClientCommand {
         throw new QdfsError("WRONG_STATE", `${words}. Nothing was changed. Use --accept-loss to continue`, row);
       output.notice(words);
       adviseIfInterrupted("the recovery is not finished; run the same command again");
-      await this.#continueAlone(plan);
-      await giveUpNodes({ client, runtime: realRuntime("quiet") }, plan);
-      await waitFor(client, output, inService(), REPAIR_PROGRESS);
+      await recover(client, output, plan, observations.map);
       const short = plan.losingShards > 0 ? ". `qdfs doctor` names the large files that are lost" : "";
       output.row({ ...row, state: "recovered" }, `the cluster is in service, with ${formatCopies(n)} of each file${short}`);
       return Exit.DONE;
     });
   }
+}
 
-  async #continueAlone({ survivor, lostSuperNodes }: RecoveryPlan): Promise<void> {
-    if (lostSuperNodes.length === 0) return;
-    const how = "Stop it, start it once with --without-others, and then run this command again";
-    throw new QdfsError("WRONG_STATE", `this command cannot restart ${survivor.name} at ${survivor.address}. ${how}`);
-  }
+/** Separately started servers have no machine to ask. Their operator restarts the SuperNode, and raises N again. */
+async function recover(client: Client, output: Output, plan: RecoveryPlan, map: ObservedMap): Promise<void> {
+  const [{ realRuntime }, { localRepair }] = await Promise.all([
+    import("../../runtime/runtime.ts"),
+    import("../machines/local-repair.ts"),
+  ]);
+  const ports = { client, runtime: realRuntime("quiet") };
+  const { survivor, lostSuperNodes, lostNodes, quorum } = plan;
+  const home = hostOf(survivor.address);
+  const repair = isListed(map) ? await localRepair(map.clusterId, survivor.address) : undefined;
+  if (isListed(map) && repair === undefined)
+    throw new QdfsError("WRONG_STATE", `run this command on ${home}, which has the surviving SuperNode; nothing was changed`);
+  if (lostSuperNodes.length > 0 && repair === undefined)
+    throw new QdfsError(
+      "WRONG_STATE",
+      `first stop ${survivor.name} at ${survivor.address}, and start it once with --without-others`,
+    );
+  if (lostSuperNodes.length > 0) await repair?.({ step: "continue-alone" });
+  await untilSurvivorLeads(ports, plan);
+  const elsewhere = map.nodes.filter((node) => lostNodes.includes(node.number) && machineOf(node) !== home);
+  await repair?.({ step: "give-up", diskIds: elsewhere.map(({ diskId }) => diskId) });
+  await giveUpNodes(ports, plan);
+  await waitFor(client, output, inService(), REPAIR_PROGRESS);
+  // If no DataNode was ever given up, a low N is the operator's choice.
+  if (lostNodes.length + deadOf(map).size + (map.gone?.length ?? 0) === 0) return;
+  await repair?.({ step: "await-copies", copies: quorum.n });
+  await untilSurvivorLeads(ports, { ...plan, lostNodes: [] });
 }
 
 function formatPlan(plan: RecoveryPlan, lost: readonly string[], { partitions, policy }: ClusterMap): string {

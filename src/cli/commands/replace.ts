@@ -4,8 +4,20 @@ import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies } from "../../base/units.ts";
 import { restored } from "../../client/admin/goals.ts";
-import { failedNodes, machineOf, replaceNodes, successorOf, type Target, untilSuperNodesUp } from "../../client/admin/replace.ts";
+import {
+  failedNodes,
+  machineOf,
+  replaceNodes,
+  silentNodes,
+  successorOf,
+  type Target,
+  untilSuperNodesUp,
+} from "../../client/admin/replace.ts";
+import { hostOf } from "../../cluster/hosts.ts";
+import { NO_ADDRESS } from "../../cluster/map.ts";
 import { lastAddressOf } from "../../cluster/replacement.ts";
+import { isListed } from "../../doctor/launch.ts";
+import type { Observations } from "../../doctor/observations.ts";
 import type { Node, StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
@@ -50,6 +62,7 @@ export class ReplaceCommand extends ClientCommand {
     const { realRuntime } = await import("../../runtime/runtime.ts");
     return await this.withClient(async (client) => {
       const ports = { client, runtime: realRuntime("quiet") };
+      await this.#rebuildSuperNode(output, await client.examine(0, 1), target);
       const failed = await failedNodes(ports, target);
       const nodes = failed.map(({ number }) => number);
       const loss = await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false });
@@ -70,6 +83,25 @@ export class ReplaceCommand extends ClientCommand {
       output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
       return Exit.DONE;
     });
+  }
+
+  /** With fewer than three machines, there is only one SuperNode. If it was on the failed disk, nobody can change the map. */
+  async #rebuildSuperNode(output: Output, observations: Observations, target: Target): Promise<void> {
+    const { map, superNodes } = observations;
+    const [only, other] = superNodes;
+    if (!isListed(map) || only === undefined || other !== undefined || typeof only.answer !== "string") return;
+    const replaced = silentNodes(observations, target).map(lastAddressOf);
+    const repair = await (await import("../machines/local-repair.ts")).localRepair(map.clusterId, only.address);
+    if (repair === undefined || this.dryRun) {
+      const how = `run this command on ${hostOf(only.address)}, without --dry-run, to rebuild it first`;
+      throw new QdfsError("CLUSTER_WAITING", `the only SuperNode does not answer. If it was on the failed disk, ${how}`);
+    }
+    await repair({
+      step: "rebuild-supernode",
+      from: map.nodes.map(({ grpc }) => grpc).filter((at) => at !== NO_ADDRESS),
+      replaced,
+    });
+    output.notice("the SuperNode was on the failed disk, and has been rebuilt from the DataNodes");
   }
 }
 

@@ -64,7 +64,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen };
   const isNew = own.directories.every((path) => !existsSync(join(clusterRootOf(path), MACHINE_FILE)));
   for (const notice of secretFileNotices(flags.clusterSecretFile, isNew)) say(notice);
-  const machine = new Machine({
+  const machine: Machine = new Machine({
     list,
     own,
     listenHost: listenHostOf(own, command.wildcard),
@@ -76,7 +76,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     nodeFlags: flagsFor(DataNodeCommand, passedOn),
     superFlags: flagsFor(SuperNodeCommand, passedOn),
     carryOver: (admin, anonymous) => carryOver(admin, anonymous, runtime, say),
-    onComplete: storage && ((admin) => applyStorage(admin, storage, say)),
+    onComplete: storage && ((admin) => applyStorage(admin, storage, machine.record?.isFounding === true, say)),
     runtime,
     say,
   });
@@ -112,10 +112,17 @@ function checkChildFlags(flags: UpCommand): void {
   auditOf(flags);
 }
 
-async function applyStorage(admin: Client, storage: SetStorageRequest, say: (text: string) => void): Promise<void> {
+async function applyStorage(
+  admin: Client,
+  storage: SetStorageRequest,
+  isNew: boolean,
+  say: (text: string) => void,
+): Promise<void> {
   // The plan is printed only once the change has succeeded, because a failure is retried.
   const plan: string[] = [];
   await setStorage(admin, storage, (text) => plan.push(text));
+  // The first weights were fitted to copies. Only a new cluster gets other ones unasked, because it has no data to move.
+  if (isNew && storage.k > 0) await admin.setWeights({ bySize: true, dryRun: false });
   for (const text of plan) say(text);
 }
 

@@ -90,11 +90,10 @@ function quorumFor(observations: Observations): QuorumSpec {
 }
 
 /**
- * The second half of the recovery. It waits for the surviving SuperNode to lead. The cluster then changes the quorums in the
- * background.
+ * Waits until the surviving SuperNode leads, and agrees on which DataNodes are lost.
  * @throws QdfsError CLUSTER_WAITING (the SuperNode does not lead), WRONG_STATE (a lost DataNode has returned)
  */
-export async function giveUpNodes(ports: OperatorPorts, { survivor, lostNodes, quorum }: RecoveryPlan): Promise<void> {
+export async function untilSurvivorLeads(ports: OperatorPorts, { survivor, lostNodes }: RecoveryPlan): Promise<void> {
   const { client } = ports;
   await poll<void>(ports, ARRIVAL_MS, async () => {
     const observations = await client.examine(0, 1);
@@ -111,6 +110,10 @@ export async function giveUpNodes(ports: OperatorPorts, { survivor, lostNodes, q
       new QdfsError("WRONG_STATE", `the SuperNode and this command disagree on whether ${nodeName(unsure.node.number)} runs`),
     );
   });
+}
+
+/** The second half of the recovery. The cluster then changes the quorums in the background. */
+export async function giveUpNodes({ client }: OperatorPorts, { lostNodes, quorum }: RecoveryPlan): Promise<void> {
   if (lostNodes.length === 0) return;
   const { n, w, r, name } = quorum;
   await client.setQuorum({ n, w, r, name, dryRun: false });

@@ -57,10 +57,15 @@ export async function failedNodes(ports: OperatorPorts, target: Target): Promise
   return await poll<readonly Node[]>(ports, NOTICED_MS, async () => {
     const observations = await ports.client.examine(0, 1);
     if (ledStatus(observations) === undefined) return again(noLeader());
-    const failed = "node" in target ? failedNode(observations, target.node) : failedOn(observations, target.machine);
+    const failed = silentNodes(observations, target);
     const heard = failed.find((node) => node.state !== NodeState.DOWN && standingOf(node) !== Standing.DEAD);
     return heard === undefined ? failed : again(stillRunning(heard.number));
   });
+}
+
+/** The DataNodes of the target that do not answer. @throws QdfsError NOT_FOUND, WRONG_STATE (the DataNode runs) */
+export function silentNodes(observations: Observations, target: Target): readonly Node[] {
+  return "node" in target ? failedNode(observations, target.node) : failedOn(observations, target.machine);
 }
 
 function failedNode(observations: Observations, number: NodeNumber): readonly Node[] {

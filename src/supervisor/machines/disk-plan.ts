@@ -1,9 +1,9 @@
 /** Decides which ports the DataNodes of a machine get, and whether its empty directories may join the cluster. Pure. */
 import { QdfsError } from "../../base/errors.ts";
 import { formatAddress } from "../../base/units.ts";
-import { standingOf } from "../../cluster/standing.ts";
+import { holdsAddress } from "../../cluster/replacement.ts";
 import { superNodesOf, votersOf } from "../../cluster/supernodes.ts";
-import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import type { ClusterMap, Node } from "../../wire/messages.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import { type MachineList, REDUNDANCY, superNodeMachines } from "./machine-list.ts";
 
@@ -51,7 +51,7 @@ export function assignSlots(known: Slots, places: readonly string[], former: rea
  * point of that member's disk. `diskId`: the directory's ID, if an interrupted start has given it one.
  */
 export function displacedBy({ nodes }: ClusterMap, address: string, diskId: string | undefined): Node | undefined {
-  return nodes.find((node) => node.grpc === address && node.diskId !== diskId && standingOf(node) !== Standing.DEAD);
+  return nodes.find((node) => holdsAddress(node, address) && node.diskId !== diskId);
 }
 
 /** Whether this machine, which has no SuperNode, should start one. A SuperNode at its own address is replaced by that. */

@@ -11,8 +11,9 @@ import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import { type Directory, inspectDirectories, storedMapOf } from "./directories.ts";
 import { assignSlots, slotsInMap } from "./disk-plan.ts";
 import { Founding } from "./founding.ts";
+import { refuseIfGivenUp } from "./given-up.ts";
 import { addMachineAccounts, parseToken } from "./machine-accounts.ts";
-import { copiesFor, isLocalList, superNodeMachines } from "./machine-list.ts";
+import { copiesFor, isLocalList, type ListedMachine, superNodeMachines } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import { askMachine, type MachineReport } from "./machine-port.ts";
 import type { MachineRecord } from "./machine-record.ts";
@@ -22,10 +23,14 @@ import { type Answers, planStart, type StartPlan } from "./start-plan.ts";
 import type { WaitingLog } from "./waiting-log.ts";
 
 /** Asks all other machines of the list at once. */
-export async function askOthers({ list, own, port }: MachineOptions, machineKey: string): Promise<Answers> {
+export async function askOthers(
+  { list, own, port }: MachineOptions,
+  machineKey: string,
+  among: readonly ListedMachine[] = list,
+): Promise<Answers> {
   const ask = async (name: string) =>
     [name, await askMachine(formatAddress(name, port + MACHINE_PORT_OFFSET), machineKey)] as const;
-  return new Map(await Promise.all(list.flatMap(({ name }) => (name === own.name ? [] : ask(name)))));
+  return new Map(await Promise.all(among.flatMap(({ name }) => (name === own.name ? [] : ask(name)))));
 }
 
 /** The token with the addresses of the known SuperNodes, and of the machines that should run one. */
@@ -79,7 +84,12 @@ export class Entering {
   report(): MachineReport {
     const { own, list, port } = this.#options;
     const listed = JSON.stringify([port, list.map(({ name, directories }) => [name, directories])]);
-    return { name: own.name, list: createHash("sha256").update(listed).digest("hex"), clusterId: this.#holdings.clusterId };
+    return {
+      name: own.name,
+      list: createHash("sha256").update(listed).digest("hex"),
+      clusterId: this.#holdings.clusterId,
+      givenUp: this.#holdings.record?.givenUp,
+    };
   }
 
   /** Undefined: the machine must wait, and try again. @throws QdfsError as planStart, Founding.run and the constructor */
@@ -99,6 +109,7 @@ export class Entering {
     const directories = plan.step === "found" ? inspectDirectories(this.#options.own.directories, keyFiles) : this.#directories;
     const state = new MachineState(record, directories, keyFiles);
     state.update({ token: withAddresses(this.#options, token, known) });
+    refuseIfGivenUp(state, answers);
     return state;
   }
 

@@ -42,7 +42,7 @@ export class Founding {
   /** `home` gets the SuperNode. All servers have stopped again when this returns. @throws QdfsError why a server did not start */
   async run(home: Directory, directories: readonly Directory[], slots: Slots, secret: string): Promise<FoundedCluster> {
     const { list, own, port, quorum, superFlags, runtime } = this.#options;
-    const creation = isMember(home.superNode) ? [] : ["--quorum", quorum];
+    const creation = isMember(home.superNode) ? [] : ["--quorum", quorum, "--weights", "size"];
     const args = [...superFlags, "--secure", "--expect", String(countDisks(list)), ...creation];
     try {
       const { admin = "" } = await this.#start(home.superNode, { role: "supernode", port, args, env: { [SECRET_ENV]: secret } });

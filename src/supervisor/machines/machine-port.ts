@@ -6,16 +6,22 @@
 import { createHmac, randomUUID } from "node:crypto";
 import { Agent, request } from "node:http";
 import * as v from "valibot";
+import { QdfsError } from "../../base/errors.ts";
+import { asFailure } from "../../base/failure.ts";
 import { parseJson } from "../../base/json.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { isLoopback, parseAddress } from "../../base/units.ts";
 import { listenFailure } from "../../transport/listen-failure.ts";
 import { LOCAL_ROUTE } from "../machine-route.ts";
+import { RepairRequest } from "./repair-requests.ts";
 
 const REPORT_ROUTE = "/machine";
+const REPAIR_ROUTE = "/repair";
 const NONCE = "qdfs-nonce";
 const PROOF = "qdfs-proof";
 const ASK_MS = 2_000;
+/** How long a repair may take, and how long its proof is valid. A rebuilt SuperNode waits a minute for the DataNodes. */
+const REPAIR_MS = 90_000;
 const REPORT_BYTES_MAX = 256 * 1024;
 
 const Report = v.object({
@@ -24,6 +30,8 @@ const Report = v.object({
   list: v.string(),
   /** The cluster that the machine's directories belong to. Empty if they are all empty. */
   clusterId: v.string(),
+  /** As in the machine's record. */
+  givenUp: v.optional(v.array(v.string())),
   /** Missing until the machine is a member, and others can join through it. */
   member: v.optional(
     v.object({
@@ -48,13 +56,17 @@ export interface MachinePortOptions {
   readonly report: () => MachineReport;
   /** The directories that have the machine's record. Only programs on this machine are told (local-machine.ts). */
   readonly roots: () => readonly string[];
+  /** @throws QdfsError */
+  readonly repair: (request: RepairRequest) => Promise<void>;
 }
 
 /** Returns the function that closes the port. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE */
-export function serveMachinePort({ host, port, machineKey, report, roots }: MachinePortOptions): () => void {
-  const answer = ({ url, headers }: Request, from: string): Response => {
+export function serveMachinePort({ host, port, machineKey, report, roots, repair }: MachinePortOptions): () => void {
+  const answer = async (asked: Request, from: string): Promise<Response> => {
+    const { url, headers } = asked;
     const route = URL.parse(url)?.pathname;
     if (route === LOCAL_ROUTE && isLoopback(from)) return Response.json({ directories: roots() });
+    if (route === REPAIR_ROUTE && isLoopback(from)) return await answerRepair(asked, machineKey, repair);
     if (route !== REPORT_ROUTE) return new Response("this port is for the machines of a qdfs cluster\n", { status: 404 });
     const nonce = headers.get(NONCE) ?? "";
     if (!isSameSecret(headers.get(PROOF) ?? "", proofOf(machineKey, "request", nonce)))
@@ -68,7 +80,8 @@ export function serveMachinePort({ host, port, machineKey, report, roots }: Mach
       port,
       development: false,
       reusePort: false,
-      maxRequestBodySize: 4_096,
+      maxRequestBodySize: REPORT_BYTES_MAX,
+      idleTimeout: REPAIR_MS / 1_000,
       fetch: (asked, self) => answer(asked, self.requestIP(asked)?.address ?? ""),
     });
     return () => void server.stop(true);
@@ -99,6 +112,49 @@ export function askMachine(address: string, machineKey: string): Promise<Machine
   });
   asking.on("error", () => resolve("silent")).end();
   const late = setTimeout(() => resolve("silent"), ASK_MS);
+  return promise.finally(() => {
+    clearTimeout(late);
+    asking.destroy();
+  });
+}
+
+/** The nonce is the time of the request, so that a recorded request cannot be used later. */
+async function answerRepair(asked: Request, machineKey: string, repair: MachinePortOptions["repair"]): Promise<Response> {
+  const [nonce, body] = [asked.headers.get(NONCE) ?? "", await asked.text().catch(() => "")];
+  const isRecent = Math.abs(Date.now() - Number(nonce)) < REPAIR_MS;
+  if (!isRecent || !isSameSecret(asked.headers.get(PROOF) ?? "", proofOf(machineKey, "repair", nonce, body)))
+    return new Response("the request lacks the machine key", { status: 403 });
+  const wanted = parseJson(body);
+  if (!v.is(RepairRequest, wanted)) return new Response("the server does not know this request", { status: 400 });
+  try {
+    await repair(wanted);
+    return new Response("", { headers: { [PROOF]: proofOf(machineKey, "repaired", nonce, body) } });
+  } catch (error) {
+    return new Response(asFailure(error).message, { status: 409 });
+  }
+}
+
+/** Has the server of this machine carry out a step of a repair. @throws QdfsError WRONG_STATE, CLUSTER_UNREACHABLE */
+export function requestRepair(address: string, machineKey: string, wanted: RepairRequest): Promise<void> {
+  const [nonce, body] = [String(Date.now()), JSON.stringify(wanted)];
+  const headers = { [NONCE]: nonce, [PROOF]: proofOf(machineKey, "repair", nonce, body), connection: "close" };
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const unreached = (why: string): void =>
+    reject(new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` does not answer on this machine (${why})`));
+  const options = { ...parseAddress(address), path: REPAIR_ROUTE, method: "POST", headers, agent: false };
+  const asking = request(options, (response) => {
+    let why = "";
+    response.setEncoding("utf8").on("error", ({ message }) => unreached(message));
+    response.on("data", (text: string) => {
+      why = `${why}${text}`.slice(0, REPORT_BYTES_MAX);
+    });
+    response.on("end", () => {
+      if (isSameSecret(String(response.headers[PROOF]), proofOf(machineKey, "repaired", nonce, body))) resolve();
+      else reject(new QdfsError("WRONG_STATE", why));
+    });
+  });
+  asking.on("error", ({ message }) => unreached(message)).end(body);
+  const late = setTimeout(() => unreached("timeout"), REPAIR_MS);
   return promise.finally(() => {
     clearTimeout(late);
     asking.destroy();

@@ -36,6 +36,8 @@ const StoredRecord = v.object({
   copies: Count,
   /** True until all machines of a new cluster have joined. */
   isFounding: v.boolean(),
+  /** The disks of the machines that `qdfs recover` has given up (given-up.ts). */
+  givenUp: v.optional(v.array(v.string())),
 });
 const SealedRecord = v.object({ format: v.literal(FORMAT), keyFile: v.string(), sealed: v.string() });
 

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { ignoreFailure } from "../../base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { isLoopback } from "../../base/units.ts";
@@ -87,10 +87,44 @@ export class MachineServers {
     await this.#admitSuperNode(map, mayAddSuperNode);
   }
 
-  /** Restarts the SuperNode with further arguments. Resolves when the old process has ended. */
+  /**
+   * Restarts the SuperNode. The arguments apply to this one attempt, so that a refused start is never repeated later, unasked.
+   * @throws QdfsError WRONG_STATE, or why it did not start
+   */
   async restartSuperNode(onceArgs: readonly string[]): Promise<void> {
-    this.#onceArgs = onceArgs;
-    await Promise.all(this.#state.directories.map(({ superNode }) => this.#serverOf(superNode).end()));
+    const directory = this.#superNodeAmong(this.#usable());
+    if (directory === undefined) throw new QdfsError("WRONG_STATE", "this machine has no SuperNode");
+    await this.#serverOf(directory).end();
+    await this.#requireStart(directory, ["--existing", ...onceArgs]);
+  }
+
+  /**
+   * Rebuilds the cluster's only SuperNode from the DataNodes at `from`, in its former directory. That may only be unmounted, so
+   * the operator must have given up the DataNode of the same disk: its address must be in `replaced`.
+   * @throws QdfsError WRONG_STATE, or why it did not start
+   */
+  async rebuildSuperNode(from: readonly string[], replaced: readonly string[]): Promise<void> {
+    const { own, port, secret } = this.#options;
+    const { record } = this.#state;
+    const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", `the only SuperNode does not answer, and ${why}`);
+    const home = this.#usable().find(({ path }) => path === record.superNodeIn);
+    if (home === undefined)
+      throw refusal(`${record.superNodeIn ?? "its directory"} is not usable. Mount an empty, writable disk there`);
+    if (isMember(home.superNode)) throw refusal(`${home.path} still holds its data. See the log of the server`);
+    const addresses = home.dataNodes.map(({ place }) => dataNodeAddress({ name: own.name, port }, record.slots[place] ?? 0));
+    if (!addresses.some((address) => replaced.includes(address)))
+      throw refusal(`it was in ${home.path}. Replace that disk first`);
+    const given = secret() ?? record.secret;
+    if (given === undefined) throw refusal("a new one needs the cluster secret on this machine");
+    await this.#serverOf(home.superNode).end();
+    await this.#requireStart(home.superNode, ["--recover-from", from.join(",")], { [SECRET_ENV]: given });
+  }
+
+  async #requireStart(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
+    await this.#startSuperNode(directory, wayIn, env);
+    const { serving, failure } = this.#serverOf(directory);
+    if (serving === undefined)
+      throw failure ?? new QdfsError("WRONG_STATE", "the SuperNode did not start; see the log of the server");
   }
 
   /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
@@ -171,7 +205,7 @@ export class MachineServers {
     return await this.#serverOf(directory).start(directory.identity?.diskId, {
       role: "datanode",
       port: dataNodePort(port, slots[directory.place] ?? 0),
-      args: [...this.#commonArgs(directory), "--host-id", hostIdFor(own.name), ...existing, ...nodeFlags],
+      args: [...this.#commonArgs(directory), "--host-id", hostIdFor(own.name), "--listed", ...existing, ...nodeFlags],
       supernode: joinToken ?? parseToken(token).addresses.join(","),
     });
   }
@@ -180,7 +214,9 @@ export class MachineServers {
     if (this.#isStopped) return;
     const { list, port, quorum, superFlags } = this.#options;
     const onceArgs = isMember(directory) ? this.#onceArgs : [];
-    const growing = this.#state.record.copies < copiesFor(list) ? [`--grow-to=${parseQuorumSpec(quorum).n}`] : [];
+    // A recovery moves partitions, so it must not wait for the cluster to grow.
+    const isGrowing = this.#state.record.copies < copiesFor(list) && !wayIn.includes("--without-others");
+    const growing = isGrowing ? [`--grow-to=${parseQuorumSpec(quorum).n}`] : [];
     const expect = ["--expect", String(countDisks(list))];
     const args = [...this.#commonArgs(directory), ...wayIn, ...expect, ...growing, ...onceArgs, ...superFlags];
     const ready = await this.#serverOf(directory).start(directory.identity?.diskId, { role: "supernode", port, args, env });

@@ -16,13 +16,15 @@ import type { Ready } from "../child-protocol.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import { incompleteMachines, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
 import { askOthers, Entering, enrollMachine, withAddresses } from "./entering.ts";
+import { noteGivenUp, refuseIfGivenUp } from "./given-up.ts";
 import { parseToken } from "./machine-accounts.ts";
-import { copiesFor, LOCAL_MACHINE } from "./machine-list.ts";
+import { copiesFor, LOCAL_MACHINE, superNodeMachines } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import { type MachineReport, serveMachinePort } from "./machine-port.ts";
 import type { MachineRecord } from "./machine-record.ts";
 import { MachineServers } from "./machine-servers.ts";
 import { type MachineState, placesOf } from "./machine-state.ts";
+import type { RepairRequest } from "./repair-requests.ts";
 import { reportsIn } from "./start-plan.ts";
 import { WaitingLog } from "./waiting-log.ts";
 
@@ -33,6 +35,8 @@ const IDLE_MS = 30_000;
 const QUIET_MS = 3_000;
 /** S3 waits this long at most for the machine's own servers, so that its first requests need not be retried. */
 const OWN_SERVERS_MS = 5_000;
+/** How often a machine asks those with SuperNodes whether it was given up. */
+const GIVEN_UP_LOOK_MS = 2_000;
 
 /** The parts that exist once the machine is a member. */
 interface Member {
@@ -82,18 +86,9 @@ export class Machine {
       if (state !== undefined && !this.#isStopped) {
         const member = { state, servers: new MachineServers(this.#options, state, this.#log) };
         this.#member = member;
-        await Promise.all([this.#keepServers(member), this.#followCluster(member)]);
+        await Promise.all([this.#keepServers(member), this.#followCluster(member), this.#watchIfGivenUp(member)]);
       } else await Bun.sleep(POLL_MS);
     }
-  }
-
-  async restartSuperNode(onceArgs: readonly string[]): Promise<void> {
-    await this.#member?.servers.restartSuperNode(onceArgs);
-  }
-
-  /** Records that the cluster keeps fewer copies than its list allows, so that it gets more once all listed disks have joined. */
-  noteCopies(copies: number): void {
-    this.#member?.state.update({ copies });
   }
 
   async stop(): Promise<void> {
@@ -107,6 +102,31 @@ export class Machine {
     this.#member?.servers.kill();
   }
 
+  /** @throws QdfsError CLUSTER_WAITING, or why the step has failed */
+  async #repair(request: RepairRequest): Promise<void> {
+    if (this.#member === undefined) throw new QdfsError("CLUSTER_WAITING", "this machine is not a member of a cluster yet");
+    const { state, servers } = this.#member;
+    switch (request.step) {
+      case "continue-alone":
+        return await servers.restartSuperNode(["--without-others"]);
+      case "give-up":
+        return noteGivenUp(state, request.diskIds);
+      case "await-copies":
+        if (request.copies >= Math.min(state.record.copies, copiesFor(this.#options.list))) return;
+        state.update({ copies: request.copies });
+        return await servers.restartSuperNode([]); // it now holds back rebalancing until N has risen
+      case "rebuild-supernode":
+        return await servers.rebuildSuperNode(request.from, request.replaced);
+    }
+  }
+
+  /** The partition that hid a survivor may heal at any time. @throws QdfsError as refuseIfGivenUp */
+  async #watchIfGivenUp({ state }: Member): Promise<void> {
+    const among = superNodeMachines(this.#options.list);
+    for (; !this.#isStopped; await Bun.sleep(GIVEN_UP_LOOK_MS))
+      refuseIfGivenUp(state, await askOthers(this.#options, this.#entering.machineKey, among));
+  }
+
   #listen(): void {
     const { listenHost, port } = this.#options;
     const roots = () => (this.#member?.state.directories ?? []).flatMap(({ root, record }) => (record ? [root] : []));
@@ -118,17 +138,18 @@ export class Machine {
     };
     // Commands on this machine look for the port on loopback.
     const hosts = isWildcard(listenHost) || isLoopback(listenHost) ? [listenHost] : [listenHost, LOCAL_MACHINE];
-    for (const host of hosts) this.#closePorts.push(serveMachinePort({ ...served, host }));
+    for (const host of hosts)
+      this.#closePorts.push(serveMachinePort({ ...served, host, repair: (request) => this.#repair(request) }));
   }
 
   #report(): MachineReport {
     const { record } = this;
     if (record === undefined) return this.#entering.report();
-    const { clusterId, token, isFounding, copies } = record;
+    const { clusterId, token, isFounding, copies, givenUp } = record;
     const { fingerprint, addresses } = parseToken(token);
     const cluster = { fingerprint: Buffer.from(fingerprint).toString("base64"), supernodes: [...addresses] };
     const member = { ...cluster, isFounding, copies, listedCopies: copiesFor(this.#options.list) };
-    return { ...this.#entering.report(), clusterId, member };
+    return { ...this.#entering.report(), clusterId, givenUp, member };
   }
 
   async #keepServers({ servers }: Member): Promise<void> {

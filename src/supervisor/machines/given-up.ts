@@ -1,0 +1,36 @@
+/**
+ * Keeps the machines that `qdfs recover` has given up from forming a second cluster. Together they still have a majority of the
+ * SuperNodes and a quorum of the files, so they would never have to ask a survivor. Therefore the survivor records their disks,
+ * every machine copies that list from the reports of the others, and a machine that finds itself in it does not run.
+ */
+import { QdfsError } from "../../base/errors.ts";
+import { andList } from "../../base/text.ts";
+import { isMember } from "./directories.ts";
+import type { MachineState } from "./machine-state.ts";
+import { GIVEN_UP_MAX } from "./repair-requests.ts";
+import { type Answers, reportsIn } from "./start-plan.ts";
+
+export function noteGivenUp(state: MachineState, diskIds: readonly string[]): void {
+  const known = state.record.givenUp ?? [];
+  if (diskIds.every((id) => known.includes(id))) return;
+  state.update({ givenUp: [...new Set([...known, ...diskIds])].slice(-GIVEN_UP_MAX) });
+}
+
+/** Copies the lists of the other machines. @throws QdfsError DISK_REFUSED: all DataNodes of this machine were given up */
+export function refuseIfGivenUp(state: MachineState, answers: Answers): void {
+  const { name, clusterId } = state.record;
+  const reports = reportsIn(answers).filter((report) => report.clusterId === clusterId);
+  noteGivenUp(
+    state,
+    reports.flatMap(({ givenUp = [] }) => givenUp),
+  );
+  const diskIds = state.directories.flatMap(({ dataNodes }) =>
+    dataNodes.filter(isMember).map(({ identity }) => identity?.diskId),
+  );
+  if (diskIds.length === 0 || !diskIds.every((id) => id !== undefined && state.record.givenUp?.includes(id))) return;
+  const paths = andList(state.directories.map(({ path }) => path));
+  const hint = `to let it join as a new machine, empty ${paths}. They may hold the only copy of the last writes before the loss`;
+  throw new QdfsError("DISK_REFUSED", `${name} was given up by \`qdfs recover\`, and cluster ${clusterId} runs without it`, {
+    hint,
+  });
+}

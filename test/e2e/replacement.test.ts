@@ -1,0 +1,148 @@
+/** The runbooks of docs/operations/runbooks.md, on machines in namespaces. Nobody pastes a token. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { block } from "../install/shell.ts";
+import { BINARY, PATIENCE_MS, until } from "./harness.ts";
+import { BUCKET, StoredObjects, untilSettled } from "./machine-objects.ts";
+import { TestNetwork, WITH_MACHINES } from "./machines.ts";
+
+setDefaultTimeout(2 * PATIENCE_MS);
+
+/** Types a block of the runbooks on a machine, and returns what it has printed. */
+async function type(machine, name, words = {}) {
+  const typed = Object.entries(words).reduce(
+    (text, [from, to]) => text.replace(from, to),
+    block("docs/operations/runbooks.md", name),
+  );
+  const { exit, stdout, stderr } = await machine.exec(["sh", "-ec", typed.replaceAll(/^qdfs/gm, BINARY)]);
+  if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed}${stderr}${stdout}`);
+  expect({ exit, stderr }).toMatchObject({ exit: 0 });
+  return stdout.toString();
+}
+
+async function refused(machine, args) {
+  const { exit, stderr } = await machine.run(args);
+  expect(exit).not.toBe(0);
+  return stderr;
+}
+
+async function untilSuggested(machine, command) {
+  await until(async () => (await machine.run(["doctor"])).stdout.includes(`> ${command} `), `the doctor suggests ${command}`);
+}
+
+/** Kills the servers of one disk, and empties it, while the machine runs. Returns the other servers. */
+function failDisk(machine, { processes }, disk) {
+  const isOnDisk = ({ dataDir }) => dataDir.includes(`/${disk}/`);
+  for (const { pid } of processes.filter(isOnDisk)) process.kill(pid, "SIGKILL");
+  machine.wipe(disk);
+  return {
+    name: processes.find((one) => isOnDisk(one) && /^dn-/.test(one.id)).id,
+    others: processes.filter((one) => !isOnDisk(one)),
+  };
+}
+
+async function startedCluster(network, args) {
+  const readies = await Promise.all(network.machines.map((machine) => machine.start(args).ready));
+  const objects = new StoredObjects();
+  await objects.putSome(network.machines[0]);
+  return { readies, objects };
+}
+
+test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client writes", async () => {
+  await using network = await TestNetwork.create(3);
+  const [node1, node2, node3] = network.machines;
+  const args = [...network.list(3, 2), "--bucket", BUCKET];
+  const { readies, objects } = await startedCluster(network, args);
+  const writer = objects.keepWriting([node1, node3]);
+  expect(await refused(node1, ["replace", "dn-1"])).toContain("dn-1 is running");
+  expect(await refused(node1, ["replace", "node7"])).toContain("its machines are node");
+
+  // The first disk of node3 also holds its SuperNode.
+  const { name, others } = failDisk(node3, readies[2], "data1");
+  await untilSuggested(node1, `qdfs replace ${name}`);
+  expect(await node1.ok(["replace", name, "--dry-run"])).toContain(`to be replaced: ${name} at node3:`);
+  expect(readdirSync(join(node3.disks, "data1"))).not.toContain("dn1");
+  expect(await type(node1, "replace-disk", { "dn-3": name })).toBe(`${name} was replaced by dn-7; every file has 3 copies\n`);
+  expect(node3.pids()).toContainValues(others.map(({ pid }) => pid));
+  expect((await node1.rows(["status"]))[0]).toMatchObject({ state: "ok", rebalance: null });
+  await objects.compare(node3);
+
+  await node2.crash();
+  node2.wipe();
+  await node2.start(args).ready;
+  await untilSuggested(node3, "qdfs replace node2");
+  // The first run is interrupted as soon as a new DataNode has joined.
+  const interrupted = node3.exec([
+    "sh",
+    "-c",
+    `"$0" replace node2 & until "$0" nodes | grep -q ^dn-8; do :; done; kill -9 $!`,
+    BINARY,
+  ]);
+  expect((await interrupted).exit).toBe(0);
+  expect(await type(node3, "replace-machine")).toEndWith("every file has 3 copies\n");
+  await untilSettled(node2, 6);
+  expect(await writer.stop()).toBeGreaterThan(10);
+  expect((await node1.rows(["doctor"]))[0]).toMatchObject({ healthy: true, files: { belowN: 0 } });
+
+  // Only the new disks and dn-7's neighbour are left.
+  await node1.crash();
+  await objects.compare(node2);
+});
+
+test.if(WITH_MACHINES)(
+  "the survivor of three machines returns to service, and the lost ones form no second cluster",
+  async () => {
+    await using network = await TestNetwork.create(3);
+    const [node1, node2, node3] = network.machines;
+    const args = [...network.list(3, 2), "--bucket", BUCKET];
+    const { objects } = await startedCluster(network, args);
+    // A put is acknowledged with two copies. Whatever has not reached the survivor may be lost.
+    await until(async () => (await node2.rows(["doctor"]))[0].files.belowN === 0, "three copies of everything");
+
+    await node1.crash();
+    expect(await refused(node2, ["recover", "--accept-loss"])).toContain("are a majority");
+    await node3.crash();
+    await untilSuggested(node2, "qdfs recover");
+    expect(await refused(node2, ["recover"])).toMatch(/may be lost.*1 copy instead of 3.*--accept-loss/s);
+    expect(await type(node2, "lost-majority")).toEndWith("the cluster is in service, with 1 copy of each file\n");
+    await objects.putSome(node2);
+    await objects.compare(node2);
+    await node2.ok(["token", "create", "--name", "afterwards"]);
+    expect(await node2.ok(["recover"])).toContain("in service");
+
+    // node1 returns while the survivor answers, and then remembers its refusal without the survivor.
+    for (const isSurvivorUp of [true, false]) {
+      if (!isSurvivorUp) await node2.stop();
+      const returned = node1.start(args);
+      expect(await returned.exited).not.toBe(0);
+      expect(returned.log()).toContain("node1 was given up");
+    }
+    // node3 returns while nobody can tell it, and stops when the survivor is back.
+    const unaware = node3.start(args);
+    await until(() => node3.pids().length > 3, "the servers of node3");
+    await node2.start(args).ready;
+    expect(await unaware.exited).not.toBe(0);
+    expect([unaware.log().includes("node3 was given up"), node3.pids()]).toEqual([true, []]);
+    await objects.compare(node2);
+
+    for (const machine of [node1, node3]) machine.wipe();
+    await network.startAll(args, [node1, node3]);
+    await untilSettled(node2, 6);
+    await node2.crash();
+    await objects.compare(node3);
+  },
+);
+
+test.if(WITH_MACHINES)("on one machine, the disk with the only SuperNode is replaced", async () => {
+  await using network = await TestNetwork.create(1);
+  const [node1] = network.machines;
+  const { readies, objects } = await startedCluster(network, [`${network.mount}/data{1...3}`, "--bucket", BUCKET]);
+  const { name, others } = failDisk(node1, readies[0], "data1");
+  await untilSuggested(node1, `qdfs replace ${name}`);
+  expect(await type(node1, "replace-disk", { "dn-3": name })).toEndWith("every file has 3 copies\n");
+  expect(node1.pids()).toContainValues(others.map(({ pid }) => pid));
+  await objects.putSome(node1);
+  await objects.compare(node1);
+  expect(await node1.ok(["ls", `/${BUCKET}`])).toContain("object-1");
+});
