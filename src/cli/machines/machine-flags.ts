@@ -3,6 +3,7 @@ import { lookup } from "node:dns/promises";
 import { existsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
+import { join } from "node:path";
 import { parseClusterSecret } from "../../access/cluster-secret.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
@@ -12,6 +13,8 @@ import { whyCodeDoesNotFit } from "../../cluster/domains.ts";
 import { parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
 import { riskOf } from "../../cluster/storage-plan.ts";
 import { readSecretFile } from "../../local/small-file.ts";
+import { CLUSTER_DIRECTORY, hasMoveRecord } from "../../minio/move-record.ts";
+import { MinioVolume } from "../../minio/volume.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
 import { newCluster } from "../../supernode/membership/first-map.ts";
 import {
@@ -71,6 +74,17 @@ export function secretFileNotices(file: string | undefined, isNew: boolean): rea
   if (!existsSync(file)) return isNew ? [`there is no cluster secret, because ${file} does not exist or cannot be reached`] : [];
   if ((statSync(file).mode & 0o004) === 0) return [];
   return [`whoever can read the cluster secret controls the cluster, so restrict its file: ${shellCommand`chmod o-r ${file}`}`];
+}
+
+/**
+ * A cluster that was made from a MinIO directory may grow only once the copy is finished, and if MinIO has not run since.
+ * @throws QdfsError DATA_DIR_UNUSABLE
+ */
+export function requireFinishedMove(directory: string, ignoreMinio: boolean): void {
+  if (!hasMoveRecord(join(directory, CLUSTER_DIRECTORY))) return;
+  if (new MinioVolume(directory, { ignoreMinio, removeMinio: false }).isDone) return;
+  const hint = shellCommand`let it finish first: qdfs server ${directory}`;
+  throw new QdfsError("DATA_DIR_UNUSABLE", `${directory} holds an unfinished copy of MinIO's data. Nothing was changed`, { hint });
 }
 
 export interface ClusterShape {

@@ -21,7 +21,7 @@ import { REGION_DEFAULT } from "../serve/s3-access.ts";
 import type { S3Access } from "../serve/serving.ts";
 import type { WantedFront } from "../serve/up-front.ts";
 import { makeBuckets, putAccount } from "../serve/up-s3.ts";
-import { serveWaitingS3 } from "./waiting-s3.ts";
+import { serveStandby } from "../serve/standby.ts";
 
 const RETRY_MS = 500;
 /** How often the web console checks whether the first machine has changed the root key. */
@@ -44,7 +44,7 @@ export interface OpenFront {
 export class MachineFront {
   readonly #options: MachineFrontOptions;
   readonly #host: string;
-  #stopWaiting: (() => Promise<void>) | undefined;
+  #standby: AsyncDisposable | undefined;
   #gateway: S3Server | undefined;
   /** A client with the gateway's token, which may read the root key. */
   #keyReader: Client | undefined;
@@ -52,11 +52,16 @@ export class MachineFront {
   #page: ServedConsole | undefined;
   #isStopped = false;
 
-  /** From now on, the S3 port answers 503. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE */
   constructor(options: MachineFrontOptions) {
     this.#options = options;
     this.#host = options.wanted.s3.host ?? "127.0.0.1";
-    this.#wait();
+  }
+
+  /** Answers 503 on the S3 port until the gateway starts. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE */
+  async standBy(): Promise<void> {
+    const { wanted, runtime } = this.#options;
+    const why = "The cluster is starting, and the log of this server says what it waits for.";
+    if (wanted.s3Port.number !== 0 && !this.#isStopped) this.#standby = await serveStandby(wanted, runtime.timers, why);
   }
 
   /** Starts the gateway and the web console as soon as the cluster has a quorum. `token` returns the machine's current token. */
@@ -77,12 +82,13 @@ export class MachineFront {
 
   async drain(): Promise<void> {
     this.#isStopped = true;
-    await Promise.all([this.#stopWaiting?.(), this.#gateway?.drain(), this.#page?.drain(), this.#keyReader?.close()]);
+    await Promise.all([this.#freePort(), this.#gateway?.drain(), this.#page?.drain(), this.#keyReader?.close()]);
   }
 
-  #wait(): void {
-    const { s3, s3Port } = this.#options.wanted;
-    if (s3Port.number !== 0 && !this.#isStopped) this.#stopWaiting = serveWaitingS3(this.#host, s3Port.number, s3.tls);
+  async #freePort(): Promise<void> {
+    const standby = this.#standby;
+    this.#standby = undefined;
+    await standby?.[Symbol.asyncDispose]();
   }
 
   async #startGateway(token: string): Promise<S3Server> {
@@ -92,13 +98,13 @@ export class MachineFront {
     const consoleAt = wanted.page && { host: wanted.page.host, port: wanted.page.port.number };
     const listening = { host: this.#host, port: wanted.s3Port.number, consoleAt };
     const options = { region: REGION_DEFAULT, ...settings, ...listening, addresses: [gatewayToken], runtime };
-    await this.#stopWaiting?.();
+    await this.#freePort();
     try {
       const group = groupOptionsOf(wanted.gateways, wanted.log, output);
       this.#gateway = await serveGateways({ ...options, isWholeCluster: isLocalList(list) }, group);
       return this.#gateway;
     } catch (error) {
-      this.#wait();
+      await this.standBy();
       throw error;
     }
   }

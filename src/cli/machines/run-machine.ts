@@ -28,11 +28,11 @@ import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
 import { setStorage } from "../storage.ts";
 import { carryOver } from "./carry-over.ts";
-import { clusterShapeOf, findThisMachine, listenHostOf, secretFileNotices, secretReader } from "./machine-flags.ts";
+import { clusterShapeOf, findThisMachine, listenHostOf, requireFinishedMove, secretFileNotices, secretReader } from "./machine-flags.ts";
 import { MachineFront, type OpenFront } from "./machine-front.ts";
 
 export interface MachineCommand {
-  readonly flags: UpCommand & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>>;
+  readonly flags: UpCommand & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & { readonly ignoreMinio: boolean };
   /** The list, as it was typed. */
   readonly volumes: readonly string[];
   /** Without `s3Port`, the port comes from this machine's URLs. */
@@ -62,6 +62,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   // The servers get all flags that they know, except for those that the machine chooses.
   const chosen = { host: undefined, data: undefined, port: undefined, restored: undefined, quorum: undefined, secure: undefined };
   const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen };
+  for (const path of own.directories) requireFinishedMove(path, flags.ignoreMinio);
   const isNew = own.directories.every((path) => !existsSync(join(clusterRootOf(path), MACHINE_FILE)));
   for (const notice of secretFileNotices(flags.clusterSecretFile, isNew)) say(notice);
   const machine: Machine = new Machine({
@@ -81,6 +82,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     say,
   });
   const front = new MachineFront({ wanted, list, own, runtime, output });
+  await front.standBy();
   command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
   for (const notice of command.notices) say(notice);
   const stopped = stopSignal(() => machine.kill());

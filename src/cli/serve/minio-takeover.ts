@@ -36,7 +36,7 @@ export class MinioTakeover implements StartupHooks {
     if (this.volume.isDone || front === undefined) return;
     const output = this.#output;
     const { connect } = await import("../../client/connect.ts");
-    await using _standby = await serveStandby(front, runtime.timers);
+    await using _standby = await serveStandby(front, runtime.timers, "The server is copying the data of MinIO.");
     output.notice("S3 answers 503 until MinIO's data has been checked and copied. MinIO's files stay as they are");
     const client = await connect({ addresses: [address], runtime });
     try {

@@ -1,6 +1,6 @@
 /**
- * Holds the S3 port while MinIO's data is being copied. Clients must not see a part of it, so they get 503. The liveness checks
- * pass, or else Kubernetes would kill the copy.
+ * Holds the S3 port until the gateway can start: while MinIO's data is being copied, or a cluster waits for its machines. Clients
+ * get 503, which they retry. The liveness checks pass, or else Kubernetes would kill the server.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
@@ -12,14 +12,12 @@ import { asListenFailure } from "../../s3/serve.ts";
 import type { WantedFront } from "./up-front.ts";
 
 const RETRY_AFTER_SEC = 10;
-const UNAVAILABLE =
-  '<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>ServiceUnavailable</Code>' +
-  "<Message>The server is copying the data of MinIO. Please try again later.</Message></Error>";
 
-/** @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE */
-export async function serveStandby({ s3, s3Port }: WantedFront, timers: Timers): Promise<AsyncDisposable> {
+/** `why` is a sentence for S3 clients, without markup. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE */
+export async function serveStandby({ s3, s3Port }: WantedFront, timers: Timers, why: string): Promise<AsyncDisposable> {
   const { readCertificate } = await import("../../transport/certificate-files.ts");
   const { host = "127.0.0.1", tls } = s3;
+  const answer = (request: IncomingMessage, response: ServerResponse): void => respond(request, response, why);
   const limits = connectionLimits();
   const server = tls ? createSecureServer({ ...limits, ...readCertificate(tls) }, answer) : createServer(limits, answer);
   await listenOn(server, { host, port: s3Port.number }, timers).catch((error: unknown) => {
@@ -34,11 +32,12 @@ export async function serveStandby({ s3, s3Port }: WantedFront, timers: Timers):
   };
 }
 
-function answer({ method = "", url = "", headers }: IncomingMessage, response: ServerResponse): void {
+function respond({ method = "", url = "", headers }: IncomingMessage, response: ServerResponse, why: string): void {
+  const error = `<Error><Code>ServiceUnavailable</Code><Message>${why} Please try again later.</Message></Error>`;
   const isProbe = ["GET", "HEAD"].includes(method) && headers.authorization === undefined;
   if (isProbe && LIVE.includes(url.replace(/\/?(\?.*)?$/s, ""))) response.writeHead(200, { connection: "close" }).end("ok\n");
   else
     response
       .writeHead(503, { "content-type": "application/xml", "retry-after": String(RETRY_AFTER_SEC), connection: "close" })
-      .end(UNAVAILABLE);
+      .end(`<?xml version="1.0" encoding="UTF-8"?>\n${error}`);
 }

@@ -48,7 +48,8 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
   const root = clusterRootOf(path);
   const server = (name: string, identity?: Identity) => ({ path: join(root, name), place: join(path, name), identity });
   try {
-    if (root === path && existsSync(join(path, ".minio.sys"))) throw minioDrive(path);
+    const isMoved = root !== path && existsSync(join(root, "dn1"));
+    if (!isMoved && existsSync(join(path, ".minio.sys"))) throw minioDrive(path);
     requireWritable(root);
     const more = existsSync(root) ? readdirSync(root).filter((name) => /^dn\d+$/.test(name) && name !== "dn1") : [];
     const names = ["dn1", ...more.sort((a, b) => a.length - b.length || a.localeCompare(b))];
@@ -103,6 +104,7 @@ function requireWritable(path: string): void {
 
 function minioDrive(path: string): QdfsError {
   const why = `${path} is a drive of MinIO, and qdfs cannot read MinIO's erasure-coded data. Nothing was changed`;
-  const hint = "give qdfs empty directories, keep MinIO running beside it, and copy the data with `qdfs mirror`";
+  const single = "If it is MinIO's only drive, first start `qdfs server` with that directory alone, which copies the data";
+  const hint = `give qdfs empty directories, keep MinIO running beside it, and copy the data with \`qdfs mirror\`. ${single}`;
   return new QdfsError("DATA_DIR_UNUSABLE", why, { path, hint, isMinio: true });
 }
