@@ -240,3 +240,23 @@ test.if(WITH_MACHINES)("a wrong secret, a wrong list and foreign directories are
   await untilSettled(node3, 3);
   await objects.compare(node3);
 });
+
+test.if(WITH_MACHINES)("a machine whose accounts are revoked creates new ones, and its old token stays refused", async () => {
+  await using network = await TestNetwork.create(3);
+  const [node1, , node3] = network.machines;
+  const args = [...network.list(3), ...WITH_BUCKET];
+  await network.startAll(args);
+  const objects = new StoredObjects();
+  await objects.putSome(node3);
+  const { token } = JSON.parse(readFileSync(join(node3.disks, "data1/machine.json"), "utf8"));
+  const { nodes } = await untilSettled(node1, 3);
+  await node3.stop();
+  const names = (await node1.rows(["token", "ls"])).map(({ name }) => name).filter((name) => name.includes("node3"));
+  expect(names.map((name) => name.split("-")[0]).sort()).toEqual(["gateway", "machine"]);
+  for (const name of [...names, nodes.find(({ hostId }) => hostId === "node3").id]) await node1.ok(["token", "revoke", name]);
+
+  await node3.start(args).ready;
+  expect((await untilSettled(node3, 3)).nodes.map(({ id }) => id)).toEqual(nodes.map(({ id }) => id));
+  await objects.compare(node3);
+  expect((await node1.run(["status"], { env: { QDFS_SUPERNODE: token } })).exit).toBe(Exit.DENIED);
+});

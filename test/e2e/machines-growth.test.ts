@@ -159,33 +159,36 @@ test.if(WITH_MACHINES)("six encrypted disks of one machine use 4+2, take a seven
   await objects.compare(node3);
 });
 
-test.if(WITH_MACHINES)("a cluster that was copied from MinIO grows to two machines and then three, and keeps its root key", async () => {
-  await using network = await TestNetwork.create(3);
-  const [node1, node2, node3] = network.machines;
-  const minio = new MinioWriter(join(node1.disks, "data1"));
-  minio.bucket(BUCKET);
-  minio.object(`${BUCKET}/old`, { body: "from MinIO" });
-  minio.user("anna", "readonly");
-  mkdirSync(join(minio.root, ".qdfs"));
-  writeMoveRecord(join(minio.root, ".qdfs"), { state: "copying" });
-  await expect(node1.start(network.list(2)).ready).rejects.toThrow("unfinished copy");
-  await node1.start([join(network.mount, "data1")]).ready;
-  const objects = new StoredObjects();
-  await objects.putSome(node1);
-  await node1.stop();
+test.if(WITH_MACHINES)(
+  "a cluster that was copied from MinIO grows to two machines and then three, and keeps its root key",
+  async () => {
+    await using network = await TestNetwork.create(3);
+    const [node1, node2, node3] = network.machines;
+    const minio = new MinioWriter(join(node1.disks, "data1"));
+    minio.bucket(BUCKET);
+    minio.object(`${BUCKET}/old`, { body: "from MinIO" });
+    minio.user("anna", "readonly");
+    mkdirSync(join(minio.root, ".qdfs"));
+    writeMoveRecord(join(minio.root, ".qdfs"), { state: "copying" });
+    await expect(node1.start(network.list(2)).ready).rejects.toThrow("unfinished copy");
+    await node1.start([join(network.mount, "data1")]).ready;
+    const objects = new StoredObjects();
+    await objects.putSome(node1);
+    await node1.stop();
 
-  await Promise.all([node1, node2].map((machine) => machine.start(network.list(2), {}).ready));
-  await until(async () => (await node2.rows(["status"]))[0].quorum.n === 2, "there are two copies");
-  const third = node3.start(network.list(3), {});
-  await third.says("node1 still runs with a shorter list");
-  for (const machine of [node1, node2]) {
-    await machine.stop();
-    await machine.start(network.list(3), {}).ready;
-  }
-  await third.ready;
-  await untilSettled(node3, 3);
-  await node1.crash();
-  await objects.compare(node3);
-  const anna = { accessKey: "anna", secretKey: "anna-secret" };
-  expect(await (await fetch(presign(node3, "old", "GET", anna))).text()).toBe("from MinIO");
-});
+    await Promise.all([node1, node2].map((machine) => machine.start(network.list(2), {}).ready));
+    await until(async () => (await node2.rows(["status"]))[0].quorum.n === 2, "there are two copies");
+    const third = node3.start(network.list(3), {});
+    await third.says("node1 still runs with a shorter list");
+    for (const machine of [node1, node2]) {
+      await machine.stop();
+      await machine.start(network.list(3), {}).ready;
+    }
+    await third.ready;
+    await untilSettled(node3, 3);
+    await node1.crash();
+    await objects.compare(node3);
+    const anna = { accessKey: "anna", secretKey: "anna-secret" };
+    expect(await (await fetch(presign(node3, "old", "GET", anna))).text()).toBe("from MinIO");
+  },
+);

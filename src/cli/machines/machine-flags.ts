@@ -84,7 +84,9 @@ export function requireFinishedMove(directory: string, ignoreMinio: boolean): vo
   if (!hasMoveRecord(join(directory, CLUSTER_DIRECTORY))) return;
   if (new MinioVolume(directory, { ignoreMinio, removeMinio: false }).isDone) return;
   const hint = shellCommand`let it finish first: qdfs server ${directory}`;
-  throw new QdfsError("DATA_DIR_UNUSABLE", `${directory} holds an unfinished copy of MinIO's data. Nothing was changed`, { hint });
+  throw new QdfsError("DATA_DIR_UNUSABLE", `${directory} holds an unfinished copy of MinIO's data. Nothing was changed`, {
+    hint,
+  });
 }
 
 export interface ClusterShape {

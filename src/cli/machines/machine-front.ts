@@ -19,9 +19,9 @@ import { groupOptionsOf } from "../serve/gateway-command.ts";
 import { serveGateways } from "../serve/gateway-group.ts";
 import { REGION_DEFAULT } from "../serve/s3-access.ts";
 import type { S3Access } from "../serve/serving.ts";
+import { serveStandby } from "../serve/standby.ts";
 import type { WantedFront } from "../serve/up-front.ts";
 import { makeBuckets, putAccount } from "../serve/up-s3.ts";
-import { serveStandby } from "../serve/standby.ts";
 
 const RETRY_MS = 500;
 /** How often the web console checks whether the first machine has changed the root key. */

@@ -28,11 +28,19 @@ import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
 import { setStorage } from "../storage.ts";
 import { carryOver } from "./carry-over.ts";
-import { clusterShapeOf, findThisMachine, listenHostOf, requireFinishedMove, secretFileNotices, secretReader } from "./machine-flags.ts";
+import {
+  clusterShapeOf,
+  findThisMachine,
+  listenHostOf,
+  requireFinishedMove,
+  secretFileNotices,
+  secretReader,
+} from "./machine-flags.ts";
 import { MachineFront, type OpenFront } from "./machine-front.ts";
 
 export interface MachineCommand {
-  readonly flags: UpCommand & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & { readonly ignoreMinio: boolean };
+  readonly flags: UpCommand &
+    Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & { readonly ignoreMinio: boolean };
   /** The list, as it was typed. */
   readonly volumes: readonly string[];
   /** Without `s3Port`, the port comes from this machine's URLs. */
