@@ -169,7 +169,9 @@ export function spaceFor({ versions, sizeBytes }: Amount): number {
 
 export function totalsOf({ buckets, users }: Survey) {
   const objects = buckets.reduce((sum, bucket) => sum + bucket.objects, 0);
-  const counts = { users: users.users.size, serviceAccounts: users.serviceAccounts.size };
+  // The owner of the root user's service accounts is not one of MinIO's users.
+  const own = [...users.users.values()].filter(({ needsSecret }) => !needsSecret);
+  const counts = { users: own.length, serviceAccounts: users.serviceAccounts.size };
   return { buckets: buckets.length, objects, ...sumOf(buckets), ...counts };
 }
 
