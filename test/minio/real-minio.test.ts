@@ -2,7 +2,7 @@
  * Fills a real MinIO at random, stops it, and starts qdfs on its directory. The copy is killed at random points. Afterwards, qdfs
  * must answer like MinIO, also to MinIO's users. QDFS_FUZZ_SEED repeats a run, except for the moments of the kills.
  */
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
@@ -10,7 +10,7 @@ import { isSamePolicy } from "../../src/buckets/users/merge.ts";
 import { readMoveRecord } from "../../src/minio/move-record.ts";
 import { parseXml } from "../../src/s3/parse-xml.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { bytesOf, until } from "../e2e/harness.ts";
+import { bytesOf, PATIENCE_MS, until } from "../e2e/harness.ts";
 import { LONG } from "../long.ts";
 import { installClients } from "../s3/clients/install.ts";
 import { startMinio } from "../s3/minio/server.ts";
@@ -19,6 +19,7 @@ import { type Access, keyOf, send, statusOf } from "./requests.ts";
 import { launch, ROOT_KEY } from "./server.ts";
 import { hashesIn, policyOf, statement } from "./writer.ts";
 
+setDefaultTimeout(PATIENCE_MS);
 const newDir = temporaryDirs();
 const SEED = Number(process.env.QDFS_FUZZ_SEED ?? Date.now() % 1_000_000);
 const STEPS = 500;
@@ -294,5 +295,4 @@ test.if(LONG).each(["2025.01.20", "2023.08.23"])(
       `compared ${Object.keys(answers).length} answers and ${Object.keys(expected.rights).length} rights after ${kills} kills`,
     );
   },
-  600_000,
 );
