@@ -43,7 +43,7 @@ function whenCopying(act: () => void) {
   return progress;
 }
 
-test.concurrent("objects, versions and settings arrive, and no key gains a right", async () => {
+test("objects, versions and settings arrive, and no key gains a right", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
   const anybody = statement("Allow", "GetObject", "super/public/*", { Principal: { AWS: ["*"] } });
@@ -88,7 +88,7 @@ test.concurrent("objects, versions and settings arrive, and no key gains a right
   expect(await statusOf(gateway, "GET", "super/parts")).toBe(404);
 });
 
-test.concurrent("obstacles stop the move before anything is copied, and --leave-out copies the rest", async () => {
+test("obstacles stop the move before anything is copied, and --leave-out copies the rest", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
   minio.bucket("photos", { ReplicationConfigXML: "<ReplicationConfiguration/>" });
@@ -120,7 +120,7 @@ test.concurrent("obstacles stop the move before anything is copied, and --leave-
   expect(Object.keys(hashesIn(minio.root))).toEqual(before.filter((file) => !file.startsWith("photos/good/")));
 });
 
-test.concurrent("damaged content alone, or too little space, stops the move, too", async () => {
+test("damaged content alone, or too little space, stops the move, too", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
   minio.object("photos/a", { body: "a" });
@@ -134,7 +134,7 @@ test.concurrent("damaged content alone, or too little space, stops the move, too
   await expect(move.requireRoom(survey, s3.client, 200_000, "")).rejects.toMatchObject({ code: "STORAGE_FULL" });
 });
 
-test.concurrent.each([
+test.each([
   ["an encrypted policy", (minio) => minio.object(".minio.sys/config/iam/policies/p/policy.json", { body: "\x00sealed" })],
   ["a policy plugin", (minio) => minio.record("config.json", { policy_plugin: { _: [{ key: "url", value: "http://x" }] } })],
 ])("with %s, the rights of no user are known, so all are disabled", async (_, spoil) => {
@@ -146,7 +146,7 @@ test.concurrent.each([
   expect(move.obstacles).toBe(1);
 });
 
-test.concurrent("an interrupted copy continues, unless MinIO's data has changed", async () => {
+test("an interrupted copy continues, unless MinIO's data has changed", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
   for (const key of ["a", "b"]) minio.object(`photos/${key}`, { body: key });
@@ -160,7 +160,7 @@ test.concurrent("an interrupted copy continues, unless MinIO's data has changed"
   expect(await s3.client.versions("/photos/a")).toHaveLength(1);
 });
 
-test.concurrent("after MinIO has run again, a start needs --ignore-minio, and only unchanged files are removed", async () => {
+test("after MinIO has run again, a start needs --ignore-minio, and only unchanged files are removed", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
   minio.bucket("photos");
