@@ -151,7 +151,9 @@ export class Mirrors {
   async end(bucket: string, by: string): Promise<void> {
     if ((await this.state(bucket))?.endedAtMs === undefined)
       await this.#change(bucket, by, () => ({ endedAtMs: this.#runtime.clock.wallMs(), owner: "" }));
-    await this.#buckets.changeEverywhere(bucket, () => ({ copyOf: undefined }), by);
+    // The bucket may have been deleted while no mirror ran.
+    if ((await this.#buckets.readSettings(bucket))?.copyOf !== undefined)
+      await this.#buckets.changeEverywhere(bucket, () => ({ copyOf: undefined }), by);
   }
 
   async #change(bucket: string, by: string, change: (state: MirrorState) => Partial<MirrorState>): Promise<void> {

@@ -56,8 +56,8 @@ async function openLink(port: number) {
 async function qdfsSource(stack: AsyncDisposableStack, binary = BINARY) {
   const cluster = stack.use(await startCluster({ ...ONE_NODE, binary, superFlags: ["--secure"] }));
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);
-  const [writer] = await cluster.rows(["key", "create", "--role", "writer"]);
-  const [reader] = await cluster.rows(["key", "create", "--role", "reader"]);
+  const [writer] = await cluster.rows(["token", "create", "--s3", "--role", "writer"]);
+  const [reader] = await cluster.rows(["token", "create", "--s3", "--role", "reader"]);
   const { endpoint } = stack.use(await S3Gateway.start(cluster, { QDFS_SUPERNODE: token })).ready;
   const restart = async () => {
     await cluster.supernode.stop();
@@ -140,7 +140,9 @@ for (const [name, startSource] of Object.entries(SOURCES))
       const choice = below(10);
       if (choice < 6) {
         const Body = object.Key.endsWith("/") ? "" : `${step}`.padEnd(below(10) === 0 ? 200_000 : 10);
-        await s3.send(new PutObjectCommand({ ...object, Body, Metadata: { step: `${step}` } }));
+        await s3.send(
+          new PutObjectCommand({ ...object, Body: Buffer.from(Body), ContentLength: Body.length, Metadata: { step: `${step}` } }),
+        );
         states.push({ atMs: Date.now(), etag: md5(Body) });
       } else if (choice < 8) {
         await s3.send(new DeleteObjectCommand(object));
