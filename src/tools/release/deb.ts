@@ -7,7 +7,7 @@ import { DIST, ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";
 import { manPage } from "./man-page.ts";
 
-/** qdfs-server has a file of its own, because dpkg interrupts an upgrade if a file has changed that the operator has edited. */
+/** These must stay as they were released: dpkg interrupts an upgrade that changes a file which the operator has edited. */
 const CONFIGURATIONS = ["qdfs.toml", "server.toml"];
 /** The systemd units. The maintainer scripts also list them. */
 const UNITS = [
@@ -60,6 +60,8 @@ export async function buildDeb(executable: string, architecture: string, outfile
   install(`usr/share/doc/qdfs/${LICENSES_FILE}`, readFileSync(join(DIST, LICENSES_FILE)));
   for (const file of [...new Bun.Glob("**/*").scanSync(join(ROOT, "docs"))].sort())
     install(`usr/share/doc/qdfs/${file}`, readFileSync(join(ROOT, "docs", file)));
+  // A comment in qdfs.toml names this path.
+  symlinkSync("operations/separate-servers.md", join(tree, "usr/share/doc/qdfs/install.md"));
   install("usr/share/man/man1/qdfs.1.gz", Buffer.from(Bun.gzipSync(await manPage(), { level: 9 })));
   for (const file of CONFIGURATIONS) write(`etc/qdfs/${file}`, read(`deploy/debian/${file}`));
 
