@@ -85,7 +85,7 @@ test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client wr
   expect(await writer.stop()).toBeGreaterThan(10);
   expect((await node1.rows(["doctor"]))[0]).toMatchObject({ healthy: true, files: { belowN: 0 } });
 
-  // Only the new disks and dn-7's neighbour are left.
+  // Without node1, every file is read from a disk that has been replaced.
   await node1.crash();
   await objects.compare(node2);
 });
@@ -145,4 +145,24 @@ test.if(WITH_MACHINES)("on one machine, the disk with the only SuperNode is repl
   await objects.putSome(node1);
   await objects.compare(node1);
   expect(await node1.ok(["ls", `/${BUCKET}`])).toContain("object-1");
+});
+
+test.if(WITH_MACHINES)("with 4+2, a new disk gets its shards, and a recovery says that large files are lost", async () => {
+  await using network = await TestNetwork.create(3);
+  const [node1, node2, node3] = network.machines;
+  const args = [...network.list(3, 2), "--bucket", BUCKET, "--storage", "4+2", "--drop-copies-after", "0s"];
+  const { readies, objects } = await startedCluster(network, args);
+  await node1.ok(["put", "-", "/small"], { stdin: "in the head" });
+  await node1.ok(["storage", "--until-done"]);
+  const { name } = failDisk(node1, readies[0], "data2");
+  expect(await node2.rows(["replace", name])).toMatchObject([{ state: "replaced", chunksShortOfShards: 0 }]);
+
+  // With one machine down, every read needs the shards of the new disk.
+  await node3.crash();
+  await objects.compare(node1);
+  await node2.crash();
+  expect(await refused(node1, ["recover"])).toContain("Erasure-coded files are lost");
+  expect(await node1.ok(["recover", "--accept-loss"])).toContain("`qdfs doctor` names the large files that are lost");
+  expect(await node1.ok(["cat", "/small"])).toBe("in the head");
+  expect((await node1.run(["doctor"])).stdout.toString()).toContain("object-5");
 });

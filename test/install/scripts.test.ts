@@ -43,6 +43,25 @@ test.if(isLinux && process.getuid() === 0 && LONG)(
   },
 );
 
+test.if(isLinux)("the image's entry point prepares each volume of a list, and no path that is on none", async () => {
+  using dir = scratch();
+  const programs = {
+    "claim-volume": 'echo "$1"',
+    mountpoint: "case $2 in /data?) ;; *) exit 1 ;; esac",
+    setpriv: "shift 5; echo $@",
+  };
+  for (const [name, text] of Object.entries(programs))
+    writeFileSync(join(dir.path, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  const start = async (args, variables = {}) => {
+    const env = { PATH: `${dir.path}:/usr/bin:/bin`, ...variables };
+    const { stdout } = await runCommand("/bin/bash", [join(ROOT, "deploy/image/minio"), "server", ...args], { env });
+    return stdout.toString().trim().split("\n");
+  };
+  const list = ["http://node{1...3}/data{1...2}/qdfs", "http://other:9000/etc"];
+  expect(await start(list)).toEqual(["/data1/qdfs", "/data2/qdfs", `server ${list.join(" ")}`]);
+  expect(await start([], { MINIO_VOLUMES: "/disk{09...10} /more" })).toEqual(["/disk09", "/disk10", "/more", "server"]);
+});
+
 test.if(isLinux)("the chart revokes a replaced S3 key among 1,000 accounts, although it can write no file", async () => {
   using dir = scratch();
   const others = Array.from({ length: 998 }, (_, at) => ({ name: `user-${at}`, accessKey: "K".repeat(150) }));
