@@ -333,7 +333,9 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const caller = signer?.caller;
   const own = (): ClusterAccess => (caller === undefined || caller.kind === "user" ? owners.nobody : owners.storeFor(caller));
   const store = AUTHORIZED_BY_HANDLER.includes(name) ? own() : await authorizer.permit();
-  if (changesObjects(request, name)) await refuseIfCopy(store, request.bucket);
+  // The caller of a batch may have its rights only from the bucket's policy, so that it cannot read the settings itself.
+  const reader = AUTHORIZED_BY_HANDLER.includes(name) ? owners.nobody : store;
+  if (changesObjects(request, name)) await refuseIfCopy(reader, request.bucket);
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
   const currentAuthorizer = async () =>
     new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });

@@ -3,7 +3,7 @@
  * The lag of a write is the time from its acknowledgement until the stored status of the mirror first covers it.
  */
 import { formatCount } from "../../base/units.ts";
-import { Mirrors } from "../../buckets/mirrors.ts";
+import { completeAtMs, Mirrors } from "../../buckets/mirrors.ts";
 import { connect } from "../../client/connect.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
@@ -14,7 +14,7 @@ import { qdfsThroughS3, startServers } from "./stores/qdfs.ts";
 
 const WRITES_PER_SEC = 100;
 const OBJECT_BYTES = 4_096;
-const POLL_MS = 25;
+const POLL_MS = 50;
 /** How long the mirror may take for the last writes before the measurement fails. */
 const TIMEOUT_MS = 60_000;
 
@@ -36,9 +36,12 @@ export async function measureMirrorLag(source: Setup, copy: Setup, durationMs: n
   const client = await connect({ addresses: [servers.address], cacheDir: null, runtime });
   copy.cleanup.defer(() => client.close());
   const mirrors = new Mirrors(client, runtime);
-  const completeAtMs = async (): Promise<number> => (await mirrors.status(BUCKET))?.completeAtMs ?? 0;
+  const shownAtMs = async (): Promise<number> => {
+    const state = await mirrors.state(BUCKET);
+    return state === undefined ? 0 : completeAtMs(state);
+  };
   await eventually(async () => {
-    if ((await completeAtMs()) === 0) throw new Error("the mirror has not finished its first pass");
+    if ((await shownAtMs()) === 0) throw new Error("the mirror has not finished its first pass");
   });
 
   const writes = Math.round((WRITES_PER_SEC * durationMs) / 1_000);
@@ -54,7 +57,7 @@ export async function measureMirrorLag(source: Setup, copy: Setup, durationMs: n
   const observe = async (): Promise<void> => {
     for (; lagsMs.length < writes; await Bun.sleep(POLL_MS)) {
       if (Date.now() > beganMs + durationMs + TIMEOUT_MS) throw new Error("the mirror does not catch up");
-      const shownMs = await completeAtMs();
+      const shownMs = await shownAtMs();
       for (const atMs of acknowledgedMs.slice(lagsMs.length)) if (atMs < shownMs) lagsMs.push(Date.now() - atMs);
     }
   };
