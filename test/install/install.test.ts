@@ -285,7 +285,7 @@ describe.if(LONG)("installation", () => {
       const [installation = ""] = guide("package").split("\n");
       await Promise.all(servers.map((server) => server.run(installation, "/release")));
       const secret = await first.run(`${guide("secret")}\ncat /etc/qdfs/cluster-secret`);
-      for (const server of [second, third]) await server.run(`echo ${secret.trim()} > /etc/qdfs/cluster-secret`);
+      for (const server of [second, third]) await server.run(guide("secret").replace("qdfs secret", `echo ${secret.trim()}`));
       await Promise.all(servers.map((server) => server.run(guide("servers"))));
 
       const secrets = await eventually(() => first.run("cat /var/lib/qdfs/server-secrets"));
