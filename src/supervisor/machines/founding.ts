@@ -73,7 +73,6 @@ export class Founding {
     const { own, port, nodeFlags, runtime, carryOver } = this.#options;
     const members = client.map.nodes.filter((node) => standingOf(node) !== Standing.DEAD);
     const present = directories.filter(({ identity }) => members.some(({ diskId }) => diskId === identity?.diskId));
-    if (present.length === 0) return;
     const isMixed = client.map.security?.mode !== SecurityMode.SECURE;
     const join = isMixed ? await addJoinAccount(client, admin, own.name, 0) : undefined;
     const supernode = join?.token ?? formatAddress(LOCAL_MACHINE, port);
@@ -93,18 +92,21 @@ export class Founding {
       if (started === undefined) await vouchFor(client, members);
     }
     if (join !== undefined) {
-      await this.#patiently(async () => {
-        const anonymous = await connect({ addresses: [formatAddress(LOCAL_MACHINE, port)], runtime, cacheDir: null });
-        await carryOver(client, anonymous).finally(() => anonymous.close());
-      });
+      // Without partitions, as when the first start was interrupted, nothing is stored, and nothing can be read.
+      if (client.map.partitions.length > 0)
+        await this.#patiently(async () => {
+          const anonymous = await connect({ addresses: [formatAddress(LOCAL_MACHINE, port)], runtime, cacheDir: null });
+          await carryOver(client, anonymous).finally(() => anonymous.close());
+        });
       await client.removeAccount(join.name);
       // This is refused until each DataNode has sent a heartbeat with its new keys.
       await this.#patiently(() => client.setSecurity(SecurityMode.SECURE), "WRONG_STATE");
     }
-    for (const { grpc } of started) await this.#patiently(() => this.#requireSecure(grpc));
+    for (const address of [formatAddress(LOCAL_MACHINE, port), ...started.map(({ grpc }) => grpc)])
+      await this.#patiently(() => this.#requireSecure(address));
   }
 
-  /** A DataNode starts with its stored map, so it must have the secure one before it listens on the network. */
+  /** A server starts with its stored map, so it must have the secure one before it listens on the network. */
   async #requireSecure(address: string): Promise<void> {
     const connection = new HttpControlDialer(this.#options.runtime).connect(address);
     try {
@@ -115,7 +117,7 @@ export class Founding {
     } finally {
       connection.close();
     }
-    throw new QdfsError("CLUSTER_WAITING", `the DataNode at ${address} still accepts callers without a token`);
+    throw new QdfsError("CLUSTER_WAITING", `the server at ${address} still accepts callers without a token`);
   }
 
   #patiently(work: () => Promise<void>, alsoOn?: string): Promise<void> {
