@@ -77,19 +77,26 @@ export abstract class ClientCommand extends QdfsCommand {
 
   /** The token of the `qdfs server` on this machine, if the command names no other cluster. */
   #localToken: string | undefined;
-  /** Why this user cannot read that token. It is thrown only when the command needs the default cluster. */
+  /** Why that token cannot be read. It is thrown only when the command needs the default cluster. */
   #localRefusal: unknown;
 
   override async execute(): Promise<Exit> {
-    const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
-    if (!(this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE) && this.#hasNoSavedCluster()) {
-      try {
-        this.#localToken = await (await import("../supervisor/local-machine.ts")).findLocalToken();
-      } catch (error) {
-        this.#localRefusal = error;
-      }
-    }
+    await this.#lookForLocalServer();
     return await super.execute();
+  }
+
+  /** Returns whether it has found a `qdfs server` with a list whose token was not known yet. */
+  async #lookForLocalServer(): Promise<boolean> {
+    const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
+    if (this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE || this.#localToken || !this.#hasNoSavedCluster()) return false;
+    try {
+      this.#localToken = await (await import("../supervisor/local-machine.ts")).findLocalToken();
+      this.#localRefusal = undefined;
+      return this.#localToken !== undefined;
+    } catch (error) {
+      this.#localRefusal = error;
+      return codeOf(error) === "CLUSTER_UNREACHABLE";
+    }
   }
 
   #hasNoSavedCluster(): boolean {
@@ -195,7 +202,9 @@ export abstract class ClientCommand extends QdfsCommand {
         if (isLast || client.map.partitions.length > 0) return client;
         await client.close();
       } catch (error) {
-        if (isLast || codeOf(error) !== "CLUSTER_UNREACHABLE") throw error;
+        // The server on this machine may have started since the command has.
+        const isWorthRetrying = !isLast && ((await this.#lookForLocalServer()) || codeOf(error) === "CLUSTER_UNREACHABLE");
+        if (!isWorthRetrying) throw error;
       }
       await Bun.sleep(RETRY_MAX_MS);
     }

@@ -2,7 +2,7 @@
  * Lets commands on a machine of `qdfs server` act as its administrator. The machine's token is in its data directories, so the
  * file permissions decide who may do that: root and their owner. The server only tells local programs where the directories are.
  */
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { addressesIn } from "../access/token.ts";
 import { QdfsError } from "../base/errors.ts";
 import { parseJson } from "../base/json.ts";
@@ -17,12 +17,16 @@ const ANSWER_BYTES_MAX = 256 * 1024;
 /**
  * The record of the `qdfs server` on this machine, or undefined if none runs on the default port. QDFS_SERVER_DIR names one of
  * its directories instead, which also works while it is stopped.
- * @throws QdfsError ACCESS_DENIED: this user may not read the record; BAD_USAGE: QDFS_SERVER_DIR has none
+ * @throws QdfsError ACCESS_DENIED: this user may not read the record; CLUSTER_UNREACHABLE: the machine is not a member yet
  */
-export async function findLocalMachine(): Promise<MachineRecord | undefined> {
+export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineRecord | undefined> {
   const named = process.env.QDFS_SERVER_DIR;
-  const paths = named ? [named] : await askForDirectories();
-  if (paths.length === 0 || (!named && (await hasOpenCluster()))) return undefined;
+  const paths = named ? [named] : await askForDirectories(port);
+  if (paths === undefined) return undefined;
+  if (paths.length === 0) {
+    const hint = "its log says what it waits for";
+    throw new QdfsError("CLUSTER_UNREACHABLE", "`qdfs server` on this machine is not a member of a cluster yet", { hint });
+  }
   const [{ readMachineRecord }, { clusterRootOf }] = await Promise.all([
     import("./machines/machine-record.ts"),
     import("./up-directory.ts"),
@@ -56,34 +60,45 @@ export async function findLocalToken(): Promise<string | undefined> {
   return [record.token, ...Object.values(record.slots).map((slot) => dataNodeAddress(machine, slot))].join(",");
 }
 
-/** This runs before every command that names no cluster, so it loads no HTTP client. */
-function askForDirectories(): Promise<readonly string[]> {
-  const { promise, resolve } = Promise.withResolvers<readonly string[]>();
-  const socket = connect({ host: "127.0.0.1", port: DEFAULT_PORT + MACHINE_PORT_OFFSET });
-  const late = setTimeout(() => resolve([]), CONNECT_MS);
+/**
+ * Undefined: the default address applies. This runs before every command that names no cluster, so it loads no HTTP client.
+ * Any program can listen on the machine port. It is not even asked if that could delay or divert a command that needs no token.
+ */
+async function askForDirectories(port: number): Promise<readonly string[] | undefined> {
+  const socket = connect({ host: "127.0.0.1", port: port + MACHINE_PORT_OFFSET }).on("error", () => {});
+  socket.setTimeout(CONNECT_MS, () => socket.destroy());
+  try {
+    const isConnected = await new Promise((resolve) =>
+      socket.on("connect", () => resolve(true)).on("close", () => resolve(false)),
+    );
+    socket.setTimeout(0);
+    return !isConnected || (await needsNoToken(port)) || socket.destroyed ? undefined : await directoriesFrom(socket);
+  } finally {
+    socket.destroy();
+  }
+}
+
+function directoriesFrom(socket: Socket): Promise<readonly string[] | undefined> {
+  const { promise, resolve } = Promise.withResolvers<readonly string[] | undefined>();
+  const late = setTimeout(() => resolve(undefined), CONNECT_MS);
   let answer = "";
-  socket.setEncoding("utf8").on("error", () => resolve([]));
-  socket.on("close", () => resolve([]));
+  socket.setEncoding("utf8").on("close", () => resolve(undefined));
   socket.on("data", (text: string) => {
     answer += text;
     const body = parseJson(answer.slice(answer.indexOf("\r\n\r\n")));
     const listed = typeof body === "object" && body !== null && "directories" in body ? body.directories : undefined;
     if (Array.isArray(listed)) resolve(listed.map(String));
-    else if (answer.length > ANSWER_BYTES_MAX) resolve([]);
+    else if (answer.length > ANSWER_BYTES_MAX) resolve(undefined);
   });
   socket.write(`GET ${LOCAL_ROUTE} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n`);
-  return promise.finally(() => {
-    clearTimeout(late);
-    socket.destroy();
-  });
+  return promise.finally(() => clearTimeout(late));
 }
 
-/** Any user can listen on the machine port. That must not divert commands from an open cluster at the default address. */
-async function hasOpenCluster(): Promise<boolean> {
+/** Whether the server at the default address belongs to an open or mixed cluster, or is too old to speak HTTP there. */
+async function needsNoToken(port: number): Promise<boolean> {
   const { findHttpPort } = await import("../transport/server-hints.ts");
   try {
-    const port = await findHttpPort(`127.0.0.1:${DEFAULT_PORT}`, AbortSignal.timeout(CONNECT_MS));
-    return port !== undefined && port.server === undefined;
+    return (await findHttpPort(`127.0.0.1:${port}`, AbortSignal.timeout(CONNECT_MS)))?.isPlain ?? true;
   } catch {
     return false;
   }
