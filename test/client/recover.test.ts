@@ -20,6 +20,11 @@ test("with enough surviving machines, the quorum stays", () => {
   expect([quorum.n, losing]).toEqual([3, 2]);
 });
 
+test("a cluster of one machine keeps as many copies as its surviving disks allow", () => {
+  const copies = (nodes) => plan({ nodes, hosts: [..."a".repeat(nodes)], at: ["h1"], leader: 1, dead: [2, 3] }).quorum.n;
+  expect([3, 4, 6].map(copies)).toEqual([1, 2, 3]);
+});
+
 test("a recovery that was interrupted after the SuperNode's restart continues with the DataNodes", () => {
   expect(plan({ at: ["h1"], leader: 1, dead: [2, 3] })).toMatchObject({ lostSuperNodes: [], lostNodes: [2, 3] });
 });

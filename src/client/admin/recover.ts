@@ -17,7 +17,7 @@ import { isMajority } from "../../cluster/supernodes.ts";
 import { outcomeOf } from "../../doctor/exposure.ts";
 import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
 import { type ObservedSuperNode, observedSuperNodes } from "../../doctor/supernodes.ts";
-import { LeaveStep, NodeState } from "../../wire/messages.ts";
+import { LeaveStep, type Node, NodeState } from "../../wire/messages.ts";
 import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
 
 export interface RecoveryPlan {
@@ -85,8 +85,11 @@ function quorumFor(observations: Observations): QuorumSpec {
   const live = answering(observations);
   const survivors = placeable(map).filter(({ number }) => live.has(number));
   if (survivors.length === 0) throw refusal("the surviving DataNodes are being drained or replaced. Cancel the drain first");
-  const machines = new Set(survivors.map(failureDomainOf)).size;
-  return machines >= map.policy.n ? map.policy : parseQuorumSpec(`majority,n=${machines}`);
+  const countMachines = (nodes: readonly Node[]): number => new Set(nodes.map(failureDomainOf)).size;
+  // A cluster of one machine has all copies there, and does not give them up because some of its disks have failed.
+  const perMachine = Math.max(1, Math.floor(map.policy.n / countMachines(map.nodes)));
+  const copies = Math.min(survivors.length, perMachine * countMachines(survivors));
+  return copies >= map.policy.n ? map.policy : parseQuorumSpec(`majority,n=${copies}`);
 }
 
 /**
