@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { messageOf, withDetails } from "../base/errors.ts";
+import { messageOf, QdfsError, withDetails } from "../base/errors.ts";
 import type { Reporter } from "../base/reporter.ts";
 import { shellCommand } from "../base/shell.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
@@ -23,6 +23,18 @@ export const MACHINE_FILE = "machine.json";
 export function clusterRootOf(dataDir: string): string {
   const inner = join(dataDir, ".qdfs");
   return existsSync(inner) ? inner : dataDir;
+}
+
+/** Whether `qdfs server` has run on this directory with a list. */
+export function isMachineDirectory(dataDir: string): boolean {
+  return existsSync(join(clusterRootOf(dataDir), MACHINE_FILE));
+}
+
+/** `qdfs up` would move the servers of such a directory to other addresses, and add DataNodes. @throws QdfsError BAD_USAGE */
+export function refuseMachineDirectory(dataDir: string): void {
+  if (!isMachineDirectory(dataDir)) return;
+  const hint = "start it with `qdfs server` and the list of all directories";
+  throw new QdfsError("BAD_USAGE", `${dataDir} is one directory of a larger cluster. Nothing was changed`, { hint });
 }
 
 /** Whether a directory of this name, in the data directory of the cluster, is that of a server. */

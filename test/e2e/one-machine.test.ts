@@ -213,6 +213,9 @@ test.concurrent("two directories make a secure cluster with two copies, which th
   using dir = scratch();
   const port = await freePorts();
   const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1", "--bucket", "photos"];
+  // An interrupted start without a list has left an open cluster that has no DataNode.
+  const left = ["supernode", "--data", join(dir.path, "disk1/super"), "--port", "0", "--quorum", "majority,n=2"];
+  await (await start(dir.path, left))[Symbol.asyncDispose]();
   await using server = await start(dir.path, ["server", join(dir.path, "disk{1...2}"), ...flags], envOf(FIRST));
   expect(await put(server.s3.endpoint, "photos/a", FIRST)).toBe(200);
   const status = (env) => runCommand(BINARY, ["status", "--json"], { env: { HOME: dir.path, ...env } });
@@ -222,6 +225,8 @@ test.concurrent("two directories make a secure cluster with two copies, which th
   ]);
   expect(JSON.parse(owner.stdout.toString())).toMatchObject({ state: "ok", quorum: { n: 2 } });
   expect(other.stderr).toContain("ACCESS_DENIED");
+  const up = await runCommand(BINARY, ["up", "--data", join(dir.path, "disk1"), "--port", "0"], { env: { HOME: dir.path } });
+  expect(up.stderr).toContain("is one directory of a larger cluster");
 });
 
 test("a secure cluster starts from one file, with no token in an output or a process list", async () => {

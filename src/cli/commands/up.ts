@@ -15,6 +15,7 @@ import {
   NODES_MAX,
   noteNodeCount,
   readNodeCount,
+  refuseMachineDirectory,
   removeUnused,
   unstartedNodes,
 } from "../../supervisor/up-directory.ts";
@@ -168,6 +169,7 @@ export class UpCommand extends GatewayCommand {
     const stopping = new AbortController();
     void stopped.then(() => stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping")));
     if (!this.temp && flags.hooks === undefined) refuseMinioVolume(flags.data ?? DATA_DEFAULT);
+    if (!this.temp) refuseMachineDirectory(flags.data ?? DATA_DEFAULT);
     const dataDir = makeDataDir(flags.data, this.temp);
     // The servers get all flags that they know. UpCluster chooses their directories and ports, and who gets --restored.
     const passedOn = {

@@ -1,13 +1,12 @@
 /** Runs `qdfs server` with a list of directories: this machine's servers, its S3 gateway and its web console. */
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { formatAddress, formatMany } from "../../base/units.ts";
 import type { Client } from "../../client/client.ts";
 import { Machine } from "../../supervisor/machines/machine.ts";
 import { parseToken } from "../../supervisor/machines/machine-accounts.ts";
 import { countDisks, type ListedMachine, type MachineList, parseMachineList } from "../../supervisor/machines/machine-list.ts";
-import { clusterRootOf, MACHINE_FILE } from "../../supervisor/up-directory.ts";
+import { isMachineDirectory } from "../../supervisor/up-directory.ts";
 import type { SetStorageRequest } from "../../wire/messages.ts";
 import { DataNodeCommand } from "../commands/datanode.ts";
 import { SuperNodeCommand } from "../commands/supernode.ts";
@@ -71,7 +70,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const chosen = { host: undefined, data: undefined, port: undefined, restored: undefined, quorum: undefined, secure: undefined };
   const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen };
   for (const path of own.directories) requireFinishedMove(path, flags.ignoreMinio);
-  const isNew = own.directories.every((path) => !existsSync(join(clusterRootOf(path), MACHINE_FILE)));
+  const isNew = !own.directories.some(isMachineDirectory);
   for (const notice of secretFileNotices(flags.clusterSecretFile, isNew)) say(notice);
   const machine: Machine = new Machine({
     list,

@@ -7,7 +7,7 @@ import { unquoted } from "../../base/text.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
 import { isMissing, localFailure } from "../../local/local-failure.ts";
 import type { Environment } from "../../local/small-file.ts";
-import { asDataDirFailure, clusterRootOf, isServerDirectory, MACHINE_FILE } from "../../supervisor/up-directory.ts";
+import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../supervisor/up-directory.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
@@ -116,7 +116,7 @@ export function parseListenAddress(text: string | undefined, flag: string): { ho
 /** Whether the arguments name several directories or machines, or one directory of a cluster that has several. */
 export function isDirectoryList([first, ...more]: readonly string[]): boolean {
   if (first === undefined) return false;
-  return more.length > 0 || /\{\w+\.{2,3}\w+\}|^https?:\/\//i.test(first) || existsSync(join(clusterRootOf(first), MACHINE_FILE));
+  return more.length > 0 || /\{\w+\.{2,3}\w+\}|^https?:\/\//i.test(first) || isMachineDirectory(first);
 }
 
 /** MinIO speaks HTTPS if it finds these files. @throws QdfsError LOCAL_FILE: only one of them is there */
