@@ -91,31 +91,13 @@ export function serveMachinePort({ host, port, machineKey, report, roots, repair
 }
 
 /** Asks the machine at HOST:PORT for its report. It never rejects, and takes at most ASK_MS. */
-export function askMachine(address: string, machineKey: string): Promise<MachineAnswer> {
+export async function askMachine(address: string, machineKey: string): Promise<MachineAnswer> {
   const nonce = randomUUID();
-  const headers = { [NONCE]: nonce, [PROOF]: proofOf(machineKey, "request", nonce), connection: "close" };
-  const { promise, resolve } = Promise.withResolvers<MachineAnswer>();
-  // A separate agent bypasses any proxy in the environment.
-  const asking = request({ ...parseAddress(address), path: REPORT_ROUTE, headers, agent: new Agent() }, (response) => {
-    const proof = String(response.headers[PROOF]);
-    let body = "";
-    response.setEncoding("utf8").on("error", () => resolve("silent"));
-    response.on("data", (text: string) => {
-      body += text;
-      if (body.length > REPORT_BYTES_MAX) resolve("silent");
-    });
-    response.on("end", () => {
-      if (proof === "refused") return resolve("other-secret");
-      const report = isSameSecret(proof, proofOf(machineKey, "report", nonce, body)) ? parseJson(body) : undefined;
-      resolve(v.is(Report, report) ? report : "silent");
-    });
-  });
-  asking.on("error", () => resolve("silent")).end();
-  const late = setTimeout(() => resolve("silent"), ASK_MS);
-  return promise.finally(() => {
-    clearTimeout(late);
-    asking.destroy();
-  });
+  const reply = await exchange(address, { route: REPORT_ROUTE, nonce, proof: proofOf(machineKey, "request", nonce) }, ASK_MS);
+  if ("failure" in reply) return "silent";
+  if (reply.proof === "refused") return "other-secret";
+  const report = isSameSecret(reply.proof, proofOf(machineKey, "report", nonce, reply.body)) ? parseJson(reply.body) : undefined;
+  return v.is(Report, report) ? report : "silent";
 }
 
 /** The nonce is the time of the request, so that a recorded request cannot be used later. */
@@ -135,26 +117,42 @@ async function answerRepair(asked: Request, machineKey: string, repair: MachineP
 }
 
 /** Has the server of this machine carry out a step of a repair. @throws QdfsError WRONG_STATE, CLUSTER_UNREACHABLE */
-export function requestRepair(address: string, machineKey: string, wanted: RepairRequest): Promise<void> {
+export async function requestRepair(address: string, machineKey: string, wanted: RepairRequest): Promise<void> {
   const [nonce, body] = [String(Date.now()), JSON.stringify(wanted)];
-  const headers = { [NONCE]: nonce, [PROOF]: proofOf(machineKey, "repair", nonce, body), connection: "close" };
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const unreached = (why: string): void =>
-    reject(new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` does not answer on this machine (${why})`));
-  const options = { ...parseAddress(address), path: REPAIR_ROUTE, method: "POST", headers, agent: false };
+  const proof = proofOf(machineKey, "repair", nonce, body);
+  const reply = await exchange(address, { route: REPAIR_ROUTE, nonce, proof, body }, REPAIR_MS);
+  if ("failure" in reply)
+    throw new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` does not answer on this machine (${reply.failure})`);
+  if (!isSameSecret(reply.proof, proofOf(machineKey, "repaired", nonce, body))) throw new QdfsError("WRONG_STATE", reply.body);
+}
+
+interface Question {
+  readonly route: string;
+  readonly nonce: string;
+  readonly proof: string;
+  readonly body?: string;
+}
+
+type Reply = { readonly proof: string; readonly body: string } | { readonly failure: string };
+
+/** One request on its own connection. It never rejects. */
+function exchange(address: string, { route, nonce, proof, body }: Question, timeoutMs: number): Promise<Reply> {
+  const { promise, resolve } = Promise.withResolvers<Reply>();
+  const fail = ({ message }: { message: string }): void => resolve({ failure: message });
+  const headers = { [NONCE]: nonce, [PROOF]: proof, connection: "close" };
+  // A separate agent bypasses any proxy in the environment.
+  const options = { ...parseAddress(address), path: route, method: body ? "POST" : "GET", headers, agent: new Agent() };
   const asking = request(options, (response) => {
-    let why = "";
-    response.setEncoding("utf8").on("error", ({ message }) => unreached(message));
-    response.on("data", (text: string) => {
-      why = `${why}${text}`.slice(0, REPORT_BYTES_MAX);
+    let text = "";
+    response.setEncoding("utf8").on("error", fail);
+    response.on("data", (more: string) => {
+      text += more;
+      if (text.length > REPORT_BYTES_MAX) fail({ message: "the answer is too long" });
     });
-    response.on("end", () => {
-      if (isSameSecret(String(response.headers[PROOF]), proofOf(machineKey, "repaired", nonce, body))) resolve();
-      else reject(new QdfsError("WRONG_STATE", why));
-    });
+    response.on("end", () => resolve({ proof: String(response.headers[PROOF]), body: text }));
   });
-  asking.on("error", ({ message }) => unreached(message)).end(body);
-  const late = setTimeout(() => unreached("timeout"), REPAIR_MS);
+  asking.on("error", fail).end(body);
+  const late = setTimeout(() => fail({ message: "timeout" }), timeoutMs);
   return promise.finally(() => {
     clearTimeout(late);
     asking.destroy();
