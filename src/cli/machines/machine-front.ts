@@ -4,6 +4,7 @@
  */
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
+import { BucketError } from "../../buckets/bucket-error.ts";
 import { type AccessKey, drawKey, isSameKey } from "../../buckets/open-keys.ts";
 import { ensureUsersAccount } from "../../buckets/users/account.ts";
 import { type Client, connect } from "../../client/connect.ts";
@@ -41,6 +42,13 @@ export interface OpenFront {
   readonly page: string | undefined;
 }
 
+/** Creating a bucket needs a complete listing, which a cluster may lack just after its start. */
+function isTemporary(error: unknown): boolean {
+  return error instanceof BucketError
+    ? error.code === "ServiceUnavailable"
+    : error instanceof QdfsError && error.retry !== "never";
+}
+
 export class MachineFront {
   readonly #options: MachineFrontOptions;
   readonly #host: string;
@@ -68,8 +76,7 @@ export class MachineFront {
   async open(token: () => string): Promise<OpenFront> {
     const log = new WaitingLog((text) => this.#options.output.notice(text));
     // The machine replaces a revoked token by itself, so a refusal is temporary, too.
-    const on = (error: unknown): boolean =>
-      !this.#isStopped && error instanceof QdfsError && (error.retry !== "never" || error.code === "ACCESS_DENIED");
+    const on = (error: unknown): boolean => !this.#isStopped && (isTemporary(error) || codeOf(error) === "ACCESS_DENIED");
     const between = (tries: number, failure: unknown): Promise<void> => {
       if (tries > 2) log.note("s3", `S3 is not available yet: ${messageOf(failure)}`);
       return Bun.sleep(RETRY_MS);
