@@ -1,18 +1,20 @@
 /** The decisions of `qdfs server` with a list. test/e2e/machines-*.test.ts run them with real processes. */
 import { describe, expect, test } from "bun:test";
-import { mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { adminSeedOf, formatClusterSecret, machineKeyOf, parseClusterSecret } from "../../src/access/cluster-secret.ts";
 import { recoveredKey, sealedForRecovery } from "../../src/access/recovery-key.ts";
 import { redacted } from "../../src/base/redact.ts";
 import { clusterShapeOf } from "../../src/cli/machines/machine-flags.ts";
+import { writeIdentity } from "../../src/storage/files/identity.ts";
 import { inspectDirectories } from "../../src/supervisor/machines/directories.ts";
 import { assignSlots, displacedBy, incompleteMachines, needsSuperNode } from "../../src/supervisor/machines/disk-plan.ts";
 import { findOwnMachine, parseMachineList } from "../../src/supervisor/machines/machine-list.ts";
 import { askMachine, serveMachinePort } from "../../src/supervisor/machines/machine-port.ts";
 import { readMachineRecord, writeMachineRecord } from "../../src/supervisor/machines/machine-record.ts";
+import { MachineState } from "../../src/supervisor/machines/machine-state.ts";
 import { holdingsOf } from "../../src/supervisor/machines/own-state.ts";
-import { planStart } from "../../src/supervisor/machines/start-plan.ts";
+import { checkRivals, planStart } from "../../src/supervisor/machines/start-plan.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { Standing } from "../../src/wire/messages.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
@@ -55,8 +57,26 @@ describe("the list", () => {
     expect(shown("/disk{9...10}", "/other")).toEqual([["127.0.0.1", undefined, "/disk9", "/disk10", "/other"]]);
   });
 
+  test("takes hexadecimal ranges, pads like MinIO, and knows one spelling of an IPv6 address", () => {
+    const paths = (word) => parseMachineList([word])[0].directories.join("");
+    expect(["/{9...b}", "/{0f...11}", "/{098...100}", "/{08...010}", "/{0...2}", "/{e...h}"].map(paths)).toEqual([
+      "/9/a/b",
+      "/0f/10/11",
+      "/098/099/100",
+      "/008/009/010",
+      "/0/1/2",
+      "/e/f/g/h",
+    ]);
+    expect(parseMachineList(["http://[FD00:0::0:{9...a}]/d"]).map(({ name }) => name)).toEqual(["fd00::9", "fd00::a"]);
+  });
+
   test.each([
     ["/disk{1..4}", "three dots"],
+    ["http://node{1...3}/data{1...2", "malformed range"],
+    ["http://node{1...3}/data{1,2}", "malformed range"],
+    ["/disk{1...z}", "is empty"],
+    ["/disk{1...81}", "at most 80"],
+    ["http://[:::]/a", "not the URL of a directory"],
     ["/disk{4...1}", "is empty"],
     ["/disk{1...999}/{1...999}", "more than 1000"],
     ["/a http://node1/b", "mixes URLs"],
@@ -137,6 +157,7 @@ describe("a start", () => {
     ["node1", "standalone", ["silent", "silent"], "found"],
     ["node1", "standalone", ["silent", "other-secret"], "ACCESS_DENIED"],
     ["node1", "standalone", [member("node2", "c2"), "silent"], "WRONG_CLUSTER"],
+    ["node1", "standalone", [member("node2"), "silent"], "WRONG_CLUSTER"],
     ["node2", "standalone", [empty("node1"), empty("node3")], "WRONG_CLUSTER"],
     ["node1", "unrecorded", [empty("node2"), empty("node3")], "waiting for a machine that is a member of cluster c1"],
     ["node3", "member", ["silent", "other-secret"], "resume"],
@@ -144,6 +165,16 @@ describe("a start", () => {
     ["node3", "member", ["silent", member("node2", "c2")], "WRONG_CLUSTER"],
   ])("of %s, which is %s, with the answers %j: %s", (name, holds, answers, expected) => {
     expect(plan(name, holds, answers)).toBe(expected);
+  });
+
+  test("is undone if most machines turn out to serve another cluster, or the same one under another key", () => {
+    const of = (name, fingerprint, clusterId = "c1") => empty(name, { clusterId, member: { fingerprint } });
+    const check = (second, third) => checkRivals(of("node1", "a"), new Map(Object.entries({ node2: second, node3: third })));
+    expect(check(of("node2", "a"), empty("node3"))).toBeUndefined();
+    expect(check(of("node2", "b", "c2"), "silent")).toContain("node1 does not serve the same cluster as node2");
+    expect(check(of("node2", "b", "c2"), of("node3", "c", "c3"))).toContain("as node2 and node3");
+    expect(() => check(of("node2", "b", "c2"), of("node3", "b", "c2"))).toThrow("most of the listed machines");
+    expect(() => check(of("node2", "b"), of("node3", "b"))).toThrow("most of the listed machines");
   });
 
   test("believes only a machine that has the same secret", async () => {
@@ -211,6 +242,34 @@ describe("an empty directory", () => {
         Array.from({ length: 81 }, (_, at) => `/${at}`),
       ),
     ).toThrow("at most 80");
+  });
+
+  test("stands for the missing disk if another one has moved to its path, also on a machine whose disks are mounted late", () => {
+    const top = newDirectory();
+    const [a, b, c] = ["a", "b", "c"].map((name) => join(top, name));
+    for (const [at, path] of [a, b].entries()) {
+      mkdirSync(join(path, "dn1"), { recursive: true });
+      writeIdentity(join(path, "dn1"), { role: "datanode", clusterId: "c1", node: at + 1, diskId: `${at}`.repeat(16) });
+    }
+    const start = (paths, record) => new MachineState(record, inspectDirectories(paths, undefined), undefined);
+    const layoutOf = ({ record }) => [record.superNodeIn, ...[a, b, c].map((path) => record.slots[join(path, "dn1")])];
+    const first = start([a, b], { ...RECORD, superNodeIn: a });
+    expect(layoutOf(first)).toEqual([a, 0, 1, undefined]);
+
+    renameSync(a, join(top, "failed"));
+    renameSync(b, a);
+    const shifted = start([a, b], first.record);
+    expect(layoutOf(shifted)).toEqual([b, 1, 0, undefined]);
+
+    renameSync(a, c);
+    const late = start([a, b], { ...RECORD, token: "a new token" });
+    rmSync(a, { recursive: true });
+    renameSync(c, a);
+    late.inspect(() => true);
+    expect(layoutOf(late)).toEqual([b, 1, 0, undefined]);
+
+    renameSync(a, c);
+    expect(layoutOf(start([c, b], late.record))).toEqual([b, undefined, 0, 1]);
   });
 
   test("waits while a member has its address, even one whose data was copied elsewhere", () => {

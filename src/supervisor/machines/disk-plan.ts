@@ -1,15 +1,14 @@
 /** Decides which ports the DataNodes of a machine get, and whether its empty directories may join the cluster. Pure. */
-import { QdfsError } from "../../base/errors.ts";
+import { dirname } from "node:path";
 import { formatAddress } from "../../base/units.ts";
 import { holdsAddress } from "../../cluster/replacement.ts";
 import { superNodesOf, votersOf } from "../../cluster/supernodes.ts";
 import type { ClusterMap, Node } from "../../wire/messages.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
-import { type MachineList, REDUNDANCY, superNodeMachines } from "./machine-list.ts";
+import { DIRECTORIES_MAX, type MachineList, REDUNDANCY, superNodeMachines, tooManyDirectories } from "./machine-list.ts";
+import type { MachineRecord } from "./machine-record.ts";
 
-/** A DataNode's HTTP port is 80 above its gRPC port, so a further DataNode would collide with the first. */
-const SLOTS_MAX = 80;
-const SLOTS = Array.from({ length: SLOTS_MAX }, (_, slot) => slot);
+const SLOTS = Array.from({ length: DIRECTORIES_MAX }, (_, slot) => slot);
 
 export type Slots = Readonly<Record<string, number>>;
 
@@ -42,8 +41,37 @@ export function assignSlots(known: Slots, places: readonly string[], former: rea
   const used = new Set(Object.values(known));
   const free = [...new Set([...former, ...SLOTS])].filter((slot) => !used.has(slot));
   const added = places.filter((place) => known[place] === undefined);
-  if (added.length > free.length) throw new QdfsError("BAD_USAGE", `a machine can have at most ${SLOTS_MAX} directories`);
+  if (added.length > free.length) throw tooManyDirectories();
   return { ...known, ...Object.fromEntries(added.map((place, index) => [place, free[index] ?? 0])) };
+}
+
+export type Layout = Pick<MachineRecord, "slots" | "disks" | "superNodeIn">;
+
+/**
+ * Lets the slot of a disk, and its SuperNode, follow it to another path, as when device names have shifted after a disk has
+ * failed. The two places exchange what is known of them, so the empty one stands for the missing disk, and does not look new.
+ * `found`: the ID of the member's disk at each place that has one.
+ */
+export function followDisks(known: Layout, found: ReadonlyMap<string, string>): Layout {
+  let layout = known;
+  for (const [place, diskId] of found) {
+    const before = Object.entries(layout.disks ?? {}).find(([, id]) => id === diskId)?.[0] ?? place;
+    // A copy of a disk does not get the slot of its original.
+    if (before !== place && found.get(before) === diskId) continue;
+    const swapped = <Value>(values: Readonly<Record<string, Value>> = {}): Record<string, Value> =>
+      Object.fromEntries(Object.entries(values).map(([at, value]) => [exchanged(at, before, place), value]));
+    const { slots, disks, superNodeIn } = layout;
+    layout = {
+      slots: swapped(slots),
+      disks: { ...swapped(disks), [place]: diskId },
+      ...(superNodeIn !== undefined && { superNodeIn: exchanged(superNodeIn, dirname(before), dirname(place)) }),
+    };
+  }
+  return layout;
+}
+
+function exchanged(path: string, a: string, b: string): string {
+  return path === a ? b : path === b ? a : path;
 }
 
 /**

@@ -9,8 +9,10 @@ import { isWildcard } from "../../cluster/hosts.ts";
 export const LOCAL_MACHINE = "127.0.0.1";
 /** The number of copies, and of SuperNodes, in a cluster that is large enough. */
 export const REDUNDANCY = 3;
+/** A DataNode's HTTP port is 80 above its gRPC port, so a further DataNode would collide with the first. */
+export const DIRECTORIES_MAX = 80;
 const ENTRIES_MAX = 1_000;
-const RANGE = /\{(\d{1,9}|[a-z])\.\.\.(\d{1,9}|[a-z])\}/;
+const RANGE = /\{([\da-f]{1,9}|[a-z])\.\.\.([\da-f]{1,9}|[a-z])\}/;
 const URL_ENTRY = /^(https?):\/\/(?:\[([\da-f:.]+)\]|([a-z\d_][\w.-]{0,252}))(?::(\d{1,5}))?(\/.+)$/i;
 
 export interface ListedMachine {
@@ -100,10 +102,12 @@ function isSameHost(a: string, b: string): boolean {
 
 function normalHost(host: string): string {
   const name = host.toLowerCase().replace(/^\[|\]$/g, "");
+  // An IPv6 address has many spellings. This is the one in which the system lists its own addresses.
+  if (name.includes(":")) return URL.parse(`http://[${name}]`)?.hostname.slice(1, -1) ?? "";
   return name === "localhost" ? LOCAL_MACHINE : name;
 }
 
-/** Expands ranges such as {1...4}, {01...12} and {a...d}. The first range changes most slowly. */
+/** Expands ranges such as {1...4}, {01...12}, {0a...1f} and {a...z}. The first range changes most slowly. */
 function expanded(word: string): readonly string[] {
   let texts = [word];
   for (let range = RANGE.exec(word); range !== null; range = RANGE.exec(texts[0] ?? "")) {
@@ -111,20 +115,22 @@ function expanded(word: string): readonly string[] {
     if (texts.length * values.length > ENTRIES_MAX) throw tooLong();
     texts = texts.flatMap((text) => values.map((value) => text.replace(RANGE, value)));
   }
-  if (/\{\w*\.{2,}\w*\}/.test(texts[0] ?? ""))
+  // A mistyped range must not become a new directory, which would be on the system's disk.
+  if (/[{}]/.test(texts[0] ?? ""))
     throw usage(`${JSON.stringify(word)} has a malformed range. Write it with three dots, as in {1...4}`);
   return texts;
 }
 
+/** As in MinIO, a range with a letter is hexadecimal, and a leading zero pads all values to the width of the last one. */
 function valuesOf(from: string, to: string): readonly string[] {
-  const isNumber = (text: string): boolean => /^\d/.test(text);
-  const rank = (text: string): number => (isNumber(text) ? Number(text) : text.charCodeAt(0));
-  const length = rank(to) - rank(from) + 1;
-  if (isNumber(from) !== isNumber(to) || length < 1) throw usage(`the range {${from}...${to}} is empty`);
+  const ends = `${from}${to}`;
+  const radix = /^\d+$/.test(ends) ? 10 : /^[a-z]{2}$/.test(ends) ? 36 : 16;
+  const first = Number.parseInt(from, radix);
+  const length = Number.parseInt(to, radix) - first + 1;
+  if (!(length >= 1)) throw usage(`the range {${from}...${to}} is empty`);
   if (length > ENTRIES_MAX) throw tooLong();
-  const format = (value: number): string =>
-    isNumber(from) ? String(value).padStart(from.length, "0") : String.fromCharCode(value);
-  return Array.from({ length }, (_, index) => format(rank(from) + index));
+  const width = /^0./.test(from) || to.startsWith("0") ? to.length : 0;
+  return Array.from({ length }, (_, index) => (first + index).toString(radix).padStart(width, "0"));
 }
 
 function parseEntry(text: string): ListedMachine {
@@ -133,7 +139,7 @@ function parseEntry(text: string): ListedMachine {
   const [, scheme, bracketed, plain, s3Port, path = ""] = URL_ENTRY.exec(text) ?? [];
   const name = normalHost(bracketed ?? plain ?? "");
   const isPort = s3Port === undefined || (Number(s3Port) >= 1 && Number(s3Port) <= 65_535);
-  if (!isAbsolute(path) || resolve(path) === "/" || !isPort || isWildcard(name))
+  if (!isAbsolute(path) || resolve(path) === "/" || !isPort || name === "" || isWildcard(name))
     throw usage(`${JSON.stringify(text)} is not the URL of a directory, as in http://node1/data or http://node1:9000/data`);
   return { name, s3Port, isHttps: scheme?.toLowerCase() === "https", directories: [resolve(path)] };
 }
@@ -144,11 +150,16 @@ function merged(entries: readonly ListedMachine[]): ListedMachine {
   if (entries.some(({ s3Port, isHttps }) => s3Port !== first.s3Port || isHttps !== first.isHttps))
     throw usage(`the URLs of ${first.name} differ in their port or scheme. A machine runs one server, on one port`);
   const machine = { ...first, directories: entries.flatMap(({ directories }) => directories) };
+  if (machine.directories.length > DIRECTORIES_MAX) throw tooManyDirectories();
   for (const [index, path] of machine.directories.entries()) {
     const other = machine.directories.find((one, at) => at !== index && `${path}/`.startsWith(`${one}/`));
     if (other !== undefined) throw usage(other === path ? `${path} is in the list twice` : `${path} is inside ${other}`);
   }
   return machine;
+}
+
+export function tooManyDirectories(): QdfsError {
+  return usage(`a machine can have at most ${DIRECTORIES_MAX} directories`);
 }
 
 function tooLong(): QdfsError {

@@ -30,6 +30,8 @@ const StoredRecord = v.object({
   secret: v.optional(v.string()),
   /** The offset of each DataNode's port, by the DataNode's `place`. A disk that replaces another one gets the same port. */
   slots: v.record(v.string(), Count),
+  /** The ID of the disk that was last seen at each place. */
+  disks: v.optional(v.record(v.string(), v.string())),
   /** The listed directory that holds this machine's SuperNode. */
   superNodeIn: v.optional(v.string()),
   /** The default number of copies that the cluster has reached. A list that allows more makes the cluster grow. */

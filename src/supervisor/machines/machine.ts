@@ -1,11 +1,11 @@
 /**
- * One machine of `qdfs server` with a list. Once it is a member (entering.ts), two loops run until it stops. One restarts its
- * servers, and never waits for the network. The other does what needs the cluster: it lets new directories join, completes the
- * founding, and adds copies when the list has grown.
+ * One machine of `qdfs server` with a list. Once it is a member (entering.ts), three loops run until it stops. One restarts its
+ * servers, and never waits for the network. One does what needs the cluster: it lets new directories join, completes the founding,
+ * and adds copies when the list has grown. The third ends the machine if the others have gone on without it.
  */
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
-import { formatCopies, isLoopback } from "../../base/units.ts";
+import { formatCopies } from "../../base/units.ts";
 import { type Client, connect } from "../../client/connect.ts";
 import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
 import { isWildcard } from "../../cluster/hosts.ts";
@@ -14,18 +14,19 @@ import { isLeaderless } from "../../cluster/supernodes.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import type { Ready } from "../child-protocol.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
+import { isMember } from "./directories.ts";
 import { incompleteMachines, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
 import { askOthers, Entering, enrollMachine, withAddresses } from "./entering.ts";
 import { noteGivenUp, refuseIfGivenUp } from "./given-up.ts";
 import { parseToken } from "./machine-accounts.ts";
-import { copiesFor, LOCAL_MACHINE, superNodeMachines } from "./machine-list.ts";
+import { copiesFor, type ListedMachine, LOCAL_MACHINE, superNodeMachines } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import { type MachineReport, serveMachinePort } from "./machine-port.ts";
 import type { MachineRecord } from "./machine-record.ts";
 import { MachineServers } from "./machine-servers.ts";
 import { type MachineState, placesOf } from "./machine-state.ts";
 import type { RepairRequest } from "./repair-requests.ts";
-import { reportsIn } from "./start-plan.ts";
+import { checkRivals, reportsIn, rivalsOf } from "./start-plan.ts";
 import { WaitingLog } from "./waiting-log.ts";
 
 const POLL_MS = 500;
@@ -35,8 +36,8 @@ const IDLE_MS = 30_000;
 const QUIET_MS = 3_000;
 /** S3 waits this long at most for the machine's own servers, so that its first requests need not be retried. */
 const OWN_SERVERS_MS = 5_000;
-/** How often a machine asks those with SuperNodes whether it was given up. */
-const GIVEN_UP_LOOK_MS = 2_000;
+/** How often a machine asks those with SuperNodes whether it still belongs to their cluster. */
+const WATCH_MS = 2_000;
 
 /** The parts that exist once the machine is a member. */
 interface Member {
@@ -86,7 +87,7 @@ export class Machine {
       if (state !== undefined && !this.#isStopped) {
         const member = { state, servers: new MachineServers(this.#options, state, this.#log) };
         this.#member = member;
-        await Promise.all([this.#keepServers(member), this.#followCluster(member), this.#watchIfGivenUp(member)]);
+        await Promise.all([this.#keepServers(member), this.#followCluster(member), this.#watchOthers(member)]);
       } else await Bun.sleep(POLL_MS);
     }
   }
@@ -120,11 +121,15 @@ export class Machine {
     }
   }
 
-  /** The partition that hid a survivor may heal at any time. @throws QdfsError as refuseIfGivenUp */
-  async #watchIfGivenUp({ state }: Member): Promise<void> {
-    const among = superNodeMachines(this.#options.list);
-    for (; !this.#isStopped; await Bun.sleep(GIVEN_UP_LOOK_MS))
-      refuseIfGivenUp(state, await askOthers(this.#options, this.#entering.machineKey, among));
+  /** The machines that were silent at the start may answer at any time. @throws QdfsError as refuseIfGivenUp and checkRivals */
+  async #watchOthers({ state }: Member): Promise<void> {
+    const ask = (among?: readonly ListedMachine[]) => askOthers(this.#options, this.#entering.machineKey, among);
+    for (; !this.#isStopped; await Bun.sleep(WATCH_MS)) {
+      const answers = await ask(superNodeMachines(this.#options.list));
+      refuseIfGivenUp(state, answers);
+      const own = this.#report();
+      this.#log.note("rivals", rivalsOf(own, answers).length === 0 ? undefined : checkRivals(own, await ask()));
+    }
   }
 
   #listen(): void {
@@ -137,7 +142,7 @@ export class Machine {
       roots,
     };
     // Commands on this machine look for the port on loopback.
-    const hosts = isWildcard(listenHost) || isLoopback(listenHost) ? [listenHost] : [listenHost, LOCAL_MACHINE];
+    const hosts = isWildcard(listenHost) || listenHost.startsWith("127.") ? [listenHost] : [listenHost, LOCAL_MACHINE];
     for (const host of hosts)
       this.#closePorts.push(serveMachinePort({ ...served, host, repair: (request) => this.#repair(request) }));
   }
@@ -176,7 +181,8 @@ export class Machine {
       } catch (error) {
         if (this.#isStopped) return;
         if (!(error instanceof QdfsError)) throw error;
-        if (performance.now() - reachedMs >= QUIET_MS) this.#log.note("cluster", formatUnreached(error));
+        if (performance.now() - reachedMs >= QUIET_MS)
+          this.#log.note("cluster", formatMissingSuperNode(state) ?? formatUnreached(error));
         if (error.code === "ACCESS_DENIED") await this.#disconnect();
       }
     }
@@ -246,6 +252,15 @@ export class Machine {
     this.#client = undefined;
     await client?.close();
   }
+}
+
+/** Undefined unless the cluster has only one SuperNode, and its directory on this machine is empty or unusable. */
+function formatMissingSuperNode({ record, directories }: MachineState): string | undefined {
+  const { superNodeIn, token } = record;
+  if (superNodeIn === undefined || directories.some(({ superNode }) => isMember(superNode))) return undefined;
+  if (parseToken(token).addresses.length > 1) return undefined;
+  const way = "If its disk is not mounted, mount it. If the disk is new, run the `qdfs replace` that `qdfs doctor` prints";
+  return `${superNodeIn} should hold the only SuperNode, without which S3 cannot start. ${way}`;
 }
 
 function formatUnreached({ code, message }: QdfsError): string {

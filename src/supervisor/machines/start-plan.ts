@@ -5,6 +5,7 @@
  * the same list and empty directories. A machine that is a member waits for no answers.
  */
 import { QdfsError } from "../../base/errors.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import type { MachineAnswer, MachineReport } from "./machine-port.ts";
 
@@ -52,6 +53,9 @@ export function planStart(own: OwnState, answers: Answers): StartPlan {
   if (conflict !== undefined) throw twoClusters(conflict);
   const isFirst = own.name === own.first;
   if (own.holds === "standalone") {
+    // Others can join only after the first machine has stored its record, so these directories are from before that.
+    const grown = reports.filter(({ clusterId }) => clusterId === own.clusterId);
+    if (grown.length > 0 && isFirst) throw olderCopy(own, grown);
     if (!isFirst) throw notFirst(own);
     if (strangers.length > 0) throw wrongSecret(strangers);
     return { step: "found" };
@@ -78,6 +82,31 @@ export function planStart(own: OwnState, answers: Answers): StartPlan {
   const differing = reports.filter(({ list }) => list !== own.list).map(({ name }) => name);
   if (differing.length > 0) return wait(`a new cluster needs the same list everywhere, but it differs on ${andList(differing)}`);
   return isFirst ? { step: "found" } : wait(`waiting for ${own.first} to create the cluster`);
+}
+
+/**
+ * The listed machines that are members of another cluster than this running member. An older copy of the first machine that has
+ * grown again has the ID of the cluster, but another key.
+ */
+export function rivalsOf({ clusterId, member }: MachineReport, answers: Answers): readonly MachineReport[] {
+  return reportsIn(answers).filter(
+    (other) => other.member !== undefined && (other.clusterId !== clusterId || other.member.fingerprint !== member?.fingerprint),
+  );
+}
+
+/**
+ * A member starts without waiting for answers, so it may learn only later that it serves the wrong cluster. Returns a warning if
+ * others do. `answers` must be those of all other machines.
+ * @throws QdfsError WRONG_CLUSTER: most listed machines are members of one other cluster
+ */
+export function checkRivals(own: MachineReport, answers: Answers): string | undefined {
+  const rivals = rivalsOf(own, answers);
+  if (rivals.length === 0) return undefined;
+  const why = `${own.name} does not serve the same cluster as ${andList(rivals.map(({ name }) => name))}`;
+  const advice = "check the list, and which disks are mounted";
+  const clusters = Map.groupBy(rivals, ({ member }) => member?.fingerprint);
+  if (clusters.values().every(({ length }) => 2 * length <= answers.size + 1)) return `${why}: ${advice}`;
+  throw new QdfsError("WRONG_CLUSTER", `${why}, which are most of the listed machines`, { hint: advice });
 }
 
 /** The reports that come from the machines that were asked. */
@@ -110,6 +139,13 @@ export function twoClusters(why: string): QdfsError {
 function wrongSecret(names: readonly string[]): QdfsError {
   const hint = "run `qdfs secret` only once, and copy the same file to all machines";
   return new QdfsError("ACCESS_DENIED", `${formatStrangers(names)}. Nothing was changed`, { hint });
+}
+
+function olderCopy({ name, clusterId }: OwnState, grown: readonly MachineReport[]): QdfsError {
+  const others = andList(grown.map((report) => report.name));
+  const why = `the directories of ${name} are a copy from before cluster ${clusterId} grew to ${others}`;
+  const hint = shellCommand`mount the current disks. If they are lost, start with empty directories, and run: qdfs replace ${name}`;
+  return new QdfsError("WRONG_CLUSTER", `${why}. Nothing was changed`, { hint });
 }
 
 function notFirst({ name, first, clusterId }: OwnState): QdfsError {
