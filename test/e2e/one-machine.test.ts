@@ -213,9 +213,6 @@ test.concurrent("two directories make a secure cluster with two copies, which th
   using dir = scratch();
   const port = await freePorts();
   const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1", "--bucket", "photos"];
-  // An interrupted start without a list has left an open cluster that has no DataNode.
-  const left = ["supernode", "--data", join(dir.path, "disk1/super"), "--port", "0", "--quorum", "majority,n=2"];
-  await (await start(dir.path, left))[Symbol.asyncDispose]();
   await using server = await start(dir.path, ["server", join(dir.path, "disk{1...2}"), ...flags], envOf(FIRST));
   expect(await put(server.s3.endpoint, "photos/a", FIRST)).toBe(200);
   const status = (env) => runCommand(BINARY, ["status", "--json"], { env: { HOME: dir.path, ...env } });
@@ -227,6 +224,17 @@ test.concurrent("two directories make a secure cluster with two copies, which th
   expect(other.stderr).toContain("ACCESS_DENIED");
   const up = await runCommand(BINARY, ["up", "--data", join(dir.path, "disk1"), "--port", "0"], { env: { HOME: dir.path } });
   expect(up.stderr).toContain("is one directory of a larger cluster");
+});
+
+test.concurrent("the open cluster of an interrupted first start, which has no DataNode, becomes secure with a list", async () => {
+  using dir = scratch();
+  const port = await freePorts();
+  const open = ["supernode", "--data", join(dir.path, "disk/super"), "--port", "0", "--quorum", "majority,n=1"];
+  await (await start(dir.path, open))[Symbol.asyncDispose]();
+  const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1"];
+  await using _ = await start(dir.path, ["server", `http://localhost${dir.path}/disk`, ...flags]);
+  const { stderr } = await runCommand(BINARY, ["nodes", "--supernode", `127.0.0.1:${port}`], { env: { HOME: dir.path } });
+  expect(stderr).toContain("ACCESS_DENIED");
 });
 
 test("a secure cluster starts from one file, with no token in an output or a process list", async () => {
