@@ -1,7 +1,7 @@
 /**
  * One machine of `qdfs server` with a list. Once it is a member (entering.ts), three loops run until it stops. One restarts its
- * servers, and never waits for the network. One does what needs the cluster: it lets new directories join, completes the founding,
- * and adds copies when the list has grown. The third ends the machine if the others have gone on without it.
+ * servers, and never waits for the network. One does what needs the cluster: it lets new directories join, completes the
+ * founding, and adds copies when the list has grown. The third ends the machine if the others have gone on without it.
  */
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
