@@ -97,8 +97,10 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "s3:object-lock-remaining-retention-days": retainUntil((untilMs, nowMs) => String(Math.ceil((untilMs - nowMs) / DAY_MS))),
   "s3:object-lock-retain-until-date": retainUntil((untilMs) => new Date(untilMs).toISOString()),
   "s3:objectcreationoperation": ({ operation }) => String(CREATING.includes(operation.name)),
-  // A listing without a prefix is equivalent to one with an empty prefix.
-  "s3:prefix": ({ request, operation }) => (operation.query.has("prefix") ? (request.query.get("prefix") ?? "") : undefined),
+  // A listing without a prefix is equivalent to one with an empty prefix. So is the change feed, which cannot have one.
+  "s3:prefix": (asked) =>
+    usedParameter(asked, "prefix") ??
+    (asked.operation.query.has("prefix") || asked.operation.name === "GetBucketChanges" ? "" : undefined),
   "s3:requestobjecttagkeys": (circumstances) => requestTags(circumstances).map(([name]) => name),
   "s3:versionid": (_, { versionId }) => versionId,
   "s3:x-amz-grant-full-control": header("x-amz-grant-full-control"),

@@ -42,6 +42,19 @@ test("the feed describes each changed object as a listing of versions does, and 
   expect((await s3.client.refreshMap()).storeLevel ?? 0).toBe(0);
 });
 
+test("a caller that may list only some prefixes cannot read the feed", async () => {
+  await makeBucket("homes", {});
+  const Condition = { StringLikeIfExists: { "s3:prefix": "anna/*" } };
+  const Statement = [
+    { Effect: "Allow", Principal: "*", Action: "s3:ListBucketVersions", Resource: "arn:aws:s3:::homes", Condition },
+  ];
+  await s3.send("PUT", "/homes?policy", JSON.stringify({ Version: "2012-10-17", Statement }));
+  const statuses = [];
+  for (const query of ["versions&prefix=anna/", "versions", "qdfs-changes", "qdfs-changes&prefix=anna/"])
+    statuses.push((await fetch(`${s3.gateway.endpoint}/homes?${query}`)).ok);
+  expect(statuses).toEqual([true, false, false, false]);
+});
+
 test("a service that ignores the request for changes has no feed", async () => {
   using other = await MockBucket.start(["a"]);
   other.intercept = (_, response) => response.end(other.page(["a"]));
