@@ -67,6 +67,11 @@ export function lastRunMs(root: string): number {
   return statOf(join(root, SYSTEM, "tmp"))?.mtimeMs ?? 0;
 }
 
+/** `runMs`: an earlier result of `lastRunMs`. Deleting MinIO's temporary files is no sign of a run. */
+export function hasRunSince(root: string, runMs: number): boolean {
+  return ![0, runMs].includes(lastRunMs(root));
+}
+
 /** A hash that changes when an object, a bucket's settings or a user is added, changed or deleted. */
 export class Fingerprint {
   readonly #root: string;

@@ -8,3 +8,7 @@ export interface Obstacle {
 }
 
 export type OnObstacle = (obstacle: Obstacle) => void;
+
+export function settingObstacle(bucket: string, setting: string, why: string): Obstacle {
+  return { kind: "setting", name: `${setting} setting of ${bucket}`, why };
+}

@@ -12,7 +12,7 @@ import { codeFor } from "../cluster/storage.ts";
 import { FILES_IN_FLIGHT } from "../limits.ts";
 import { copyBucket, type ImportOptions } from "../s3/import/copy-bucket.ts";
 import { fingerprintOf, lastRunMs } from "./directory.ts";
-import type { Obstacle } from "./findings.ts";
+import { type Obstacle, settingObstacle } from "./findings.ts";
 import { readInventory } from "./inventory.ts";
 import { type Amount, estimatedMs, formatEstimate, sumOf } from "./progress.ts";
 import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
@@ -39,9 +39,13 @@ export interface Target {
 export class Move {
   readonly #parts: MoveParts;
   readonly #obstacles = new Map<Obstacle["kind"], number>();
+  /** The settings that were reported. The copy comes across them a second time. */
+  readonly #settings = new Set<string>();
 
   constructor(parts: MoveParts) {
     const onObstacle = (obstacle: Obstacle): void => {
+      if (obstacle.kind === "setting" && this.#settings.has(obstacle.name)) return;
+      if (obstacle.kind === "setting") this.#settings.add(obstacle.name);
       this.#obstacles.set(obstacle.kind, (this.#obstacles.get(obstacle.kind) ?? 0) + 1);
       parts.onObstacle(obstacle);
     };
@@ -148,6 +152,7 @@ export class Move {
         onCopied: ({ versions }) => progress.advance(versions.length, 0),
         onSkipped: (setting, why) => {
           if (!this.#parts.leavesOut) throw new QdfsError("WRONG_STATE", `${setting} of ${name}: ${why}`);
+          this.#parts.onObstacle(settingObstacle(name, setting, why));
         },
       },
     );

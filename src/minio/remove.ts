@@ -1,65 +1,104 @@
-/** `--remove-minio`: deletes the files of MinIO that the inventory lists as copied, if they are unchanged. */
-import { readdirSync, rmdirSync, unlinkSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { withDetails } from "../base/errors.ts";
+/** `--remove-minio`: deletes the files of MinIO that the inventory lists as copied, if they are unchanged and their copy is intact. */
+import { existsSync, readdirSync, realpathSync, rmdirSync, unlinkSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { QdfsError, withDetails } from "../base/errors.ts";
+import { inParallel } from "../base/parallel.ts";
 import { shellCommand } from "../base/shell.ts";
+import type { Client } from "../client/client.ts";
 import { asLocalFailure, isMissing, systemCodeOf } from "../local/local-failure.ts";
-import { bucketsIn, hasObject } from "./directory.ts";
+import { bucketsIn, hasObject, hasRunSince } from "./directory.ts";
 import { type Item, modifiedMs, partFilesOf, readInventory } from "./inventory.ts";
 import { type DoneRecord, SYSTEM } from "./move-record.ts";
 import type { Pace } from "./pace.ts";
+import { isCopyIntact } from "./read-back.ts";
 import { readObject, type StoredObject } from "./stored-object.ts";
 import { reasonOf } from "./unreadable.ts";
+import { userRecordsIn } from "./users.ts";
 import { walk, XL_META } from "./walk.ts";
+
+/** The server answers clients meanwhile, so only a few copies are read at a time. */
+const READERS = { count: 4, weight: 0 };
+
+export interface RemoveParts {
+  readonly root: string;
+  readonly inventory: string;
+  readonly record: DoneRecord;
+  readonly client: Client;
+  readonly pace: Pace;
+}
 
 export interface Removed {
   readonly deletedObjects: number;
-  /** Objects that were left out, or that are new or changed. */
+  /** Objects that were left out, that are new or changed, or whose copy is missing or damaged. */
   readonly keptObjects: number;
+  /** Those of the kept objects whose copy is missing or damaged. */
+  readonly withoutCopy: number;
   /** The records of users and bucket settings stay as long as MinIO has something that qdfs lacks. */
   readonly areRecordsKept: boolean;
 }
 
-/** An interrupted removal can be repeated. @throws QdfsError LOCAL_FILE */
-export async function removeCopied(root: string, inventory: string, record: DoneRecord, pace: Pace): Promise<Removed> {
-  const isRecord = ([path]: Item) => path.startsWith(`${SYSTEM}/`);
+/** An interrupted removal can be repeated. @throws QdfsError LOCAL_FILE; WRONG_STATE: MinIO is running; errors of the cluster */
+export async function removeCopied(parts: RemoveParts): Promise<Removed> {
+  const { root, inventory, record, client, pace } = parts;
   const records: Item[] = [];
-  let deletedObjects = 0;
-  for await (const item of readInventory(inventory)) {
+  const counts = { deletedObjects: 0, keptObjects: 0, withoutCopy: 0 };
+  const visit = async (item: Item): Promise<void> => {
     await pace.next();
-    if (isRecord(item)) records.push(item);
-    else if (removeIfUnchanged(root, item)) deletedObjects += 1;
-  }
-  let keptObjects = 0;
-  const buckets = bucketsIn(root).filter(({ name, isLink }) => !isLink && record.buckets.includes(name));
-  for (const { name, isLink } of bucketsIn(root))
+    if (item[0].startsWith(`${SYSTEM}/`)) return void records.push(item);
+    const object = unchanged(root, item);
+    if (object === undefined) return;
+    if (!(await isCopyIntact(client, item[0], object, pace))) counts.withoutCopy += 1;
+    else if (removeIfUnchanged(parts, item)) counts.deletedObjects += 1;
+  };
+  await inParallel(readInventory(inventory), READERS, () => 0, visit);
+  const buckets = bucketsIn(root);
+  for (const { name, isLink } of buckets)
     for (const { kind } of isLink ? [] : walk(root, name)) {
       await pace.next();
-      if (kind !== "stray") keptObjects += 1;
+      if (kind !== "stray") counts.keptObjects += 1;
     }
-  // If a changed policy lost the records around it, MinIO would give its users other rights.
-  const isChanged = (item: Item) => hasObject(root, item[0]) && unchanged(root, item) === undefined;
-  const areRecordsKept = keptObjects > 0 || record.leftOut > 0 || records.some(isChanged);
-  if (areRecordsKept) return { deletedObjects, keptObjects, areRecordsKept };
-  for (const item of records) removeIfUnchanged(root, item);
-  for (const { name } of buckets) if (readdirSync(join(root, name)).length === 0) remove(root, join(root, name), rmdirSync);
-  return { deletedObjects, keptObjects, areRecordsKept };
+  const hasMore = counts.keptObjects > 0 || record.leftOut > 0 || buckets.some(({ isLink }) => isLink);
+  if (hasMore || haveChanged(root, records)) return { ...counts, areRecordsKept: true };
+  for (const item of records) removeIfUnchanged(parts, item);
+  for (const { name } of buckets)
+    if (record.buckets.includes(name) && readdirSync(join(root, name)).length === 0) remove(root, join(root, name), rmdirSync);
+  return { ...counts, areRecordsKept: false };
+}
+
+/** If a new or changed record lost the records around it, MinIO would give its users other rights. */
+function haveChanged(root: string, records: readonly Item[]): boolean {
+  const paths = new Set(records.map(([path]) => path));
+  if (userRecordsIn(root).some(({ path }) => !paths.has(path))) return true;
+  return records.some((item) => hasObject(root, item[0]) && unchanged(root, item) === undefined);
 }
 
 /** Undefined if the object is gone, unreadable or changed. Parts may be missing after an interrupted removal. */
 function unchanged(root: string, [path, checksum, partTimesMs]: Item): StoredObject | undefined {
   try {
     const object = readObject(root, path);
+    const parts = partFilesOf(object);
     const isSame = (file: string, index: number) => [0, partTimesMs[index]].includes(modifiedMs(file));
-    return object.checksum === checksum && partFilesOf(object).every(isSame) ? object : undefined;
+    const isInside = [object.directory, ...new Set(parts.map(dirname))].every((directory) => !isBehindLink(root, directory));
+    return object.checksum === checksum && isInside && parts.every(isSame) ? object : undefined;
   } catch (error) {
     reasonOf(error);
     return undefined;
   }
 }
 
+/** The check has refused symbolic links. One that was made since leads to files that somebody has moved elsewhere to keep them. */
+function isBehindLink(root: string, directory: string): boolean {
+  try {
+    return existsSync(directory) && realpathSync(directory) !== join(realpathSync(root), relative(root, directory));
+  } catch (error) {
+    throw asLocalFailure(error, directory);
+  }
+}
+
 /** `xl.meta` goes last, because it names the parts. Directories go once they are empty, except for the bucket's own. */
-function removeIfUnchanged(root: string, item: Item): boolean {
+function removeIfUnchanged({ root, record }: RemoveParts, item: Item): boolean {
+  if (hasRunSince(root, record.minioRunMs))
+    throw new QdfsError("WRONG_STATE", `MinIO is running on ${root}`, { hint: "stop it, and start again with --ignore-minio" });
   const object = unchanged(root, item);
   if (object === undefined) return false;
   const parts = partFilesOf(object);

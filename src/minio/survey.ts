@@ -14,7 +14,7 @@ import { uncarriedSettings } from "../s3/import/settings.ts";
 import { type BucketRecord, parseBucketRecord } from "./bucket-record.ts";
 import { blocksOf, inlineContent, storedBytes } from "./content.ts";
 import { bucketRecordPath, bucketsIn, Fingerprint, hasObject, lastRunMs, SERVER_CONFIG, walkIfThere } from "./directory.ts";
-import type { OnObstacle } from "./findings.ts";
+import { type OnObstacle, settingObstacle } from "./findings.ts";
 import { InventoryWriter, type Item, itemOf, type Range, readInventory } from "./inventory.ts";
 import { SYSTEM } from "./move-record.ts";
 import type { Pace } from "./pace.ts";
@@ -92,7 +92,12 @@ class MetadataPass {
     for (const { name, isLink } of bucketsIn(root)) {
       const record = await this.#bucketRecord(name, isLink);
       if (record !== undefined) buckets.push({ name, record, ...(await this.#objects(name, record)) });
-      else if (!isLink) for (const { kind, path } of walk(root, name)) if (kind !== "stray") this.#fingerprint.add(path);
+      else if (!isLink)
+        for (const { kind, path } of walk(root, name)) {
+          await this.#parts.pace.next();
+          if (kind === "stray") this.#strayFiles += 1;
+          else this.#fingerprint.add(path);
+        }
     }
     const fingerprint = this.#fingerprint.finish();
     const arePoliciesInForce = await this.#checkServer();
@@ -129,13 +134,17 @@ class MetadataPass {
     const { root, pace, onObstacle } = this.#parts;
     const refuse = (why: string) => void onObstacle({ kind: "bucket", name, why });
     if (isLink) return refuse("it is a symbolic link");
-    if (!isBucketName(name)) return refuse("S3 does not allow this name for a bucket");
+    if (!isBucketName(name)) {
+      // Other programs keep directories in a volume, too, such as `@eaDir` on a NAS.
+      const hasObjects = walk(root, name).some(({ kind }) => kind !== "stray");
+      return hasObjects ? refuse("S3 does not allow this name for a bucket") : undefined;
+    }
     const path = bucketRecordPath(name);
     try {
       // A bucket that was made with mkdir has no record.
       const record = hasObject(root, path) ? parseBucketRecord(name, await this.#read(path), onObstacle) : { settings: {} };
       for (const { setting, why } of await uncarriedSettings(new DirectoryBucket({ root, record, pace, items: () => [] }), name))
-        onObstacle({ kind: "setting", name: `${setting} setting of ${name}`, why });
+        onObstacle(settingObstacle(name, setting, why));
       return record;
     } catch (error) {
       return refuse(`its settings cannot be used, because ${reasonOf(error)}`);

@@ -10,6 +10,7 @@ import type { OnObstacle } from "./findings.ts";
 import { shaped } from "./message-pack.ts";
 import { jsonIn } from "./server-config.ts";
 import { damaged, reasonOf, unsupported } from "./unreadable.ts";
+import type { Found } from "./walk.ts";
 
 /** Temporary credentials and their policies are not copied: programs get new ones when they expire. */
 const IGNORED = /^(format\.json$|sts\/|policydb\/sts-users\/)/;
@@ -30,6 +31,11 @@ export interface UsersSource {
 
 type Records = { readonly [Kind in keyof MinioRecords]: Map<string, v.InferOutput<(typeof MINIO_RECORDS)[Kind]>> };
 
+/** The records of users, groups, policies and service accounts. */
+export function userRecordsIn(root: string): readonly Found[] {
+  return [...walkIfThere(root, IAM)].filter(({ kind, path }) => kind !== "stray" && !IGNORED.test(path.slice(IAM.length + 1)));
+}
+
 /** A user whose rights cannot be reproduced is reported, and is returned disabled and without any policy or group. */
 export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Promise<Users> {
   const { root, rootUser, runtime } = source;
@@ -42,9 +48,8 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
     groupPolicies: new Map(),
   };
   let areRightsKnown = source.arePoliciesInForce;
-  for (const found of walkIfThere(root, IAM)) {
+  for (const found of userRecordsIn(root)) {
     const name = found.path.slice(IAM.length + 1);
-    if (found.kind === "stray" || IGNORED.test(name)) continue;
     try {
       if (found.kind === "unreadable") throw unsupported(found.why);
       addRecord(records, name, jsonIn(await source.readRecord(found.path)));

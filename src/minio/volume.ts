@@ -8,9 +8,10 @@ import { join, resolve } from "node:path";
 import { QdfsError, withDetails } from "../base/errors.ts";
 import { shellCommand } from "../base/shell.ts";
 import { isBucketName } from "../buckets/bucket-name.ts";
+import type { Client } from "../client/client.ts";
 import { FREE_BYTES_MIN } from "../limits.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
-import { bucketsIn, lastRunMs, requireSingleDrive } from "./directory.ts";
+import { bucketsIn, hasRunSince, lastRunMs, requireSingleDrive } from "./directory.ts";
 import { readInventory } from "./inventory.ts";
 import { type Ledger, Move, type MoveParts, type Target } from "./move.ts";
 import { CLUSTER_DIRECTORY, type DoneRecord, type MoveRecord, readMoveRecord, writeMoveRecord } from "./move-record.ts";
@@ -72,9 +73,8 @@ export class MinioVolume {
   }
 
   #requireNoRun(record: DoneRecord, isIgnored: boolean): void {
-    const minioRunMs = lastRunMs(this.root);
-    if (minioRunMs === 0 || minioRunMs === record.minioRunMs) return;
-    if (isIgnored) return void this.#store({ ...record, minioRunMs });
+    if (!hasRunSince(this.root, record.minioRunMs)) return;
+    if (isIgnored) return void this.#store({ ...record, minioRunMs: lastRunMs(this.root) });
     const message = `MinIO has run on ${this.root} since its data was copied, so both may have changes that the other lacks`;
     const hint = `to continue with the data of qdfs, start once with --ignore-minio. Or ${this.#renameAdvice()}`;
     throw new QdfsError("DATA_DIR_UNUSABLE", message, { hint });
@@ -155,12 +155,12 @@ export class MinioVolume {
     return Math.max(0, bavail * bsize - FREE_BYTES_MIN);
   }
 
-  /** `cluster`: the ID of the running cluster. @throws QdfsError WRONG_STATE, LOCAL_FILE */
-  async removeOriginals(cluster: string, pace: Pace): Promise<Removed> {
+  /** @throws QdfsError WRONG_STATE; and as `removeCopied` */
+  async removeOriginals(client: Client, pace: Pace): Promise<Removed> {
     const record = this.#record;
-    if (record.state !== "done" || record.cluster !== cluster)
+    if (record.state !== "done" || record.cluster !== client.map.clusterId)
       throw new QdfsError("WRONG_STATE", `the cluster in ${this.clusterDir} is not the one into which MinIO's data was copied`);
-    return await removeCopied(this.root, join(this.clusterDir, INVENTORY), record, pace);
+    return await removeCopied({ root: this.root, inventory: join(this.clusterDir, INVENTORY), record, client, pace });
   }
 }
 

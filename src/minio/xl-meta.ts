@@ -47,6 +47,8 @@ const CHECKSUM = `${INTERNAL}crc`;
 const HARMLESS: ReadonlySet<string> = new Set([
   INLINE,
   CHECKSUM,
+  // MinIO adds an index to a ZIP file when a client reads a member of it.
+  ...["archive-type", "archive-info"].map((name) => INTERNAL + name),
   ...["actual-size", "tagging-timestamp", "objectlock-legalhold-timestamp", "objectlock-retention-timestamp"].map(
     (name) => INTERNAL + name,
   ),

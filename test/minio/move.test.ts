@@ -1,7 +1,9 @@
 /** The rules of a move out of a MinIO directory, with a cluster in this process. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, mkdirSync, utimesSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { bucketName } from "../../src/base/register-name.ts";
+import { defaultSettings, encodeSettings } from "../../src/buckets/settings.ts";
 import { Move } from "../../src/minio/move.ts";
 import { refuseMinioVolume } from "../../src/minio/move-record.ts";
 import { Pace } from "../../src/minio/pace.ts";
@@ -115,8 +117,8 @@ test("obstacles stop the move before anything is copied, and --leave-out copies 
   expect(await Promise.all(statuses)).toEqual([200, 403, 403]);
 
   const before = Object.keys(hashesIn(minio.root));
-  const removed = await new MinioVolume(minio.root, FLAGS).removeOriginals(s3.client.map.clusterId, new Pace());
-  expect(removed).toEqual({ deletedObjects: 1, keptObjects: 3, areRecordsKept: true });
+  const removed = await new MinioVolume(minio.root, FLAGS).removeOriginals(s3.client, new Pace());
+  expect(removed).toEqual({ deletedObjects: 1, keptObjects: 3, withoutCopy: 0, areRecordsKept: true });
   expect(Object.keys(hashesIn(minio.root))).toEqual(before.filter((file) => !file.startsWith("photos/good/")));
 });
 
@@ -172,12 +174,95 @@ test("after MinIO has run again, a start needs --ignore-minio, and only unchange
   expect(() => new MinioVolume(minio.root, FLAGS)).toThrow("MinIO has run");
   new MinioVolume(minio.root, { ...FLAGS, ignoreMinio: true });
   const volume = new MinioVolume(minio.root, FLAGS);
-  await expect(volume.removeOriginals("another", new Pace())).rejects.toThrow("is not the one");
-  expect(await volume.removeOriginals(s3.client.map.clusterId, new Pace())).toMatchObject({ deletedObjects: 2, keptObjects: 3 });
+  await expect(volume.removeOriginals({ map: { clusterId: "another" } }, new Pace())).rejects.toThrow("is not the one");
+  expect(await volume.removeOriginals(s3.client, new Pace())).toMatchObject({ deletedObjects: 2, keptObjects: 3 });
   const left = ["same", "same/below", "same/new", "rewritten", "touched"].map((key) =>
     existsSync(join(minio.root, "photos", key, "xl.meta")),
   );
   expect(left).toEqual([false, false, true, true, true]);
   mkdirSync(join(minio.root, "later"));
   expect(volume.newBuckets()).toEqual(["later"]);
+});
+
+test("--remove-minio keeps an object whose copy is gone or damaged, and follows no symbolic link", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  for (const key of ["deleted", "gone", "linked/a", "linked-parts"]) minio.object(`photos/${key}`, { body: LARGE });
+  const rotten = Buffer.alloc(2_000_000, "rotten");
+  minio.object("photos/rotten", { body: rotten });
+  await copy(s3, minio);
+  await send(s3.gateway, "DELETE", "photos/deleted");
+  const { version, operation } = (await s3.client.versions("/photos/gone"))[0];
+  await s3.client.removeVersion("/photos/gone", { version, random: operation.random });
+  for (const file of new Bun.Glob("dn1/**").scanSync({ cwd: s3.root, absolute: true })) {
+    const bytes = readFileSync(file);
+    const at = bytes.indexOf(rotten.subarray(0, 60_000));
+    if (at !== -1) writeFileSync(file, bytes.fill(0, at, at + 100));
+  }
+  const archive = newDir();
+  for (const [index, path] of ["photos/linked", `photos/linked-parts/${uuid(1_000)}`].entries()) {
+    renameSync(join(minio.root, path), join(archive, String(index)));
+    symlinkSync(join(archive, String(index)), join(minio.root, path));
+  }
+  const [before, archived] = [hashesIn(minio.root), hashesIn(archive)];
+  const removed = await new MinioVolume(minio.root, FLAGS).removeOriginals(s3.client, new Pace());
+  expect(hashesIn(archive)).toEqual(archived);
+  expect(Object.keys(hashesIn(minio.root))).toEqual(Object.keys(before).filter((file) => !file.startsWith("photos/deleted/")));
+  expect(removed).toMatchObject({ deletedObjects: 1, withoutCopy: 2, areRecordsKept: true });
+});
+
+test("--remove-minio stops when MinIO starts, and keeps the policies of a user that MinIO has got since", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  minio.object("photos/a", { body: "a" });
+  minio.policy("no-deletes", statement("Deny", "DeleteObject", "*"));
+  await copy(s3, minio);
+  const volume = new MinioVolume(minio.root, FLAGS);
+  utimesSync(join(minio.root, ".minio.sys/tmp"), 1, 1);
+  minio.user("late", "readwrite,no-deletes");
+  await expect(volume.removeOriginals(s3.client, new Pace())).rejects.toThrow("MinIO is running");
+  const removed = await new MinioVolume(minio.root, { ...FLAGS, ignoreMinio: true }).removeOriginals(s3.client, new Pace());
+  expect(removed).toMatchObject({ deletedObjects: 1, keptObjects: 0, areRecordsKept: true });
+});
+
+test("a ZIP index, removed lifecycle rules and the directories of other programs are no obstacles", async () => {
+  const minio = new MinioWriter(newDir());
+  const updated = "<ExpiryUpdatedAt>2024-03-01T12:00:00Z</ExpiryUpdatedAt>";
+  minio.bucket("photos", { LifecycleConfigXML: `<LifecycleConfiguration>${updated}</LifecycleConfiguration>` });
+  const internal = { "x-minio-internal-archive-type": "zip", "x-minio-internal-archive-info": "index" };
+  minio.object("photos/a.zip", { body: "zip", internal });
+  mkdirSync(join(minio.root, "@eaDir"));
+  writeFileSync(join(minio.root, "@eaDir/index"), "");
+  minio.object("Old_Name/a", { body: "a" });
+  const obstacles = [];
+  const survey = await new Move({ ...partsOf(obstacles), root: minio.root, inventory: join(newDir(), "inventory") }).survey();
+  expect([obstacles, survey.strayFiles]).toEqual([["Old_Name: S3 does not allow this name for a bucket"], 1]);
+});
+
+test("a policy that shuts out only anonymous callers is left out, and one that the cluster refuses is named", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  const forAll = (effect, bucket, more = {}) => statement(effect, "GetObject", `${bucket}/*`, { Principal: "*", ...more });
+  const anonymous = { Condition: { StringEquals: { "aws:principaltype": "Anonymous" } } };
+  const policy = policyOf(forAll("Allow", "signed"), forAll("Deny", "signed", anonymous));
+  minio.bucket("signed", { PolicyConfigJSON: JSON.stringify(policy) });
+  minio.object("signed/a", { body: "a" });
+  minio.user("anna", "");
+  minio.bucket("blocked", { PolicyConfigJSON: JSON.stringify(policyOf(forAll("Allow", "blocked"))) });
+  const publicAccessBlock = {
+    blockPublicAcls: true,
+    ignorePublicAcls: true,
+    blockPublicPolicy: true,
+    restrictPublicBuckets: true,
+  };
+  const settings = { ...defaultSettings(1_000), publicAccessBlock };
+  await s3.client.put(bucketName("/blocked"), encodeSettings(settings).bytes);
+  const obstacles = [];
+  const { leftOut } = await copy(s3, minio, partsOf(obstacles, { leavesOut: true }));
+  expect(await statusOf(keyOf(s3.gateway, "anna"), "GET", "signed/a")).toBe(403);
+  expect([leftOut, ...obstacles.map((text) => text.split(":")[0])]).toEqual([
+    2,
+    "policy setting of signed",
+    "policy setting of blocked",
+  ]);
 });

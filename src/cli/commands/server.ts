@@ -72,7 +72,7 @@ export class MinioServerCommand extends UpCommand {
     description: "start although MinIO has run since its data was copied; its later changes are not copied",
   });
   readonly removeMinio = Option.Boolean("--remove-minio", false, {
-    description: "delete the files of MinIO that an earlier start has copied, if they are unchanged",
+    description: "delete the files of MinIO that an earlier start has copied, if they are unchanged and the copy is intact",
   });
   override readonly nodes = Option.String("--nodes", {
     description: "K number of DataNodes (default: as at the last start, initially 1)",

@@ -65,10 +65,8 @@ export class MinioTakeover implements StartupHooks {
     const { connect } = await import("../../client/connect.ts");
     try {
       const client = await connect({ addresses: [address], runtime });
-      const { clusterId } = client.map;
-      await client.close();
-      this.#output.notice("deleting the files of MinIO that were copied …");
-      this.#sayRemoved(await this.volume.removeOriginals(clusterId, new Pace(signal)));
+      this.#output.notice("reading the copies back, and deleting the files of MinIO whose copies are intact …");
+      this.#sayRemoved(await this.volume.removeOriginals(client, new Pace(signal)).finally(() => client.close()));
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       const { message, details } = error;
@@ -77,7 +75,12 @@ export class MinioTakeover implements StartupHooks {
     }
   }
 
-  #sayRemoved({ deletedObjects, keptObjects, areRecordsKept }: Removed): void {
+  #sayRemoved({ deletedObjects, keptObjects, withoutCopy, areRecordsKept }: Removed): void {
+    if (withoutCopy > 0) {
+      const text = `--remove-minio kept ${formatMany(withoutCopy, "object")} whose copy is missing or damaged`;
+      const advice = "If `qdfs doctor` finds nothing, they were deleted in qdfs, and you can delete MinIO's buckets yourself";
+      this.#output.warning(`${text}. ${advice}`, { minioWithoutCopy: withoutCopy });
+    }
     const kept = keptObjects === 0 ? "" : `; kept ${formatMany(keptObjects, "object")} that qdfs lacks or that changed`;
     const rest = areRecordsKept
       ? "MinIO's users and settings stay, because it has something that was not copied"

@@ -95,11 +95,18 @@ const OF_SIGNED_REQUESTS = /aws:(user(name|id)|principal)|s3:(authtype|signature
 function importablePolicy(text: string, bucket: string): Policy {
   const policy = parsePolicy(text, bucket);
   const named = policy.statements.flatMap(({ effect, principals }) => (effect === "Allow" ? [...principals] : []));
-  const isForSigned = ({ effect, source }: Statement) => effect === "Allow" && OF_SIGNED_REQUESTS.test(JSON.stringify(source));
-  const name = named.find((one) => one !== EVERYBODY) ?? (policy.statements.some(isForSigned) ? "some signed caller" : undefined);
-  if (name === undefined) return policy;
+  const name = named.find((one) => one !== EVERYBODY);
   // MinIO ignores such a statement, and at other services the name stands for somebody else.
-  throw new BucketError("MalformedPolicy", `It grants rights to ${name}, which may be somebody else here.`);
+  if (name !== undefined)
+    throw new BucketError("MalformedPolicy", `It grants rights to ${name}, which may be somebody else here.`);
+  // A Deny counts, too: if it binds only anonymous callers, an Allow for everybody is left to all users.
+  if (named.length > 0 && policy.statements.some(dependsOnCaller))
+    throw new BucketError("MalformedPolicy", "It grants rights that depend on the caller, so users could gain some here.");
+  return policy;
+}
+
+function dependsOnCaller({ isNotPrincipal, source }: Statement): boolean {
+  return isNotPrincipal || OF_SIGNED_REQUESTS.test(JSON.stringify(source));
 }
 
 function ifSet<Stored, Parsed>(stored: Stored | undefined, parse: (stored: Stored) => Parsed): Parsed | undefined {
