@@ -1,4 +1,4 @@
-/** `--remove-minio`: deletes the files of MinIO that the inventory lists as copied, if they are unchanged and their copy is intact. */
+/** `--remove-minio`: deletes the files of MinIO that the inventory lists, if they are unchanged and their copy is intact. */
 import { existsSync, readdirSync, realpathSync, rmdirSync, unlinkSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { QdfsError, withDetails } from "../base/errors.ts";
@@ -86,7 +86,7 @@ function unchanged(root: string, [path, checksum, partTimesMs]: Item): StoredObj
   }
 }
 
-/** The check has refused symbolic links. One that was made since leads to files that somebody has moved elsewhere to keep them. */
+/** The check has refused symbolic links. A newer one leads to files that somebody has moved elsewhere to keep them. */
 function isBehindLink(root: string, directory: string): boolean {
   try {
     return existsSync(directory) && realpathSync(directory) !== join(realpathSync(root), relative(root, directory));
