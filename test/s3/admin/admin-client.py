@@ -29,6 +29,7 @@ assert json.loads(admin.user_info("anna"))["memberOf"] == ["staff"]
 assert json.loads(admin.user_list())["anna"]["policyName"] == "photos,readwrite"
 assert json.loads(admin.get_policy_entities(["anna"], [], []))["userMappings"][0]["policies"] == ["photos", "readwrite"]
 
+admin.group_enable("staff")  # a disabled group locks its members out
 Minio(address, access_key="anna", secret_key="anna-secret", secure=False).make_bucket("photos")
 admin.bucket_quota_set("photos", 1 << 20)
 assert json.loads(admin.bucket_quota_get("photos"))["quota"] == 1 << 20
