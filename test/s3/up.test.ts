@@ -1,6 +1,6 @@
 /** The S3 endpoint of `qdfs up --secure`. */
-import { expect, setDefaultTimeout, test } from "bun:test";
-import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { makeBuckets, serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { serveS3 } from "../../src/s3/serve.ts";
 import { SecurityMode } from "../../src/wire/messages.ts";
@@ -24,6 +24,17 @@ test("has an access key for everything, which is the same after the next start",
   expect((await s3.send("PUT", "/photos")).status).toBe(200);
   expect((await s3.send("PUT", "/photos/a", "hello")).status).toBe(200);
   expect(await s3.client.versions("/photos/a")).toMatchObject([{ by: "s3-of-up" }]);
+
+  // The buckets of --bucket wait for a complete listing, for a limited time.
+  const runtime = realRuntime("quiet");
+  const partial = { entries: [], incomplete: "dn-2 has not reported" };
+  using names = spyOn(s3.client, "names").mockResolvedValueOnce(partial);
+  await makeBuckets(s3.client, runtime, [{ name: "late" }]);
+  expect((await s3.send("HEAD", "/late")).status).toBe(200);
+  names.mockResolvedValue(partial);
+  let nowMs = 0;
+  const hurried = { ...runtime, clock: { ...runtime.clock, monotonicMs: () => (nowMs += 20_000) } };
+  await expect(makeBuckets(s3.client, hurried, [{ name: "never" }])).rejects.toMatchObject({ code: "CLUSTER_WAITING" });
 });
 
 test("a gateway without a token serves a cluster that was secure", async () => {

@@ -1,6 +1,8 @@
 /** The S3 endpoint of `qdfs up`. In a secure cluster, it needs a token for the gateway and an access key for everything. */
 
 import { tokenIn } from "../../access/token.ts";
+import { QdfsError } from "../../base/errors.ts";
+import { backoff, deadline, retry } from "../../base/retry.ts";
 import { andList } from "../../base/text.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
 import { type AccessKey, OPEN_KEYS_ENDED, readOpenKeys } from "../../buckets/open-keys.ts";
@@ -16,6 +18,7 @@ import type { GroupOptions } from "./gateway-group.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 
 const ALL = { prefixes: ["/"], untilMs: 0 } as const;
+const LISTING_WAIT_MS = 30_000;
 
 export interface UpS3Options extends Partial<Omit<S3Options, "port" | "addresses" | "runtime">> {
   readonly buckets?: readonly WantedBucket[];
@@ -117,16 +120,25 @@ function noteInherited(buckets: readonly string[], notice: Notice): void {
   if (buckets.length > 0) notice(`the new access key takes over the bucket policies of ${andList(buckets)}; they stay in force`);
 }
 
+/** A new bucket needs a complete listing, which a cluster may lack just after its start. @throws QdfsError CLUSTER_WAITING */
 export async function makeBuckets(client: Client, runtime: Runtime, wanted: readonly WantedBucket[]): Promise<void> {
   const { Buckets } = await import("../../buckets/buckets.ts");
   const buckets = new Buckets(client, runtime);
   for (const { name, publicRead } of wanted) {
+    const exhausted = () => new QdfsError("CLUSTER_WAITING", `the bucket ${name} cannot be created until all DataNodes respond`);
+    const limit = deadline(runtime.clock, LISTING_WAIT_MS);
     try {
-      await buckets.create(name, author());
+      await retry({ limit, on: isUnavailable, between: backoff(runtime, 50, 1_000), exhausted }, () =>
+        buckets.create(name, author()),
+      );
     } catch (error) {
       if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
     }
     if (publicRead !== undefined && (await buckets.require(name)).publicRead !== publicRead)
       await buckets.setPublicRead(name, publicRead, author());
   }
+}
+
+function isUnavailable(error: unknown): boolean {
+  return error instanceof BucketError && error.code === "ServiceUnavailable";
 }
