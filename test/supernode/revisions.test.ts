@@ -35,6 +35,15 @@ test("the feed names a file after each kind of change, as soon as the change is 
   expect(await changedBy(client.put("/photos-2/a", Buffer.from("a")))).toEqual([]);
 });
 
+test("a reader cannot make up a position to learn the names of files that were deleted before it first asked", async () => {
+  const revisions = new Revisions(seededRandom(1));
+  const read = (after: string) => revisions.read({ prefix: "/photos", after }, async () => "");
+  await read("");
+  revisions.note([{ path: "/photos/deleted" }]);
+  const { position } = await read("");
+  expect(await read(position.replace(/\d+$/, "0"))).toMatchObject({ gap: true, paths: [] });
+});
+
 test("a reader is told of a gap if its changes were dropped, and of an incomplete catalogue", async () => {
   const revisions = new Revisions(seededRandom(1), 50_000);
   const read = (prefix: string, after: string, incomplete = "") => revisions.read({ prefix, after }, async () => incomplete);

@@ -7,6 +7,7 @@
  * catalogue's format does not know them. A reader whose position is unknown is told of a gap, and compares everything. That
  * happens after a restart or a change of the leader, and so also after every restore from a snapshot.
  */
+import { sha256 } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { checkedDirectory } from "../../base/register-name.ts";
@@ -22,7 +23,8 @@ const LOGS_BYTES_MAX = 32 * MIB;
 const ENTRY_BYTES = 64;
 
 interface Log {
-  readonly id: string;
+  /** Never leaves the SuperNode. */
+  readonly secret: string;
   /** The number of entries that were dropped from the front. */
   dropped: number;
   readonly paths: Path[];
@@ -67,19 +69,19 @@ export class Revisions {
     const directory = checkedDirectory(prefix);
     if (!/^\/[^/]+$/.test(directory)) throw new QdfsError("BAD_PATH", "only a top-level directory has a change feed");
     const isComplete = (await untilComplete()) === "";
-    const { id, dropped, paths } = this.#logOf(directory);
-    const [, readId, sequence] = /^(\w+)-(\d{1,15})$/.exec(after) ?? [];
-    let next = Number(sequence) - dropped;
-    if (readId !== id || next < 0 || next > paths.length)
-      return { paths: [], position: `${id}-${dropped + paths.length}`, gap: true, more: false, complete: false };
+    const { secret, dropped, paths } = this.#logOf(directory);
+    const sequence = Number(/-(\d{1,15})$/.exec(after)?.[1]);
+    let next = sequence - dropped;
+    if (after !== positionOf(secret, sequence) || !(next >= 0 && next <= paths.length))
+      return { paths: [], position: positionOf(secret, dropped + paths.length), gap: true, more: false, complete: false };
     const found = new Set<Path>();
     for (; next < paths.length && found.size < PAGE_MAX; next += 1) found.add(paths[next] ?? "");
     const more = next < paths.length;
-    return { paths: [...found], position: `${id}-${dropped + next}`, gap: false, more, complete: isComplete && !more };
+    return { paths: [...found], position: positionOf(secret, dropped + next), gap: false, more, complete: isComplete && !more };
   }
 
   #logOf(directory: Path): Log {
-    const log = this.#logs.get(directory) ?? { id: this.#random.hex(16), dropped: 0, paths: [], sizeBytes: 0 };
+    const log = this.#logs.get(directory) ?? { secret: this.#random.hex(16), dropped: 0, paths: [], sizeBytes: 0 };
     this.#logs.delete(directory);
     this.#logs.set(directory, log);
     for (const [oldest, { sizeBytes }] of this.#logs) {
@@ -101,6 +103,11 @@ export class Revisions {
     log.sizeBytes += sizeBytes;
     this.#sizeBytes += sizeBytes;
   }
+}
+
+/** A reader cannot make up an earlier position, which would name files that were deleted before it had the right to list. */
+function positionOf(secret: string, sequence: number): string {
+  return `${sha256(Buffer.from(`${sequence} ${secret}`)).slice(0, 32)}-${sequence}`;
 }
 
 function bytesOf(path: Path): number {
