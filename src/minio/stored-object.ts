@@ -22,8 +22,10 @@ const KNOWN_HEADERS: ReadonlySet<string> = new Set([
   ...[TAGGING, STORAGE_CLASS, REDIRECT, ...Object.values(LOCK)],
 ]);
 
-/** The first byte of a stored checksum of the whole object. Checksums of multipart uploads have other values. */
-const ALGORITHMS: Readonly<Record<number, Algorithm>> = { 2: "SHA256", 4: "SHA1", 8: "CRC32", 16: "CRC32C" };
+/** A stored checksum begins with its type as a varint. Checksums of multipart uploads have further bits. */
+const ALGORITHMS: Readonly<Record<number, Algorithm>> = { 2: "SHA256", 4: "SHA1", 8: "CRC32", 16: "CRC32C", 256: "CRC64NVME" };
+/** The bit of the type which says that the client sent the checksum after the content, as Amazon's SDKs do over HTTPS. */
+const IN_TRAILER = 1;
 
 export interface StoredObject {
   /** The absolute path of the directory that has `xl.meta`. */
@@ -74,9 +76,11 @@ export function etagOf({ headers }: StoredContent): string {
 export function storedHeadersOf({ parts, checksum }: StoredContent): Record<string, string> {
   const stored: Record<string, string> = {};
   if (parts.length > 1) stored[PARTS] = partsHeader(parts.map(({ sizeBytes }) => sizeBytes));
-  const algorithm = ALGORITHMS[checksum?.[0] ?? 0];
+  const [low = 0, high = 0] = checksum ?? [];
+  const [type, typeBytes] = low < 0x80 ? [low, 1] : [(low & 0x7f) | (high << 7), 2];
+  const algorithm = ALGORITHMS[type & ~IN_TRAILER];
   if (checksum === undefined || algorithm === undefined) return stored;
-  const value = Buffer.from(checksum.subarray(1)).toString("base64");
+  const value = Buffer.from(checksum.subarray(typeBytes)).toString("base64");
   if (isChecksum(algorithm, value)) stored[headerOf(algorithm)] = value;
   return stored;
 }

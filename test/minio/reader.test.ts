@@ -8,6 +8,7 @@ import { blocksOf } from "../../src/minio/content.ts";
 import { requireSingleDrive } from "../../src/minio/directory.ts";
 import { MoveProgress } from "../../src/minio/progress.ts";
 import { DirectoryBucket } from "../../src/minio/source-bucket.ts";
+import { storedHeadersOf } from "../../src/minio/stored-object.ts";
 import { keyAt, walk } from "../../src/minio/walk.ts";
 import { parseXlMeta } from "../../src/minio/xl-meta.ts";
 import { uncarriedSettings } from "../../src/s3/import/settings.ts";
@@ -130,4 +131,13 @@ test("the progress has an estimate before anything is measured", () => {
   expect(progress.describe()).toBe("copying: 0%, 0 of 2,000 versions, 0 B of 1.0 GiB, about 12 s left");
   progress.advance(500, 1024 ** 3 / 4);
   expect(progress.describe()).toStartWith("copying: 25%, 500 of 2,000 versions");
+});
+
+test.each([
+  ["088af3e103", { "x-amz-checksum-crc32": "ivPhAw==" }],
+  ["098af3e103", { "x-amz-checksum-crc32": "ivPhAw==" }],
+  ["81025958278126b28ee2", { "x-amz-checksum-crc64nvme": "WVgngSayjuI=" }],
+  ["c8058af3e103018af3e103", {}],
+])("the stored checksum %s is kept if it is of a single upload, also if it was sent in a trailer", (hex, headers) => {
+  expect(storedHeadersOf({ parts: [], checksum: Buffer.from(hex, "hex") })).toEqual(headers);
 });
