@@ -10,7 +10,7 @@ import { type Batch, type Reporter, RUN_AGAIN } from "../../base/reporter.ts";
 import { oneLine } from "../../base/text.ts";
 import type { Client } from "../../client/connect.ts";
 import type { Runtime } from "../../ports.ts";
-import { copyVersion, missingVersions } from "./objects.ts";
+import { copyVersion, missingVersions, timeOf } from "./objects.ts";
 import { baseOf, keyOf, type Pair, pairsOf, type Scope } from "./pairing.ts";
 import { type ImportedSetting, type Keep, type PolicyAuthor, SettingsImport } from "./settings.ts";
 import type { SourceBucket } from "./source.ts";
@@ -108,11 +108,13 @@ async function copyOmitted(job: Job, unlisted: Map<Path, number> | undefined): P
 
 async function copyObject(job: Job, pair: Pair): Promise<void> {
   const { client, remote, output, progress, counts, dryRun, keep, by } = job;
-  const { path } = pair;
+  const { path, file } = pair;
+  const writtenAtMs = typeof file === "object" ? file.writtenAtMs : 0;
   const missing = job.isFirstCopy ? pair.versions : await missingVersions(client, pair);
   if (missing.length === 0) counts.same += 1;
   for (const version of missing) {
-    if (!dryRun) await copyVersion(client, remote, version, path, by, { keepsTime: keep?.times });
+    const isSetBack = (timeOf(version) ?? 0) < writtenAtMs;
+    if (!dryRun) await copyVersion(client, remote, version, path, by, { keepsTime: keep?.times, isSetBack });
     const { sizeBytes, isDeleteMarker } = version;
     const action = isDeleteMarker ? "delete" : "copy";
     output.row({ path, action, sizeBytes }, dryRun ? `${action} ${typedName(path)}` : undefined);

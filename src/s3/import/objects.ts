@@ -78,6 +78,11 @@ export async function missingVersions(client: Client, { path, versions, file }: 
 export interface CopyOptions extends Pick<ObjectPutOptions, "ifAbsent" | "ifVersion" | "signal"> {
   /** The version keeps its time. It then also records its origin if the bucket has no versioning. */
   readonly keepsTime?: boolean | undefined;
+  /**
+   * The version replaces a newer one, so it gets the present time in any case. With an old time, the newer one would count as
+   * replaced long ago, and retention or a lifecycle rule would discard it at once.
+   */
+  readonly isSetBack?: boolean;
 }
 
 /** The time of a version at the source. Undefined: the source gives none. */
@@ -96,9 +101,9 @@ export async function copyVersion(
   object: RemoteObject,
   path: Path,
   by: string,
-  { keepsTime = false, ...conditions }: CopyOptions = {},
+  { keepsTime = false, isSetBack = false, ...conditions }: CopyOptions = {},
 ): Promise<VersionId> {
-  const options = { ...conditions, by, originalAtMs: keepsTime ? timeOf(object) : undefined };
+  const options = { ...conditions, by, originalAtMs: keepsTime && !isSetBack ? timeOf(object) : undefined };
   if (object.isDeleteMarker) return await client.remove(path, { ...options, always: true });
   let made: VersionId | undefined;
   await remote.read(object, async (opened) => {

@@ -68,7 +68,7 @@ export async function* pairsOf(
 }
 
 /** The cluster's files in the scope, without the marker of the directory itself. */
-async function* filesIn(client: Client, scope: Scope): AsyncGenerator<NameEntry, undefined> {
+export async function* filesIn(client: Client, scope: Scope): AsyncGenerator<NameEntry, undefined> {
   for (let after = markerOf(scope.directory), more = true; more; ) {
     const page = await client.names(pathOf(scope, scope.prefix), { after });
     if (page.incomplete !== "")

@@ -10,7 +10,7 @@ import { currentVersion, storedId } from "../../buckets/versions.ts";
 import { formatOrigin, originIn, UPLOAD } from "../attributes.ts";
 import { BOUNDS } from "../import/copy-bucket.ts";
 import { isCopy } from "../import/objects.ts";
-import { pairsOf } from "../import/pairing.ts";
+import { filesIn, pairsOf } from "../import/pairing.ts";
 import { type CopyParts, MIRROR_AUTHOR, throwIfAborted } from "./copy.ts";
 import { matcher } from "./plan.ts";
 import { hasVersioning } from "./settings.ts";
@@ -34,7 +34,7 @@ export async function beginMirror(parts: CopyParts, isAgain: boolean): Promise<v
   const marker = markerOf(`/${bucket}`);
   const isEmpty = !(await buckets.hasVersions(versioned, marker, marker));
   if (!isEmpty && isAgain) throw notEmpty(bucket, "its mirror has ended, and it is not empty");
-  if (!isEmpty && importedFrom !== source.address) await adoptImported(parts, hasVersions);
+  if (!isEmpty && !(importedFrom === source.address && (await hasOnlyImported(parts)))) await adoptImported(parts, hasVersions);
   await client.requireFeature("mirrors", "a bucket can be the copy of another one");
   await buckets.create(bucket, MIRROR_AUTHOR).catch((error: unknown) => {
     if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
@@ -50,6 +50,22 @@ export async function beginMirror(parts: CopyParts, isAgain: boolean): Promise<v
   };
   const begun = (before: MirrorState | undefined) => (before === undefined || (isAgain && before.endedAtMs) ? first : before);
   await mirrorRegister(client, bucket).update(begun, { by: MIRROR_AUTHOR });
+}
+
+/** False if a client has written an object. The bucket is then in use, and a mirror would bring back what was deleted in it. */
+async function hasOnlyImported({ client, bucket, signal }: CopyParts): Promise<boolean> {
+  let isImported = true;
+  await inParallel(
+    filesIn(client, { prefix: "", directory: `/${bucket}` }),
+    BOUNDS,
+    () => 0,
+    async ({ name }) => {
+      throwIfAborted(signal);
+      const current = isImported ? await currentVersion({ client }, name) : undefined;
+      if (current !== undefined && originIn(current.headers) === undefined) isImported = false;
+    },
+  );
+  return isImported;
 }
 
 /**

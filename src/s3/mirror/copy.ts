@@ -173,7 +173,7 @@ export class Copy {
     });
   }
 
-  async #apply(key: string, { missing, removes, amendments, stored }: Difference): Promise<void> {
+  async #apply(key: string, { missing, setBackTo, removes, amendments, stored }: Difference): Promise<void> {
     const { client, source, signal } = this.#parts;
     const path = this.pathOf(key);
     const by = MIRROR_AUTHOR;
@@ -184,6 +184,7 @@ export class Copy {
       const { version: number, random } = await copyVersion(client, source, version, path, by, {
         ...condition,
         keepsTime: true,
+        isSetBack: version === setBackTo,
         signal,
       });
       condition = { ifVersion: { version: number, random } };

@@ -17,6 +17,8 @@ export interface Plan {
   readonly removes: boolean;
   /** The current object is deleted, or goes back to an older version. */
   readonly isLoss: boolean;
+  /** The last of `missing`, if it is not new, but has become current again at the source. */
+  readonly setBackTo?: RemoteObject | undefined;
 }
 
 /** Finds the version of the source from which a stored version was made, and returns its index or -1. */
@@ -49,9 +51,10 @@ export function planFor(versions: readonly RemoteObject[], stored: readonly File
   // Older versions are not fetched, because the copy's own rules may have discarded them.
   const missing = versions.slice(knownCount(versions, stored)).filter((version) => (timeOf(version) ?? newestMs) >= newestMs);
   const isCurrent = latest.isDeleteMarker ? top?.tombstone === true : indexOf(top) === versions.length - 1;
-  if (missing.at(-1) !== latest && (missing.length > 0 || !isCurrent)) missing.push(latest);
+  const setBackTo = missing.at(-1) !== latest && (missing.length > 0 || !isCurrent) ? latest : undefined;
+  if (setBackTo !== undefined) missing.push(setBackTo);
   const isBack = latest.isDeleteMarker || (timeOf(latest) ?? newestMs) < newestMs;
-  return { missing, removes: false, isLoss: isLive && missing.length > 0 && isBack };
+  return { missing, removes: false, isLoss: isLive && missing.length > 0 && isBack, setBackTo };
 }
 
 /** How many of the source's versions, from the oldest, the copy has seen. Delete markers have no origin, and are counted. */

@@ -11,6 +11,7 @@ import type { MirrorSource } from "./source.ts";
 
 /** How long a mirror waits after it could not begin, or could not read its register. */
 const RETRY_MS = 5_000;
+const RETRY_MS_MAX = 10 * 60_000;
 /** How often the source is asked for new buckets. */
 const BUCKETS_MS = 60_000;
 
@@ -98,15 +99,18 @@ export async function runMirrors(
   const crashed = Promise.withResolvers<never>();
   /** Repeats `work` until it returns true. The same failure is reported only once in a row. */
   const repeat = async (bucket: string | undefined, pauseMs: number, work: () => Promise<boolean>): Promise<void> => {
-    for (let said = ""; !signal.aborted; await pause(runtime.timers, said === "" ? pauseMs : RETRY_MS, signal)) {
+    for (let said = "", waitMs = pauseMs; !signal.aborted; await pause(runtime.timers, waitMs, signal)) {
+      const beganMs = runtime.clock.monotonicMs();
       try {
         if (await work()) return;
-        said = "";
+        [said, waitMs] = ["", pauseMs];
       } catch (error) {
         if (!isFailure(error)) throw error;
         const hint = error instanceof QdfsError && typeof error.details.hint === "string" ? `; ${error.details.hint}` : "";
         if (said !== messageOf(error) && codeOf(error) !== "INTERRUPTED") options.say(bucket, messageOf(error) + hint, true);
-        said = messageOf(error);
+        // A bucket that cannot become a copy may take a whole listing of the source to find that out.
+        const tookMs = said === messageOf(error) ? runtime.clock.monotonicMs() - beganMs : 0;
+        [said, waitMs] = [messageOf(error), Math.min(Math.max(RETRY_MS, 10 * tookMs), RETRY_MS_MAX)];
       }
     }
   };

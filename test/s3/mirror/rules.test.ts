@@ -21,6 +21,14 @@ async function following(keys: readonly string[], options = {}) {
   return { ...site, mirror };
 }
 
+async function importBucket({ client, source, runtime, until }, keep = {}) {
+  const report = { failed: 0, attempt: (_, work) => work() };
+  const context = { output: { row() {} }, report, progress: { advance() {} }, by: "" };
+  await until(
+    copyBucket(client, { remote: source, bucket: BUCKET, prefix: "", runtime, directory: `/${BUCKET}`, keep }, context),
+  );
+}
+
 test("versions and delete markers keep their order, times and tags", async () => {
   const site = await openSite();
   for (const content of ["one", undefined, undefined, "two"]) {
@@ -145,6 +153,19 @@ test("2: without versioning, a deleted object goes to the trash as of now; later
   expect(await site.contents("b")).toEqual(keysUpTo(15));
 });
 
+test("2: a version that the source takes back counts as replaced now, so a rule for old versions does not discard it", async () => {
+  const site = await following(["a"]);
+  site.source.write("a", "wanted");
+  await site.caughtUp();
+  site.runtime.wallSkewMs += 100 * DAY_MS;
+  const discardedAtMs = site.runtime.clock.wallMs();
+  site.source.discard("a", 1);
+  await site.caughtUp();
+  expect(await site.contents("a")).toEqual(["old", "wanted", "old"]);
+  expect((await site.versions("a"))[2].writtenAtMs).toBeGreaterThanOrEqual(discardedAtMs);
+  expect(await site.differences()).toEqual({});
+});
+
 test("2 and 3: the source's rules are disabled, no current object expires, and discarded versions stay away", async () => {
   const site = await openSite();
   const { source, buckets, client } = site;
@@ -218,7 +239,7 @@ test("5: of two mirrors one works, and the other takes over when it dies", async
 
 test("6: a mirror begins in a bucket that an import has filled, but not beside other objects, and not in its source", async () => {
   const site = await openSite({ hasVersions: false });
-  const { source, client, runtime } = site;
+  const { source, client } = site;
   const outcome = async (options = {}) => {
     const mirror = await site.start(options);
     site.wait(5_000);
@@ -228,9 +249,7 @@ test("6: a mirror begins in a bucket that an import has filled, but not beside o
   source.identity = { clusterId: client.map.clusterId };
   expect(await outcome()).toBe("BAD_USAGE");
   source.identity = { clusterId: "other" };
-  const report = { failed: 0, attempt: (_, work) => work() };
-  const context = { output: { row() {} }, report, progress: { advance() {} }, by: "" };
-  await site.until(copyBucket(client, { remote: source, bucket: BUCKET, prefix: "", runtime, directory: `/${BUCKET}` }, context));
+  await importBucket(site);
   await site.until(client.put(`/${BUCKET}/own`, Buffer.from("own")));
   expect(await outcome()).toBe("WRONG_STATE");
   source.write("own", "other");
@@ -240,6 +259,35 @@ test("6: a mirror begins in a bucket that an import has filled, but not beside o
   expect([await site.contents("a"), await site.differences()]).toEqual([["imported"], {}]);
   source.address = "http://elsewhere.test/photos";
   expect(await outcome()).toBe("WRONG_STATE");
+});
+
+test("6: a mirror does not begin in an imported bucket that clients have written to since", async () => {
+  const site = await openSite({ hasVersions: false });
+  for (const key of ["changed", "deleted"]) site.source.write(key, "imported");
+  await importBucket(site, { times: true });
+  await site.until(site.client.put(`/${BUCKET}/changed`, Buffer.from("here")));
+  await site.until(site.client.remove(`/${BUCKET}/deleted`));
+  const refused = await site.start();
+  site.wait(5_000);
+  expect([refused.outcome?.code, await site.contents("deleted")]).toEqual(["WRONG_STATE", ["imported", undefined]]);
+  // What the source has deleted since the import is no sign of a writer here.
+  await site.until(site.client.remove(`/${BUCKET}/changed`));
+  await importBucket(site, { times: true });
+  site.source.write("deleted");
+  await site.start();
+  await site.caughtUp();
+  expect(await site.differences()).toEqual({});
+});
+
+test("an import with times replaces a newer file as of now, so that its earlier version is kept as long as any", async () => {
+  const site = await openSite({ hasVersions: false });
+  site.source.write("a", "imported");
+  site.wait(1_000);
+  await site.until(site.client.put(`/${BUCKET}/a`, Buffer.from("here")));
+  site.wait(5_000);
+  const beganMs = site.runtime.clock.wallMs();
+  await importBucket(site, { times: true });
+  expect((await site.versions("a"))[1].writtenAtMs).toBeGreaterThanOrEqual(beganMs);
 });
 
 const ACCIDENTS = {
