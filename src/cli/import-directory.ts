@@ -49,7 +49,7 @@ export async function importDirectory(
   adviseIfInterrupted(RUN_AGAIN);
   return await withMove(output, options, async (move) => {
     const target = { client, by: author() };
-    let survey = await move.survey();
+    let survey = await move.checkPolicies(await move.survey(), client);
     await move.checkUsers(survey, target);
     move.requireNoObstacles();
     const roomBytes = (await client.status()).nodes.reduce((sum, node) => sum + canHoldBytes(node) - node.usedBytes, 0);

@@ -1,9 +1,12 @@
 /** Checks a MinIO directory, and copies its users, buckets and objects into a cluster. None of MinIO's files is changed. */
 import { QdfsError, withDetails } from "../base/errors.ts";
 import { inParallel } from "../base/parallel.ts";
+import { markerOf } from "../base/register-name.ts";
 import type { Batch, Reporter } from "../base/reporter.ts";
 import { oneLine } from "../base/text.ts";
 import { formatMany, formatSize } from "../base/units.ts";
+import { Buckets } from "../buckets/buckets.ts";
+import { parsePolicy } from "../buckets/policy/parse.ts";
 import { UserAdministration } from "../buckets/users/administration.ts";
 import { exportFile } from "../buckets/users/export-file.ts";
 import { isEmpty } from "../buckets/users/model.ts";
@@ -71,6 +74,11 @@ export class Move {
     output.notice(`MinIO's directory ${root} has ${formatContents(survey)}. Verifying and copying take about ${estimate}`);
     if (unfinishedUploads > 0) output.notice(`${formatMany(unfinishedUploads, "unfinished upload")} will not be copied`);
     if (strayFiles > 0) output.notice(`${formatMany(strayFiles, "plain file")} that MinIO does not serve will not be copied`);
+    for (const { name, record } of buckets)
+      if (record.policy !== undefined && parsePolicy(record.policy, name).statements.some(({ effect }) => effect === "Deny"))
+        output.notice(
+          `the policy of ${name} has a Deny. MinIO applied it only to anonymous requests, but here it binds users, too`,
+        );
     return survey;
   }
 
@@ -84,6 +92,22 @@ export class Move {
     const administration = new UserAdministration(client, this.#parts.runtime, by);
     for (const why of (await administration.import(exportFile(users), { dryRun: true })).leftOut)
       this.#parts.onObstacle({ kind: "user", name: "", why });
+  }
+
+  /** Reports and drops the policies of buckets that have other objects in the cluster already, which they could make public. */
+  async checkPolicies(survey: Survey, client: Client): Promise<Survey> {
+    const { root, runtime, onObstacle } = this.#parts;
+    const existing = new Buckets(client, runtime);
+    const buckets = [...survey.buckets];
+    for (const [index, { name, record, ...rest }] of survey.buckets.entries()) {
+      if (record.policy === undefined) continue;
+      const { versioned = [], importedFrom } = (await existing.readSettings(name)) ?? {};
+      const marker = markerOf(`/${name}`);
+      if (importedFrom === root || !(await existing.hasVersions(versioned, marker, marker))) continue;
+      onObstacle(settingObstacle(name, "policy", "the cluster has other objects in this bucket, and it would apply to them"));
+      buckets[index] = { ...rest, name, record: { ...record, policy: undefined } };
+    }
+    return { ...survey, buckets };
   }
 
   /** @throws QdfsError WRONG_STATE */

@@ -143,9 +143,9 @@ class MetadataPass {
     try {
       // A bucket that was made with mkdir has no record.
       const record = hasObject(root, path) ? parseBucketRecord(name, await this.#read(path), onObstacle) : { settings: {} };
-      for (const { setting, why } of await uncarriedSettings(new DirectoryBucket({ root, record, pace, items: () => [] }), name))
-        onObstacle(settingObstacle(name, setting, why));
-      return record;
+      const uncarried = await uncarriedSettings(new DirectoryBucket({ root, record, pace, items: () => [] }), name);
+      for (const { setting, why } of uncarried) onObstacle(settingObstacle(name, setting, why));
+      return uncarried.some(({ setting }) => setting === "policy") ? { ...record, policy: undefined } : record;
     } catch (error) {
       return refuse(`its settings cannot be used, because ${reasonOf(error)}`);
     }

@@ -266,3 +266,20 @@ test("a policy that shuts out only anonymous callers is left out, and one that t
     "policy setting of blocked",
   ]);
 });
+
+test("a policy is not imported into a bucket that has other objects, and a Deny is pointed out", async () => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  for (const [name, effect] of Object.entries({ fresh: "Deny", taken: "Allow" })) {
+    const policy = policyOf(statement(effect, "GetObject", `${name}/*`, { Principal: "*" }));
+    minio.bucket(name, { PolicyConfigJSON: JSON.stringify(policy) });
+  }
+  await s3.client.put("/taken/private", Buffer.from("private"));
+  const [obstacles, notices] = [[], []];
+  const parts = partsOf(obstacles, { output: { notice: (text) => notices.push(text) } });
+  const move = new Move({ ...parts, root: minio.root, inventory: join(newDir(), "inventory") });
+  const { buckets } = await move.checkPolicies(await move.survey(), s3.client);
+  expect(buckets.map(({ record }) => record.policy !== undefined)).toEqual([true, false]);
+  expect(obstacles).toEqual([expect.stringContaining("policy setting of taken: the cluster has other objects")]);
+  expect(notices.slice(1)).toEqual([expect.stringContaining("the policy of fresh has a Deny")]);
+});

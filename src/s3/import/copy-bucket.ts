@@ -109,7 +109,7 @@ async function copyOmitted(job: Job, unlisted: Map<Path, number> | undefined): P
 async function copyObject(job: Job, pair: Pair): Promise<void> {
   const { client, remote, output, progress, counts, dryRun, keep, by } = job;
   const { path, file } = pair;
-  const writtenAtMs = typeof file === "object" ? file.writtenAtMs : 0;
+  const writtenAtMs = typeof file === "object" ? (file.writtenAtMs ?? 0) : 0;
   const missing = job.isFirstCopy ? pair.versions : await missingVersions(client, pair);
   if (missing.length === 0) counts.same += 1;
   for (const version of missing) {
