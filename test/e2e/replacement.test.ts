@@ -31,15 +31,13 @@ async function untilSuggested(machine, command) {
   await until(async () => (await machine.run(["doctor"])).stdout.includes(`> ${command} `), `the doctor suggests ${command}`);
 }
 
-/** Kills the servers of one disk, and empties it, while the machine runs. Returns the other servers. */
+/** Kills the DataNode of one disk, and empties it. The machine must end a SuperNode there itself. Returns the other servers. */
 function failDisk(machine, { processes }, disk) {
   const isOnDisk = ({ dataDir }) => dataDir.includes(`/${disk}/`);
-  for (const { pid } of processes.filter(isOnDisk)) process.kill(pid, "SIGKILL");
+  const { id, pid } = processes.find((one) => isOnDisk(one) && /^dn-/.test(one.id));
+  process.kill(pid, "SIGKILL");
   machine.wipe(disk);
-  return {
-    name: processes.find((one) => isOnDisk(one) && /^dn-/.test(one.id)).id,
-    others: processes.filter((one) => !isOnDisk(one)),
-  };
+  return { name: id, others: processes.filter((one) => !isOnDisk(one)) };
 }
 
 async function startedCluster(network, args) {
@@ -142,6 +140,7 @@ test.if(WITH_MACHINES)("on one machine, the disk with the only SuperNode is repl
   await untilSuggested(node1, `qdfs replace ${name}`);
   expect(await type(node1, "replace-disk", { "dn-3": name })).toEndWith("every file has 3 copies\n");
   expect(node1.pids()).toContainValues(others.map(({ pid }) => pid));
+  expect(readdirSync(join(node1.disks, "data1/super"))).toContain("map.db");
   await objects.putSome(node1);
   await objects.compare(node1);
   expect(await node1.ok(["ls", `/${BUCKET}`])).toContain("object-1");

@@ -68,6 +68,7 @@ export class MachineServers {
       isMember(superNode) || path === this.#state.record.superNodeIn;
     this.#state.inspect((one) => one.dataNodes.some(mayChange) || (hasSuperNode(one) && mayChange(one.superNode)));
     const usable = this.#usable();
+    for (const { superNode } of usable) this.#endIfDiskIsGone(superNode);
     const superNode = this.#superNodeAmong(usable);
     if (superNode !== undefined && this.#isDue(superNode)) void this.#startSuperNode(superNode, ["--existing"]);
     for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
@@ -138,6 +139,17 @@ export class MachineServers {
   kill(): void {
     this.#isStopped = true;
     for (const server of this.#servers.values()) server.kill();
+  }
+
+  /**
+   * A DataNode notices that its disk is gone, and ends. A SuperNode would continue with its open files, and acknowledge changes
+   * that no restart finds. `qdfs replace` would also take it for healthy, and leave the new disk without one.
+   */
+  #endIfDiskIsGone(superNode: ServerDirectory): void {
+    const server = this.#serverOf(superNode);
+    if (superNode.identity !== undefined || server.serving === undefined) return;
+    this.#options.say(`${server.serving.id} is stopped, because ${superNode.path} no longer holds its data`);
+    void server.end();
   }
 
   /** The directories that can be read, and that no other cluster owns. The others are reported. */
