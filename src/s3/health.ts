@@ -3,6 +3,7 @@
 import type { NodeNumber } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
 import { lacksShards, type ObservedMap, writableWith } from "../cluster/health.ts";
+import { hostOf } from "../cluster/hosts.ts";
 import type { Clock } from "../ports.ts";
 
 /** How long a result is cached. Health checks are unauthenticated, so they must not each query the DataNodes. */
@@ -18,6 +19,14 @@ const canReadAll: Condition = (map, answering) =>
 const canWriteAll: Condition = (map, answering) =>
   canReadAll(map, answering) && map.partitions.every(writableWith(map, answering));
 
+/** The condition must also hold without the DataNodes of this machine. */
+function without(machine: string, holds: Condition): Condition {
+  return (map, answering) => {
+    const own = map.nodes.flatMap(({ number, grpc }) => (hostOf(grpc) === machine ? [number] : []));
+    return holds(map, new Set([...answering].filter((node) => !own.includes(node))));
+  };
+}
+
 export const LIVE: readonly string[] = ["/.healthz", "/minio/health/live"];
 const CLUSTER = "/minio/health/cluster";
 const CONDITIONS: ReadonlyMap<string, { readonly holds: Condition; readonly otherwise: string }> = new Map([
@@ -32,18 +41,21 @@ export interface HealthAnswer {
 }
 
 const OK: HealthAnswer = { status: 200, text: "ok" };
+const NEEDED: HealthAnswer = { status: 412, text: "without this machine, too few DataNodes would answer to write every file" };
 
 export class Health {
   readonly #client: Pick<Client, "untilAnswering">;
   readonly #clock: Clock;
   readonly #isWholeCluster: boolean;
+  readonly #canSpareMachine: Condition | undefined;
   readonly #looks = new Map<Condition, { readonly holds: Promise<boolean>; untilMs: number }>();
 
-  /** `isWholeCluster`: the whole cluster runs together with this gateway, and stops with it. */
-  constructor(client: Pick<Client, "untilAnswering">, clock: Clock, isWholeCluster: boolean) {
+  /** `isWholeCluster` and `machine` say what stops together with this gateway, as in S3Options. */
+  constructor(client: Pick<Client, "untilAnswering">, clock: Clock, isWholeCluster: boolean, machine?: string) {
     this.#client = client;
     this.#clock = clock;
     this.#isWholeCluster = isWholeCluster;
+    this.#canSpareMachine = machine === undefined ? undefined : without(machine, canWriteAll);
   }
 
   /** Returns undefined if the request is not a health check. Signed requests are not, so a bucket called minio stays usable. */
@@ -56,8 +68,11 @@ export class Health {
     if (LIVE.includes(path)) return Promise.resolve(OK);
     const condition = CONDITIONS.get(path);
     if (condition === undefined) return undefined;
-    if (path.startsWith(CLUSTER) && this.#isWholeCluster && parameters.get("maintenance") === "true")
+    const asksToStop = path.startsWith(CLUSTER) && parameters.get("maintenance") === "true";
+    if (asksToStop && this.#isWholeCluster)
       return Promise.resolve({ status: 412, text: "the whole cluster runs here, so it cannot serve without this server" });
+    if (asksToStop && this.#canSpareMachine !== undefined)
+      return this.#holds(this.#canSpareMachine).then((holds) => (holds ? OK : NEEDED));
     return this.#holds(condition.holds).then((holds) => (holds ? OK : { status: 503, text: condition.otherwise }));
   }
 

@@ -66,6 +66,8 @@ export interface S3Options {
   readonly trustedProxies?: readonly string[];
   /** The whole cluster runs together with this gateway, and stops with it. */
   readonly isWholeCluster?: boolean;
+  /** The DataNodes at this host name stop together with this gateway. */
+  readonly machine?: string;
   /** If set, the endpoint speaks HTTPS. When the files change, new connections get the new certificate. */
   readonly tls?: CertificateFiles | undefined;
   /** Where a web console listens that uses this gateway's keys and certificate. */
@@ -138,7 +140,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const adminFor: GatewayParts["adminFor"] = (callers, owners) =>
       new AdminApi({ callers, owners, runtime, requiredRegion, siblings });
     const gateway = new Gateway({ adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
-    const health = new Health(client, runtime.clock, options.isWholeCluster ?? false);
+    const health = new Health(client, runtime.clock, options.isWholeCluster ?? false, options.machine);
     const meter = new RequestMeter();
     let notifiers: readonly Notifier[] = [];
     let loop: EventLoopWatch | undefined;

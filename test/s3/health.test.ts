@@ -45,6 +45,18 @@ test.each([
   expect((await Promise.all(answers)).map((answer) => answer?.status)).toEqual(statuses);
 });
 
+test.each([
+  ["all DataNodes answer", [1, 2, 3], 200],
+  ["only its own DataNode is down", [2, 3], 200],
+  ["another machine is down", [1, 2], 412],
+])("a machine says whether it may stop for maintenance when %s", async (_, answering, status) => {
+  const nodes = [1, 2, 3].map((number) => ({ number, grpc: `node${number}:7101` }));
+  const map = withHealth({ nodes, partitions: [{ sets: [majority] }] }, new Map());
+  const health = new Health({ untilAnswering: async (isEnough) => isEnough(map, new Set(answering)) }, clock, false, "node1");
+  const answers = ["", "?maintenance=true"].map((query) => health.answer("GET", `/minio/health/cluster${query}`, undefined));
+  expect((await Promise.all(answers)).map((answer) => answer?.status)).toEqual([200, status]);
+});
+
 test("many checks at once ask the DataNodes once", async () => {
   let times = 0;
   const health = healthWith([majority], [1, 2], () => times++);

@@ -99,7 +99,7 @@ export class MachineFront {
   }
 
   async #startGateway(token: string): Promise<S3Server> {
-    const { wanted, list, runtime, output } = this.#options;
+    const { wanted, list, own, runtime, output } = this.#options;
     const gatewayToken = await this.#prepare(token);
     const { buckets: _, key: __, group: ___, notice: ____, ...settings } = wanted.s3;
     const consoleAt = wanted.page && { host: wanted.page.host, port: wanted.page.port.number };
@@ -108,7 +108,7 @@ export class MachineFront {
     await this.#freePort();
     try {
       const group = groupOptionsOf(wanted.gateways, wanted.log, output);
-      this.#gateway = await serveGateways({ ...options, isWholeCluster: isLocalList(list) }, group);
+      this.#gateway = await serveGateways({ ...options, isWholeCluster: isLocalList(list), machine: own.name }, group);
       return this.#gateway;
     } catch (error) {
       await this.standBy();
