@@ -2,6 +2,7 @@
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import { formatDuration, formatFiles, formatMany, formatSize } from "../base/units.ts";
+import { fullHolders } from "../client/admin/goals.ts";
 import { standingOf } from "../cluster/standing.ts";
 import { thinStripes } from "../cluster/storage.ts";
 import { formatRebalance } from "../views/cluster.ts";
@@ -83,11 +84,14 @@ export function chunksShortOfShards(storage: StorageStatus | null | undefined): 
 }
 
 /** What could not be restored, as the end of a sentence. Empty if everything was. */
-export function formatShardsLacking(storage: StorageStatus | null | undefined): string {
+export function formatShardsLacking(status: StatusReply): string {
+  const { storage } = status;
   if (!storage) return "";
   const { unreadable, waitingPlaces } = storage;
   const thin = thinStripes(storage);
-  const until = waitingPlaces > 0 ? "another DataNode joins" : "all DataNodes are up";
+  const full = fullHolders(status);
+  const otherwise = waitingPlaces > 0 ? "another DataNode joins" : "all DataNodes are up";
+  const until = full.length > 0 ? `there is room on ${andList(full)}` : otherwise;
   const lacking = [
     ...(unreadable > 0 ? [`${formatMany(unreadable, "chunk")} cannot be read (see \`qdfs doctor\`)`] : []),
     ...(thin > 0 ? [`the shards of ${formatMany(thin, "chunk")} cannot be completed until ${until}`] : []),

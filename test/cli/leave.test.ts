@@ -1,7 +1,7 @@
 /** What `drain`, `remove --dead`, `quorum set` and `storage set` wait for. */
 import { expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
-import { leaveProgress } from "../../src/cli/leave.ts";
+import { formatShardsLacking, leaveProgress } from "../../src/cli/leave.ts";
 import { Output } from "../../src/cli/output/output.ts";
 import { waitFor } from "../../src/cli/wait.ts";
 import { drained, quorumInForce, replaced, stored, untilReached } from "../../src/client/admin/goals.ts";
@@ -58,6 +58,16 @@ test("a dead DataNode is replaced when the copies and shards exist, not when it 
     { storage: null, nodes: done.nodes.map((row) => ({ ...row, mayHoldShards: true })) },
   ];
   for (const part of unfinished) expect(await endOf(replaced(4), [...Array(4).fill({ ...done, ...part }), done])).toBe(done);
+});
+
+test("a replacement does not wait for shards that a full disk cannot take, and names that disk", async () => {
+  const { status } = observationsOf({ nodes: 3 });
+  const nodes = status.nodes.map((row) => ({ ...row, node: { ...row.node, full: row.node.number === 2 } }));
+  const storage = { ...REPORTED, moving: 7, spares: [0, 7] };
+  const waitingFor = (names) => ({ ...status, nodes, quorums: [{ n: 3 }], storage: { ...storage, waitsFor: [names] } });
+  const stuck = waitingFor("dn-1, dn-2");
+  expect(await endOf(replaced(4), [...Array(4).fill(waitingFor("dn-1")), stuck])).toBe(stuck);
+  expect(formatShardsLacking(stuck)).toBe(", but the shards of 7 chunks cannot be completed until there is room on dn-2");
 });
 
 test("a command that waits for a chunk with too few shards names its file", async () => {

@@ -74,9 +74,9 @@ export class RemoveCommand extends ClientCommand {
         return Exit.DONE;
       }
       if (this.dead) output.notice(plan);
-      const { storage } = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : {};
-      const fields = { ...row, state: "removed", chunksShortOfShards: chunksShortOfShards(storage) };
-      output.row(fields, `${name} was removed${formatShardsLacking(storage)}`);
+      const status = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : undefined;
+      const fields = { ...row, state: "removed", chunksShortOfShards: chunksShortOfShards(status?.storage) };
+      output.row(fields, `${name} was removed${status === undefined ? "" : formatShardsLacking(status)}`);
       return Exit.DONE;
     });
   }

@@ -78,7 +78,7 @@ export class ReplaceCommand extends ClientCommand {
       await replaceNodes(ports, failed, acceptLoss);
       const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
       await untilSuperNodesUp(ports, [name, ...failed.map(machineOf)]);
-      const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status.storage)}`;
+      const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status)}`;
       const fields = { ...row, state: "replaced", chunksShortOfShards: chunksShortOfShards(status.storage) };
       output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
       return Exit.DONE;

@@ -83,16 +83,24 @@ export function drained(number: NodeNumber): Goal {
  * The DataNode leaves the map when the last copying begins, so its absence alone proves nothing.
  */
 export function replaced(number: NodeNumber): Goal {
-  const isReached = ({ nodes, quorums, policy, storage, rebalance }: StatusReply): boolean => {
+  const isReached = (status: StatusReply): boolean => {
+    const { nodes, quorums, policy, storage, rebalance } = status;
     const row = nodes.find(({ node }) => node.number === number);
     if (row !== undefined && standingOf(row.node) !== Standing.DEAD)
       throw new QdfsError("WRONG_STATE", `${nodeName(number)} is no longer declared dead: run the command again`);
     if (row !== undefined || quorums.some(({ n }) => n < policy.n)) return false;
     if (!storage) return !nodes.some(({ mayHoldShards }) => mayHoldShards);
-    // Stripes that cannot be read cannot be rebuilt either.
-    return storage.current && !rebalance?.moving && storage.moving <= storage.unreadable;
+    // Stripes that cannot be read cannot be rebuilt either, and a full disk may never get room.
+    const isStuck = storage.moving <= storage.unreadable || fullHolders(status).length > 0;
+    return storage.current && !rebalance?.moving && isStuck;
   };
   return { isReached, usesReports: true };
+}
+
+/** The names of the DataNodes that should get shards, but are full. */
+export function fullHolders({ nodes, storage }: StatusReply): readonly string[] {
+  const awaited = storage?.waitsFor.flatMap((names) => names.split(", ")) ?? [];
+  return nodes.flatMap(({ node }) => (node.full && awaited.includes(nodeName(node.number)) ? [nodeName(node.number)] : []));
 }
 
 /**
