@@ -147,6 +147,18 @@ describe("a start", () => {
 
   test.each([
     ["node1", "empty", [empty("node2"), "silent"], "waiting for node3 to start"],
+    [
+      "node1",
+      "empty",
+      ["silent", "unresolved"],
+      "waiting for node2 to start; waiting for node3, for which this machine finds no address (check DNS or /etc/hosts)",
+    ],
+    [
+      "node1",
+      "empty",
+      [empty("node2"), "unreachable"],
+      "waiting for node3, which this machine cannot reach (check the network and the firewall)",
+    ],
     ["node2", "empty", [empty("node1"), empty("node3")], "waiting for node1 to create the cluster"],
     ["node1", "empty", ["silent", member("node3")], "join"],
     ["node1", "empty", [member("node2"), member("node3", "c2")], "WRONG_CLUSTER"],

@@ -47,7 +47,9 @@ const Report = v.object({
 });
 
 export type MachineReport = v.InferOutput<typeof Report>;
-export type MachineAnswer = MachineReport | "silent" | "other-secret";
+/** `silent`: no machine listens there. `unresolved`: the name has no address. `unreachable`: not even a refusal came back. */
+export type MachineAnswer = MachineReport | Silence | "other-secret";
+export type Silence = "silent" | "unresolved" | "unreachable";
 
 export interface MachinePortOptions {
   readonly host: string;
@@ -94,10 +96,15 @@ export function serveMachinePort({ host, port, machineKey, report, roots, repair
 export async function askMachine(address: string, machineKey: string): Promise<MachineAnswer> {
   const nonce = randomUUID();
   const reply = await exchange(address, { route: REPORT_ROUTE, nonce, proof: proofOf(machineKey, "request", nonce) }, ASK_MS);
-  if ("failure" in reply) return "silent";
+  if ("failure" in reply) return silenceOf(reply.code);
   if (reply.proof === "refused") return "other-secret";
   const report = isSameSecret(reply.proof, proofOf(machineKey, "report", nonce, reply.body)) ? parseJson(reply.body) : undefined;
   return v.is(Report, report) ? report : "silent";
+}
+
+function silenceOf(code = ""): Silence {
+  if (/ENOTFOUND|EAI_|^DNS|^ESERVFAIL|^EREFUSED/.test(code)) return "unresolved";
+  return /ETIMEDOUT|UNREACH/.test(code) ? "unreachable" : "silent";
 }
 
 /** The nonce is the time of the request, so that a recorded request cannot be used later. */
@@ -133,12 +140,12 @@ interface Question {
   readonly body?: string;
 }
 
-type Reply = { readonly proof: string; readonly body: string } | { readonly failure: string };
+type Reply = { readonly proof: string; readonly body: string } | { readonly failure: string; readonly code: string | undefined };
 
 /** One request on its own connection. It never rejects. */
 function exchange(address: string, { route, nonce, proof, body }: Question, timeoutMs: number): Promise<Reply> {
   const { promise, resolve } = Promise.withResolvers<Reply>();
-  const fail = ({ message }: { message: string }): void => resolve({ failure: message });
+  const fail = ({ message, code }: { message: string; code?: string }): void => resolve({ failure: message, code });
   const headers = { [NONCE]: nonce, [PROOF]: proof, connection: "close" };
   // A separate agent bypasses any proxy in the environment.
   const options = { ...parseAddress(address), path: route, method: body ? "POST" : "GET", headers, agent: new Agent() };
@@ -152,7 +159,7 @@ function exchange(address: string, { route, nonce, proof, body }: Question, time
     response.on("end", () => resolve({ proof: String(response.headers[PROOF]), body: text }));
   });
   asking.on("error", fail).end(body);
-  const late = setTimeout(() => fail({ message: "timeout" }), timeoutMs);
+  const late = setTimeout(() => fail({ message: "timeout", code: "ETIMEDOUT" }), timeoutMs);
   return promise.finally(() => {
     clearTimeout(late);
     asking.destroy();

@@ -7,7 +7,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
-import type { MachineAnswer, MachineReport } from "./machine-port.ts";
+import type { MachineAnswer, MachineReport, Silence } from "./machine-port.ts";
 
 export interface OwnState {
   readonly name: string;
@@ -34,6 +34,12 @@ export type StartPlan =
 
 /** The answers of the other machines, by their names in the list. */
 export type Answers = ReadonlyMap<string, MachineAnswer>;
+
+const SILENCES: Readonly<Record<Silence, (names: string) => string>> = {
+  silent: (names) => `waiting for ${names} to start`,
+  unresolved: (names) => `waiting for ${names}, for which this machine finds no address (check DNS or /etc/hosts)`,
+  unreachable: (names) => `waiting for ${names}, which this machine cannot reach (check the network and the firewall)`,
+};
 
 /** @throws QdfsError WRONG_CLUSTER, ACCESS_DENIED (the secret is wrong), BAD_USAGE */
 export function planStart(own: OwnState, answers: Answers): StartPlan {
@@ -72,8 +78,11 @@ export function planStart(own: OwnState, answers: Answers): StartPlan {
   if (strangers.includes(own.first) || (isFirst && strangers.length > 1 && strangers.length === answers.size))
     throw wrongSecret(strangers);
   if (strangers.length > 0) return wait(formatStrangers(strangers));
-  const silent = namesWith(answers, (answer) => answer === "silent");
-  if (silent.length > 0) return wait(`waiting for ${andList(silent)} to start`);
+  const silences = Object.entries(SILENCES).flatMap(([kind, format]) => {
+    const names = namesWith(answers, (answer) => answer === kind);
+    return names.length === 0 ? [] : [format(andList(names))];
+  });
+  if (silences.length > 0) return wait(silences.join("; "));
   const confused = namesWith(answers, (answer, name) => typeof answer === "object" && answer.name !== name);
   if (confused.length > 0) return wait(`another machine of the list answers at the address of ${andList(confused)}`);
   if (own.holds === "unrecorded") return wait(`waiting for a machine that is a member of cluster ${own.clusterId}`);
