@@ -166,6 +166,11 @@ export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^(?:::ffff:)?127\./.test(host);
 }
 
+/** A socket that listens on `::` shows an IPv4 address as `::ffff:192.0.2.1`. */
+export function withoutMapping(address: string): string {
+  return address.startsWith("::ffff:") && address.includes(".") ? address.slice("::ffff:".length) : address;
+}
+
 /** True for a valid name of a zone or host, which may be empty. */
 export function isZone(text: string): boolean {
   return text.length <= ZONE_CHARS_MAX && !/\p{Cc}/u.test(text);

@@ -15,7 +15,7 @@ function named(...superNodes: GatewayPorts[]): readonly string[] {
 
 test("ports with plain HTTP are named, unless they are on loopback", () => {
   const ports = new GatewayPorts(new FakeRuntime().clock);
-  ports.note([S3, { ...S3, port: 9001, console: true }], "10.0.0.5:4711");
+  ports.note([S3, { ...S3, port: 9001, console: true }], "[::ffff:10.0.0.5]:4711");
   ports.note([{ ...S3, host: "127.0.0.1" }], "10.0.0.6:4711");
   ports.note([{ ...S3, tls: true }], "10.0.0.7:4711");
   ports.note([S3], "127.0.0.1:4711");

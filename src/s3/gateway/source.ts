@@ -1,4 +1,5 @@
 /** Determines the client's address and protocol. Policies depend on them, so only trusted proxies may supply them in headers. */
+import { withoutMapping } from "../../base/units.ts";
 import type { S3Request } from "../request.ts";
 
 export interface Origin {
@@ -31,9 +32,4 @@ export function originOf({ headers }: S3Request, peer: Origin, isTrusted: (addre
 function withoutPort(address: string): string {
   const [, bracketed, dotted] = /^\[(.+)\](?::\d+)?$|^([\d.]+):\d+$/.exec(address) ?? [];
   return bracketed ?? dotted ?? address;
-}
-
-/** A socket that listens on `::` shows an IPv4 address as `::ffff:192.0.2.1`. */
-function withoutMapping(address: string): string {
-  return address.startsWith("::ffff:") && address.includes(".") ? address.slice("::ffff:".length) : address;
 }

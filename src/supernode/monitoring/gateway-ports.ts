@@ -2,6 +2,7 @@
  * The ports of the S3 gateways and web consoles of a secure cluster, so that `qdfs doctor` can name those without TLS. Gateways
  * are not members of the cluster. They name their ports whenever they fetch the signing keys, which is at least once an hour.
  */
+import { withoutMapping } from "../../base/units.ts";
 import { hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
 import type { Clock } from "../../ports.ts";
 import type { GatewayPort } from "../../wire/messages.ts";
@@ -26,7 +27,7 @@ export class GatewayPorts {
   note(ports: readonly GatewayPort[], from: string): void {
     for (const given of ports.slice(0, PORTS_PER_GATEWAY_MAX)) {
       const isRemote = isWildcard(given.host) && !isLocalOnly(hostOf(from));
-      const port = { ...given, host: (isRemote ? hostOf(from) : given.host).slice(0, HOST_CHARS_MAX) };
+      const port = { ...given, host: (isRemote ? withoutMapping(hostOf(from)) : given.host).slice(0, HOST_CHARS_MAX) };
       const key = `${port.host} ${port.port} ${port.console}`;
       this.#ports.delete(key);
       this.#ports.set(key, { port, namedMs: this.#clock.monotonicMs() });
