@@ -260,3 +260,11 @@ test.if(WITH_MACHINES)("a machine whose accounts are revoked creates new ones, a
   await objects.compare(node3);
   expect((await node1.run(["status"], { env: { QDFS_SUPERNODE: token } })).exit).toBe(Exit.DENIED);
 });
+
+test.if(WITH_MACHINES)("a machine starts although its temporary directory is mounted noexec", async () => {
+  await using network = await TestNetwork.create(1);
+  const [node1] = network.machines;
+  const TMPDIR = join(network.mount, "tmp");
+  expect(await node1.exec(["mount", "--mkdir", "-t", "tmpfs", "-o", "noexec", "tmpfs", TMPDIR])).toMatchObject({ exit: 0 });
+  expect(await node1.start(network.list(1), { TMPDIR }).ready).toMatchObject({ machine: "node1" });
+});
