@@ -141,6 +141,9 @@ function parseEntry(text: string): ListedMachine {
   const isPort = s3Port === undefined || (Number(s3Port) >= 1 && Number(s3Port) <= 65_535);
   if (!isAbsolute(path) || resolve(path) === "/" || !isPort || name === "" || isWildcard(name))
     throw usage(`${JSON.stringify(text)} is not the URL of a directory, as in http://node1/data or http://node1:9000/data`);
+  // Otherwise the further URLs, or the comma, would become part of the directory's name.
+  if (path.includes("://") || path.endsWith(","))
+    throw usage(`${JSON.stringify(text)} is not one URL. Give each URL as a separate argument, without commas`);
   return { name, s3Port, isHttps: scheme?.toLowerCase() === "https", directories: [resolve(path)] };
 }
 
