@@ -1,8 +1,8 @@
 /**
  * Runs long-lived processes without JavaScriptCore's last compiler tier (FTL). On the path of a put, its code is no faster than
  * that of the tier below. But compiling takes a quarter of all CPU of a cluster on two cores in its first minutes, and of a sync
- * of 10,000 unchanged files. S3 gateways keep that tier, and only get the setting of the memory allocator. Commands that load a native
- * addon also need ADDON_ENV.
+ * of 10,000 unchanged files. S3 gateways keep that tier, and only get the setting of the memory allocator.
+ * Commands that load a native addon also need ADDON_ENV.
  *
  * The engine reads these settings only from its environment, before anything runs. So the process replaces itself once, before it
  * does anything else; this module is imported first. It keeps its process id, its signals and its three standard streams. Other
