@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { adminSeedOf, formatClusterSecret, machineKeyOf, parseClusterSecret } from "../../src/access/cluster-secret.ts";
 import { recoveredKey, sealedForRecovery } from "../../src/access/recovery-key.ts";
 import { redacted } from "../../src/base/redact.ts";
-import { clusterShapeOf } from "../../src/cli/machines/machine-flags.ts";
+import { clusterShapeOf, requireSeparatePorts } from "../../src/cli/machines/machine-flags.ts";
 import { writeIdentity } from "../../src/storage/files/identity.ts";
 import { inspectDirectories } from "../../src/supervisor/machines/directories.ts";
 import { assignSlots, displacedBy, incompleteMachines, needsSuperNode } from "../../src/supervisor/machines/disk-plan.ts";
@@ -312,4 +312,10 @@ describe("an empty directory", () => {
     const nodes = ["node1:7101", "node1:7102", "node2:7101"].map((grpc, at) => node(at + 1, grpc));
     expect(incompleteMachines({ nodes }, THREE, 7000)).toEqual(["node2", "node3"]);
   });
+});
+
+test("S3 and the web console cannot take a port of the machine's other servers", () => {
+  const check = (port) => () => requireSeparatePorts([9000, port], 7000, parseMachineList(["/disk{1...2}"])[0]);
+  for (const port of [7000, 7080, 7100, 7101, 7102, 7181, 7182]) expect(check(port)).toThrow(`cannot use port ${port}`);
+  for (const port of [0, 7001, 9001]) expect(check(port)).not.toThrow();
 });

@@ -17,6 +17,8 @@ import { CLUSTER_DIRECTORY, hasMoveRecord } from "../../minio/move-record.ts";
 import { MinioVolume } from "../../minio/volume.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
 import { newCluster } from "../../supernode/membership/first-map.ts";
+import { MACHINE_PORT_OFFSET } from "../../supervisor/machine-route.ts";
+import { dataNodePort } from "../../supervisor/machines/disk-plan.ts";
 import {
   copiesFor,
   countDisks,
@@ -28,6 +30,7 @@ import { ownHosts } from "../../transport/own-hosts.ts";
 import { NodeState, type SetStorageRequest } from "../../wire/messages.ts";
 import type { UpCommand } from "../commands/up.ts";
 import { storageFor } from "../flags/storage-flags.ts";
+import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
 
 const SECRET_VARIABLE = "QDFS_CLUSTER_SECRET";
 /** The highest --port. It leaves room for the other servers, which listen on higher ports. */
@@ -112,6 +115,16 @@ export function clusterShapeOf(flags: UpCommand, list: MachineList): ClusterShap
   const storage = storageFor(flags, Number.POSITIVE_INFINITY);
   if (storage !== undefined && storage.k > 0) requireFit(storage, policy, list);
   return { port: parseCount(flags.port, "--port", 1, PORT_MAX), quorum, storage };
+}
+
+/** The ports of S3 and the web console must not be those of the machine's other servers. @throws QdfsError BAD_USAGE */
+export function requireSeparatePorts(frontPorts: readonly number[], port: number, { directories }: ListedMachine): void {
+  const servers = [port, ...directories.map((_, slot) => dataNodePort(port, slot))];
+  const taken = [port + MACHINE_PORT_OFFSET, ...servers.flatMap((grpc) => [grpc, grpc + HTTP_PORT_OFFSET])];
+  const clash = frontPorts.find((one) => taken.includes(one));
+  if (clash === undefined) return;
+  const hint = "the port in a URL is that of S3. Choose another one, such as 9000, or move the cluster's ports with --port";
+  throw new QdfsError("BAD_USAGE", `S3 and the web console cannot use port ${clash}, which the cluster's servers need`, { hint });
 }
 
 function requireFit({ k, m, acceptRisk }: SetStorageRequest, policy: QuorumSpec, list: MachineList): void {

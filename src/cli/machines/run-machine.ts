@@ -32,6 +32,7 @@ import {
   findThisMachine,
   listenHostOf,
   requireFinishedMove,
+  requireSeparatePorts,
   secretFileNotices,
   secretReader,
 } from "./machine-flags.ts";
@@ -61,6 +62,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   if (wanted === undefined) throw new QdfsError("BAD_USAGE", "--no-s3 cannot be combined with a list of directories");
   if (own.isHttps && wanted.s3.tls === undefined)
     throw new QdfsError("BAD_USAGE", "the list has https URLs, but there is no certificate: give --certs-dir, or write http");
+  requireSeparatePorts([wanted.s3Port.number, ...(wanted.page ? [wanted.page.port.number] : [])], port, own);
   checkChildFlags(flags);
   const mirror = await prepareMirror(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));

@@ -19,7 +19,7 @@ import { READY_ROUTE, ServiceCommand } from "./service-command.ts";
 import { serveUntilStopped } from "./serving.ts";
 
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
-const HTTP_PORT_OFFSET = 80;
+export const HTTP_PORT_OFFSET = 80;
 
 interface Server {
   readonly id: string;
