@@ -4,14 +4,15 @@ import * as v from "valibot";
 import { damaged, unsupported } from "./unreadable.ts";
 
 const ITEMS_MAX = 1_000_000;
-const decoder = new Decoder({ useBigInt64: true, maxArrayLength: ITEMS_MAX, maxMapLength: ITEMS_MAX });
+const OPTIONS = { useBigInt64: true, maxArrayLength: ITEMS_MAX, maxMapLength: ITEMS_MAX };
+const DECODERS = { text: new Decoder(OPTIONS), bytes: new Decoder({ ...OPTIONS, rawStrings: true }) };
 
 export const Bytes = v.instance(Uint8Array);
 
 /** All values that follow each other in `bytes`. Byte strings are views of `bytes`. @throws QdfsError CORRUPT */
-export function decodeAll(bytes: Uint8Array): readonly unknown[] {
+export function decodeAll(bytes: Uint8Array, stringsAs: keyof typeof DECODERS = "text"): readonly unknown[] {
   try {
-    return [...decoder.decodeMulti(bytes)];
+    return [...DECODERS[stringsAs].decodeMulti(bytes)];
   } catch {
     throw damaged("its metadata is not MessagePack");
   }

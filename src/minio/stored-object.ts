@@ -17,6 +17,8 @@ const RECORD_BYTES_MAX = 16 * 1024 * 1024;
 /** Room for the old version ID and time, which the import adds to the headers. */
 const ORIGIN = { [UPLOAD]: "0".repeat(64) };
 
+/** It describes MinIO's replication and not the object, so it is left out. */
+const REPLICATION_STATUS = "x-amz-replication-status";
 const KNOWN_HEADERS: ReadonlySet<string> = new Set([
   ...["etag", "expires", "cache-control", "content-type", "content-encoding", "content-language", "content-disposition"],
   ...[TAGGING, STORAGE_CLASS, REDIRECT, ...Object.values(LOCK)],
@@ -89,7 +91,7 @@ export function storedHeadersOf({ parts, checksum }: StoredContent): Record<stri
 export function requireStorable(content: StoredContent): void {
   const { headers, sizeBytes } = content;
   for (const name of headers.keys())
-    if (!KNOWN_HEADERS.has(name) && !name.startsWith("x-amz-meta-"))
+    if (!KNOWN_HEADERS.has(name) && name !== REPLICATION_STATUS && !name.startsWith("x-amz-meta-"))
       throw unsupported(`it has the header ${JSON.stringify(name)}, which qdfs cannot store`);
   checkSize(sizeBytes);
   const attributes = attributesIn({ request: { headers } });

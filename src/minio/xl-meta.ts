@@ -4,6 +4,7 @@
  */
 import * as v from "valibot";
 import { DATE_MS_MAX, PARTS_MAX } from "../limits.ts";
+import { headerText } from "../s3/request.ts";
 import { Bytes, decodeAll, shaped } from "./message-pack.ts";
 import { damaged, unsupported } from "./unreadable.ts";
 
@@ -49,6 +50,8 @@ const HARMLESS: ReadonlySet<string> = new Set([
   CHECKSUM,
   // MinIO adds an index to a ZIP file when a client reads a member of it.
   ...["archive-type", "archive-info"].map((name) => INTERNAL + name),
+  // These record whether the version has reached another server, or came from one.
+  ...["replication-status", "replication-timestamp", "replica-status", "replica-timestamp"].map((name) => INTERNAL + name),
   ...["actual-size", "tagging-timestamp", "objectlock-legalhold-timestamp", "objectlock-retention-timestamp"].map(
     (name) => INTERNAL + name,
   ),
@@ -57,6 +60,7 @@ const TRANSFORMS: readonly (readonly [RegExp, string])[] = [
   [/encrypt/, "it is encrypted"],
   [/compression/, "it is compressed"],
   [/transition|tier|free-version/, "it is on another storage tier"],
+  [/purgestatus/, "a version is deleted, but MinIO has not replicated that yet"],
 ];
 
 const Integer = v.union([v.bigint(), v.pipe(v.number(), v.safeInteger())]);
@@ -93,6 +97,7 @@ const Entry = v.variant("Type", [
   v.object({ Type: v.literal(1), V2Obj: ObjectEntry }),
   v.object({ Type: v.literal(2), DelObj: v.object(Common) }),
 ]);
+const RawHeaders = v.object({ V2Obj: v.object({ MetaUsr: v.record(v.string(), Bytes) }) });
 const InlineContents = v.optional(v.record(v.string(), Bytes), {});
 
 /** The versions, oldest first. @throws QdfsError CORRUPT: it is damaged; WRONG_STATE: only MinIO can read it */
@@ -124,13 +129,13 @@ function versionOf(encoded: Uint8Array, contents: Readonly<Record<string, Uint8A
   const { DDir, EcBSize: blockBytes, PartNums, PartSizes, Size: sizeBytes, MetaUsr } = entry.V2Obj;
   if (PartNums.length !== PartSizes.length || PartSizes.reduce((sum, size) => sum + size, 0) !== sizeBytes)
     throw damaged("the sizes of its parts do not add up");
-  requireUtf8(MetaUsr, encoded);
   const isInline = internal.has(INLINE);
   const inline = isInline ? (contents[id] ?? new Uint8Array()) : undefined;
   const parts = isInline
     ? []
     : PartNums.map((number, index) => ({ file: `${formatUuid(DDir)}/part.${number}`, sizeBytes: PartSizes[index] ?? 0 }));
-  const content = { sizeBytes, blockBytes, inline, parts, headers: inLowerCase(MetaUsr), checksum: internal.get(CHECKSUM) };
+  const headers = inLowerCase(Object.values(MetaUsr).some((value) => /\P{ASCII}/u.test(value)) ? headersIn(encoded) : MetaUsr);
+  const content = { sizeBytes, blockBytes, inline, parts, headers, checksum: internal.get(CHECKSUM) };
   return { id, modifiedAtMs, content };
 }
 
@@ -142,11 +147,12 @@ function requireHarmless(keys: readonly string[]): void {
   throw unsupported(known?.[1] ?? `it has MinIO's internal field ${JSON.stringify(unknown[0])}, which qdfs does not know`);
 }
 
-/** HTTP headers may hold any bytes, and the decoder silently replaces those that are not UTF-8. */
-function requireUtf8(headers: Readonly<Record<string, string>>, encoded: Uint8Array): void {
-  for (const [name, value] of Object.entries(headers))
-    if (/\P{ASCII}/u.test(value) && !Buffer.from(encoded).includes(value))
-      throw unsupported(`its header ${JSON.stringify(name)} is not UTF-8`);
+/** Decodes the headers as a gateway would. They may be Latin-1, which the decoder of MessagePack would silently garble. */
+function headersIn(encoded: Uint8Array): Readonly<Record<string, string>> {
+  const { MetaUsr } = shaped(RawHeaders, decodeAll(encoded, "bytes")[0]).V2Obj;
+  return Object.fromEntries(
+    Object.entries(MetaUsr).map(([name, bytes]) => [name, headerText(Buffer.from(bytes).toString("latin1"))]),
+  );
 }
 
 /** If a name occurs in two spellings, the one in lower case counts. */

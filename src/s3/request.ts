@@ -118,7 +118,7 @@ export function withHeadersOfUrl(request: S3Request): S3Request {
 }
 
 /** Node decodes headers as Latin-1, but most clients send UTF-8. */
-function headerText(value: string): string {
+export function headerText(value: string): string {
   if (!/[^ -~]/.test(value)) return value;
   const text = Buffer.from(value, "latin1").toString();
   return text.includes("\ufffd") ? value : text;

@@ -8,12 +8,12 @@ import { blocksOf } from "../../src/minio/content.ts";
 import { requireSingleDrive } from "../../src/minio/directory.ts";
 import { MoveProgress } from "../../src/minio/progress.ts";
 import { DirectoryBucket } from "../../src/minio/source-bucket.ts";
-import { storedHeadersOf } from "../../src/minio/stored-object.ts";
+import { requireStorable, storedHeadersOf } from "../../src/minio/stored-object.ts";
 import { keyAt, walk } from "../../src/minio/walk.ts";
 import { parseXlMeta } from "../../src/minio/xl-meta.ts";
 import { uncarriedSettings } from "../../src/s3/import/settings.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
-import { bucketRecord, encodeObject, MinioWriter, policyOf, statement } from "./writer.ts";
+import { bucketRecord, encodeObject, MinioWriter, policyOf, sealed, statement } from "./writer.ts";
 
 const newDir = temporaryDirs();
 
@@ -140,4 +140,16 @@ test.each([
   ["c8058af3e103018af3e103", {}],
 ])("the stored checksum %s is kept if it is of a single upload, also if it was sent in a trailer", (hex, headers) => {
   expect(storedHeadersOf({ parts: [], checksum: Buffer.from(hex, "hex") })).toEqual(headers);
+});
+
+test("headers in Latin-1 keep their letters, and MinIO's replication is an obstacle only while it delays a deletion", () => {
+  const headers = { "X-Amz-Meta-Old": "B?gel", "X-Amz-Meta-New": "Bügel 日本", "X-Amz-Replication-Status": "REPLICA" };
+  const fileOf = (name: string) => {
+    const { list, inline } = encodeObject([{ body: "x", headers, internal: { [`x-minio-internal-${name}`]: "x" } }]);
+    return sealed(Buffer.from(list.toString("latin1").replace("B?gel", "B\xfcgel"), "latin1"), inline);
+  };
+  const [{ content }] = parseXlMeta(fileOf("replica-status"));
+  expect(Object.fromEntries(content.headers)).toMatchObject({ "x-amz-meta-old": "Bügel", "x-amz-meta-new": "Bügel 日本" });
+  expect(() => requireStorable(content)).not.toThrow();
+  expect(() => parseXlMeta(fileOf("purgestatus"))).toThrow("has not replicated that yet");
 });
