@@ -42,7 +42,7 @@ async function imported(mock: MockBucket, { prefix = "", directory = directoryOf
     (error: QdfsError) => error,
   );
   const { entries } = await s3.client.names(`${directory}/`, { after: `${directory}/` });
-  return { failure, pausesMs, closing: said.at(-1), names: entries.map(({ name }) => name.slice(directory.length + 1)) };
+  return { failure, said, pausesMs, closing: said.at(-1), names: entries.map(({ name }) => name.slice(directory.length + 1)) };
 }
 
 const textOf = async (mock: MockBucket, key: string) =>
@@ -301,4 +301,31 @@ test("a wrong secret ends the import at once, and is not taken for a setting tha
   using mock = await MockBucket.start(["a"]);
   mock.intercept = (_, response) => refuse(response, 403, "SignatureDoesNotMatch");
   expect(await imported(mock)).toMatchObject({ failure: { code: "NOT_ALLOWED" }, closing: undefined });
+});
+
+test("metadata keeps its letters, whether the source sends Latin-1 or UTF-8", async () => {
+  using mock = await MockBucket.start(["a"]);
+  const head = `HTTP/1.1 200 OK\r\nconnection: close\r\nx-amz-meta-old: B\xfcgel\r\nx-amz-meta-new: B\xc3\xbcgel\r\n\r\n`;
+  mock.intercept = ({ key }, { socket }) => key === "a" && socket.end(Buffer.from(`${head}content of a`, "latin1"));
+  expect((await imported(mock)).failure).toBeUndefined();
+  expect((await s3.client.get(`${directoryOf(mock)}/a`)).version.metadata).toEqual({ old: "Bügel", new: "Bügel" });
+});
+
+test("an import names the rights that its key lacks for tags and locks", async () => {
+  using mock = await MockBucket.start(["a"]);
+  const version = `<Version><Key>a</Key><VersionId>1</VersionId><Size>12</Size><ETag>${md5("content of a")}</ETag></Version>`;
+  const documents = {
+    versioning: "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>",
+    "object-lock": "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>",
+    versions: `<ListVersionsResult>${LAST}${version}</ListVersionsResult>`,
+  };
+  mock.intercept = ({ key, query }, response) => {
+    for (const [name, document] of Object.entries(documents)) if (query.has(name)) return response.end(document);
+    if (query.has("legal-hold")) return refuse(response, 404, "NoSuchObjectLockConfiguration");
+    if (query.has("retention") || query.has("tagging")) return refuse(response, 403, "AccessDenied");
+    return key === "a" && response.writeHead(200, { "x-amz-tagging-count": "1" }).end("content of a");
+  };
+  const { failure, said } = await imported(mock);
+  expect(said).toContain("locks of objects are not copied, because the key lacks s3:GetObjectRetention");
+  expect(failure?.message).toContain("it has tags, and the key lacks s3:GetObjectTagging");
 });

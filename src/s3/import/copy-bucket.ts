@@ -14,6 +14,7 @@ import { copyVersion, missingVersions, timeOf } from "./objects.ts";
 import { baseOf, keyOf, type Pair, pairsOf, type Scope } from "./pairing.ts";
 import { type ImportedSetting, type Keep, type PolicyAuthor, SettingsImport } from "./settings.ts";
 import type { SourceBucket } from "./source.ts";
+import { whyUnlisted } from "./unlisted.ts";
 
 /** Limits for the objects in flight: their number, and the sum of their bytes. */
 export const BOUNDS = { count: 16, weight: 256 * 1024 * 1024 };
@@ -160,5 +161,7 @@ async function isGone(job: Job, path: Path): Promise<boolean> {
   if (!(await remote.has(keyOf(job, path)))) return true;
   // Services that keep objects in directories answer for a directory, but do not list it.
   if (isMarker(path)) return false;
-  throw new QdfsError("NODE_UNREACHABLE", "the other service has this object, but has not listed it", { hint: RUN_AGAIN });
+  throw new QdfsError("NODE_UNREACHABLE", `the other service ${await whyUnlisted(remote, keyOf(job, path))}`, {
+    hint: RUN_AGAIN,
+  });
 }

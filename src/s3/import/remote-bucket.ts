@@ -1,10 +1,11 @@
 /** Reads a bucket of another S3 service. Every method retries, and throws what `Connection.get` throws. */
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
-import { codeOf } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { uriEncoded } from "../../base/uri.ts";
 import { taggingIn } from "../attributes.ts";
 import type { XmlNode } from "../parse-xml.ts";
+import { headerText } from "../request.ts";
 import { Connection, type ConnectionOptions, refusalIn, TransientError, wrongAnswer } from "./connection.ts";
 import {
   brokenListing,
@@ -25,6 +26,7 @@ const SETTINGS: Readonly<Record<SettingName, readonly string[]>> = {
   lifecycle: ["LifecycleConfiguration", "BucketLifecycleConfiguration"],
   tagging: ["Tagging"],
 };
+const LOCK_ACTIONS = { retention: "s3:GetObjectRetention", "legal-hold": "s3:GetObjectLegalHold" };
 /** MinIO's older releases report the quota as `quota`, and newer ones as `size`. */
 const Quota = v.pipe(v.string(), v.parseJson(), v.object({ quota: v.optional(v.number()), size: v.optional(v.number()) }));
 
@@ -180,7 +182,31 @@ export class RemoteBucket implements SourceBucket {
 
   /** The tags, encoded as in the header `x-amz-tagging`. */
   async tags({ key, versionId }: RemoteObject): Promise<string> {
-    return taggingIn(await this.xml(key, ["Tagging"], "tagging", versionQuery(versionId)));
+    try {
+      return taggingIn(await this.xml(key, ["Tagging"], "tagging", versionQuery(versionId)));
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+      const why = "it has tags, and the key lacks s3:GetObjectTagging or s3:GetObjectVersionTagging";
+      throw new QdfsError("NOT_ALLOWED", `${why} (${messageOf(error)})`, refusalIn(error));
+    }
+  }
+
+  /** A GET silently leaves out the locks that the key may not read, so this asks for those of one object. */
+  async deniedLockActions(prefix: string): Promise<readonly string[]> {
+    const denied: string[] = [];
+    for await (const [object] of this.list(prefix, false, 1)) {
+      if (object === undefined) continue;
+      for (const [query, action] of Object.entries(LOCK_ACTIONS)) {
+        const ask = () => this.#connection.getText(this.#pathOf(object.key, query), this.#nameOf(object.key));
+        await this.#connection.retrying(ask).catch((error: unknown) => {
+          if (isDenied(error)) denied.push(action);
+          // Any other refusal means that the object has no such lock.
+          else if (refusalIn(error).status === undefined) throw error;
+        });
+      }
+      break;
+    }
+    return denied;
   }
 
   protected xml(key: string, roots: readonly string[], ...query: readonly string[]): Promise<XmlNode> {
@@ -202,7 +228,11 @@ export class RemoteBucket implements SourceBucket {
 }
 
 function headersIn({ headers }: IncomingMessage): ReadonlyMap<string, string> {
-  return new Map(Object.entries(headers).map(([name, value]) => [name, Buffer.from(String(value), "latin1").toString()]));
+  return new Map(Object.entries(headers).map(([name, value]) => [name, headerText(String(value))]));
+}
+
+function isDenied(error: unknown): boolean {
+  return refusalIn(error).s3Code === "AccessDenied";
 }
 
 function versionQuery(versionId: string | undefined): string {

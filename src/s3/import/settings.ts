@@ -130,6 +130,12 @@ export function isUnreadable(error: unknown): boolean {
   return [403, 405, 501].includes(status) && !WRONG_KEY_CODES.includes(s3Code);
 }
 
+/** Says which locks of objects will not be copied. Undefined: the key may read all of them. */
+export async function unseenLocks(source: SourceBucket, prefix: string): Promise<string | undefined> {
+  const denied = (await source.deniedLockActions?.(prefix)) ?? [];
+  return denied.length === 0 ? undefined : `locks of objects are not copied, because the key lacks ${denied.join(" and ")}`;
+}
+
 export class SettingsImport {
   readonly #parts: SettingsImportParts;
   readonly #buckets: Buckets;
@@ -162,6 +168,8 @@ export class SettingsImport {
     const lock = await this.#read("object-lock", () => remote.setting("object-lock"));
     // Existing object lock settings of the target bucket are kept.
     if (lock !== undefined) await this.#buckets.setObjectLock(bucket, (own = objectLockIn(lock)) => own, by);
+    const unseen = lock && (await unseenLocks(remote, this.#parts.prefix));
+    if (unseen !== undefined) this.#parts.onSkipped(unseen, "object-lock");
     return true;
   }
 

@@ -32,6 +32,8 @@ export interface SourceBucket {
   read(object: RemoteObject, work: (opened: OpenedObject) => Promise<void>): Promise<void>;
   /** The tags, encoded as in the header `x-amz-tagging`. */
   tags(object: RemoteObject): Promise<string>;
+  /** The actions that the key lacks to see the locks of the objects with this prefix. */
+  deniedLockActions?(prefix: string): Promise<readonly string[]>;
   /** Whether there is an object of this key, whatever a listing has said. */
   has(key: string): Promise<boolean>;
   /** The root of the setting's XML. Undefined: the bucket has no such setting. */

@@ -16,6 +16,7 @@ import { BOUNDS, weigh } from "../import/copy-bucket.ts";
 import { parseEtag, type RemoteObject } from "../import/listing.ts";
 import { copyVersion, isCopy, taggingAndLock, timeOf } from "../import/objects.ts";
 import { keyOf, type Pair, pairsOf, pathOf, type Scope } from "../import/pairing.ts";
+import { hidingKeyOf, whyUnlisted } from "../import/unlisted.ts";
 import { S3Error } from "../s3-error.ts";
 import { amendmentFor, matcher, originTimeOf, type Plan, planFor } from "./plan.ts";
 import type { MirrorSource, SourceKey, SourceVersion } from "./source.ts";
@@ -107,11 +108,21 @@ export class Copy {
     if (top !== undefined && !top.tombstone && originIn(top.headers) === undefined)
       throw new QdfsError("WRONG_STATE", "it was written at the copy, and is not overwritten. Move or delete it there");
     const plan = planFor(versions, stored);
+    if (plan.removes && top !== undefined && (await this.#isHiddenOriginal(key, top)))
+      return { missing: [], removes: false, isLoss: false, versions, stored, amendments: [] };
     const indexOf = matcher(versions);
     if (isPartial && stored.every((version) => indexOf(version) === -1)) return await this.compare({ key }, depth);
     const { amendments, hasOtherMetadata } = await this.#compareHeaders(versions, stored, depth);
     const missing = hasOtherMetadata && latest !== undefined && plan.missing.length === 0 ? [latest] : plan.missing;
     return { ...plan, missing, versions, stored, amendments };
+  }
+
+  /** Whether the source still has this version's content, but cannot list it: MinIO hides `a/b` while there is an object `a`. */
+  async #isHiddenOriginal(key: string, { headers, sizeBytes }: FileVersion): Promise<boolean> {
+    const { source } = this.#parts;
+    if (!key.includes("/") || !(await source.has(key)) || (await hidingKeyOf(source, key)) === undefined) return false;
+    const object = { key, sizeBytes, etag: "" };
+    return isCopy(headers.etag, sizeBytes, { ...object, etag: parseEtag((await source.headers(object)).get("etag")) });
   }
 
   /** The copy's versions, newest first, as far down as they can match one of `versions` that matters at this depth. */
@@ -192,7 +203,7 @@ export class Copy {
     if (!removes) return;
     // A listing can look whole and still lack objects. Services that keep objects in directories answer for a directory, too.
     if (!(await source.has(key))) await client.remove(path, { ifVersion: condition.ifVersion, by });
-    else if (!isMarker(path)) throw changedMeanwhile("the source has this object, but has not listed it");
+    else if (!isMarker(path)) throw changedMeanwhile(`the source ${await whyUnlisted(source, key)}`);
   }
 }
 

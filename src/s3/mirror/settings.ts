@@ -11,7 +11,7 @@ import { rulesIn } from "../gateway/lifecycle.ts";
 import { objectLockIn } from "../gateway/object-lock.ts";
 import { bucketTagsIn } from "../gateway/tags.ts";
 import { refusalIn } from "../import/connection.ts";
-import { ALWAYS_VERSIONED, isUnreadable, whyInvalid } from "../import/settings.ts";
+import { ALWAYS_VERSIONED, isUnreadable, unseenLocks, whyInvalid } from "../import/settings.ts";
 import type { SettingName } from "../import/source.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { type CopyParts, MIRROR_AUTHOR } from "./copy.ts";
@@ -43,6 +43,8 @@ export async function copySettings(parts: CopyParts, hasVersions: boolean, onSki
     return value;
   };
   const objectLock = hasVersions ? await read("object-lock", objectLockIn) : undefined;
+  const unseen = objectLock && (await unseenLocks(source, ""));
+  if (unseen !== undefined) onSkipped(unseen);
   const tags = await read("tagging", (node) => bucketTagsIn(node.first("TagSet")));
   const rules = await read("lifecycle", rulesIn);
   const changed = (own: BucketSettings): Partial<BucketSettings> => {

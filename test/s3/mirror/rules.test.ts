@@ -349,3 +349,15 @@ for (const hasFeed of [true, false])
     expect((await site.versions("b")).at(-1).metadata).toEqual({ is: "new" });
     expect(site.runtime.clock.wallMs() - (await site.status()).comparedAtMs).toBeLessThan(4 * EVERY_MS);
   });
+
+test("objects that MinIO hides below another object are no loss, and fail only if they have changed", async () => {
+  const hidden = ["a/1", "a/2", "a/3/4"];
+  const site = await following(hidden, { hasFeed: false, hasVersions: false });
+  site.source.write("a", "hides the others");
+  for (const key of hidden) site.source.unlisted.add(key);
+  await site.caughtUp();
+  expect(await site.differences()).toEqual({});
+  site.source.write("a/1", "new");
+  site.wait(2 * EVERY_MS);
+  expect((await site.status()).failed).toMatchObject([{ key: "a/1", why: expect.stringContaining('below the object "a"') }]);
+});
