@@ -121,7 +121,7 @@ export class Move {
     throw new QdfsError("WRONG_STATE", `${formatMany(this.obstacles, "item")} cannot be copied, so nothing was copied`, details);
   }
 
-  /** `roomBytes`: the free space of all DataNodes together. @throws QdfsError STORAGE_FULL */
+  /** `roomBytes`: the free space of all DataNodes together, less their reserves. @throws QdfsError STORAGE_FULL */
   async requireRoom({ buckets }: Survey, client: Client, roomBytes: number, hint: string): Promise<void> {
     const code = codeFor(client.map, Number.MAX_SAFE_INTEGER);
     const factor = code === undefined ? client.map.policy.n : (code.k + code.m) / code.k;
@@ -133,7 +133,8 @@ export class Move {
       neededBytes += Math.ceil(factor * Math.max(0, spaceFor(bucket) - spaceFor(stored)));
     }
     if (neededBytes <= roomBytes) return;
-    const message = `the copy needs ${formatSize(neededBytes)}, but only ${formatSize(roomBytes)} are free. Nothing was copied`;
+    const room = `${formatSize(roomBytes)} are free beyond the reserve that a DataNode keeps on its disk`;
+    const message = `the copy needs ${formatSize(neededBytes)}, but only ${room}. Nothing was copied`;
     throw new QdfsError("STORAGE_FULL", message, { hint, neededBytes, roomBytes });
   }
 
