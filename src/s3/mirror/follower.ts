@@ -62,6 +62,11 @@ class Outcome {
   /** The objects whose update would be a loss. It waits until all of them are counted. */
   readonly withheld = new Map<string, Item>();
 
+  /** How many of these are not directory markers, which the number of a copy's objects leaves out, too. */
+  get losses(): number {
+    return [...this.withheld.keys()].filter((key) => !key.endsWith("/")).length;
+  }
+
   fail(key: string, why: string): void {
     if (this.failures.size < FAILED_MAX || this.failures.has(key)) this.failures.set(key, why.slice(0, WHY_LENGTH_MAX));
     else this.overflow += 1;
@@ -180,7 +185,7 @@ export class Follower {
       const own = suspects.has(item.key) ? "all" : depth;
       if (!looksSame || own === "all" || overflow !== undefined) await this.#update(copy, item, own, outcome);
     });
-    if (!isAccepted) this.#checkPassLosses(outcome.withheld.size, count);
+    if (!isAccepted) this.#checkPassLosses(outcome.losses, count);
     const keys = [...outcome.withheld.keys()].map((key) => ({ key }));
     await this.#updateAll(copy, keys, depth, outcome, true);
     this.#dueMs.pass = page === undefined ? nextMs : clock.monotonicMs() + everyMs;
@@ -209,7 +214,7 @@ export class Follower {
     const outcome = new Outcome();
     const changed = page.keys.filter(({ key }) => !failedKeys.has(key));
     await this.#updateAll(copy, changed, "changed", outcome, false);
-    if (outcome.withheld.size > 0) await this.#checkFeedLosses(outcome.withheld.size);
+    if (outcome.losses > 0) await this.#checkFeedLosses(outcome.losses);
     await this.#updateAll(copy, [...outcome.withheld.values()], "changed", outcome, true);
     this.#pageTries = outcome.overflow === 0 ? 0 : this.#pageTries + 1;
     if (outcome.overflow > 0 && this.#pageTries < PAGE_TRIES_MAX)

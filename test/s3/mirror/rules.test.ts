@@ -361,3 +361,12 @@ test("objects that MinIO hides below another object are no loss, and fail only i
   site.wait(2 * EVERY_MS);
   expect((await site.status()).failed).toMatchObject([{ key: "a/1", why: expect.stringContaining('below the object "a"') }]);
 });
+
+test("directory markers count neither as objects nor as losses", async () => {
+  const site = await following(["a", "b", "c"], { hasFeed: false, hasVersions: false });
+  for (const key of ["d/", "e/"]) site.source.write(key, "");
+  await site.caughtUp();
+  site.source.objects.clear();
+  site.wait(2 * EVERY_MS);
+  expect(JSON.stringify(await site.status())).toContain("3 of 3 objects are gone");
+});
