@@ -4,7 +4,6 @@
  */
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
-import { BucketError } from "../../buckets/bucket-error.ts";
 import { type AccessKey, drawKey, isSameKey } from "../../buckets/open-keys.ts";
 import { ensureUsersAccount } from "../../buckets/users/account.ts";
 import { type Client, connect } from "../../client/connect.ts";
@@ -42,11 +41,8 @@ export interface OpenFront {
   readonly page: string | undefined;
 }
 
-/** Creating a bucket needs a complete listing, which a cluster may lack just after its start. */
 function isTemporary(error: unknown): boolean {
-  return error instanceof BucketError
-    ? error.code === "ServiceUnavailable"
-    : error instanceof QdfsError && error.retry !== "never";
+  return error instanceof QdfsError && error.retry !== "never";
 }
 
 export class MachineFront {
