@@ -58,6 +58,7 @@ export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
     format: 0,
     storeLevel: 0,
     encrypted: false,
+    vacated: "",
   };
 }
 
@@ -108,6 +109,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
     storeLevel: 0,
     encrypted: false,
     lives: [],
+    weightsBySize: false,
     ...changes,
   };
 }

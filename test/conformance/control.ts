@@ -48,6 +48,7 @@ const NODE = {
   format: 1,
   refused: false,
   storeLevel: 1,
+  vacated: "",
   encrypted: true,
 };
 export const MAP: ClusterMap = {
@@ -79,6 +80,7 @@ export const MAP: ClusterMap = {
   storeLevel: 1,
   encrypted: true,
   lives: [{ id: "l", from: 2, moved: false }],
+  weightsBySize: true,
 };
 
 const refuse = async (): Promise<never> => {
@@ -204,6 +206,7 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         lastSeen: null,
         health: null,
         gatewayPorts: [],
+        launch: null,
       });
       expect(await world.until(api.heartbeat(BEAT))).toEqual({ map: null, loads: [] });
       expect((await world.until(api.usage({ prefix: "/" }))).sizeBytes).toBe(2 ** 52);

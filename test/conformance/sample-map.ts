@@ -37,6 +37,7 @@ export const MAP: ClusterMap = {
       format: 2,
       storeLevel: 1,
       encrypted: true,
+      vacated: "a:3",
     },
   ],
   partitions: [],
@@ -58,4 +59,5 @@ export const MAP: ClusterMap = {
   storeLevel: 1,
   encrypted: true,
   lives: [],
+  weightsBySize: true,
 };

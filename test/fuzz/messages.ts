@@ -269,6 +269,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         format: 0,
         storeLevel: 0,
         encrypted: false,
+        vacated: "",
       })),
       partitions: assigned ? Array.from({ length: PARTITIONS }, () => ({ number: 1, sets, recovered: false })) : [],
       supernodes: ["127.0.0.1:7000"],
@@ -289,6 +290,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
       storeLevel: 0,
       encrypted: false,
       lives: [],
+      weightsBySize: false,
     };
   });
 

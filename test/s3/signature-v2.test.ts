@@ -101,8 +101,9 @@ test("all that selects an operation, and every parameter of an object, is a subr
     ...(/\?([\w-]+)/.exec(route)?.slice(1) ?? []),
     ...(route.includes("/key") ? query : []),
   ]);
-  // These only page through a listing, or are MinIO's. No client signs them, so a presigned URL with one of them is refused.
-  expect(names.filter((name) => !SUBRESOURCES.has(name))).toEqual(["list-type", "events", "max-parts", "part-number-marker"]);
+  // These only page through a listing, or are extensions of MinIO or qdfs. No client signs them, so a presigned URL with one of them is refused.
+  const others = ["events", "list-type", "max-parts", "part-number-marker", "qdfs-changes"];
+  expect(names.filter((name) => !SUBRESOURCES.has(name)).sort()).toEqual(others);
 });
 
 test("the time is that of x-amz-date or Date, in the forms that clients send", () => {
