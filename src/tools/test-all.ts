@@ -80,7 +80,8 @@ async function run({ name, minutesMax, tests }: Part, limitMs: number): Promise<
   const command = [process.execPath, "test", ...flags, ...tests.map((path) => `test/${path}`)];
   // With CI=true, tests that lack a prerequisite fail instead of being skipped. QDFS_BIN saves each file the check
   // whether the build is current.
-  const env = { ...process.env, CI: "true", QDFS_BIN: BINARY, QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
+  const long = { CI: "true", QDFS_BIN: BINARY, QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
+  const env = { ...process.env, ...long, BUN_JSC_useWasmFastMemory: "0" }; // docs/internals/testing.md says why
   // Use a separate process group, so that all its processes can be ended together.
   const child = Bun.spawn(command, { cwd: ROOT, env, stdin: "ignore", stdout: "inherit", stderr: "pipe", detached: true });
   const endAll = (): void => {
