@@ -63,7 +63,8 @@ const TRANSFORMS: readonly (readonly [RegExp, string])[] = [
   [/purgestatus/, "a version is deleted, but MinIO has not replicated that yet"],
 ];
 
-const Integer = v.union([v.bigint(), v.pipe(v.number(), v.safeInteger())]);
+/** A union would build an error for each alternative that fails, which is slow. */
+const Integer = v.custom<bigint | number>((value) => typeof value === "bigint" || Number.isSafeInteger(value));
 const Count = v.pipe(Integer, v.transform(Number), v.safeInteger(), v.minValue(0));
 const Counts = v.pipe(v.array(Count), v.maxLength(PARTS_MAX));
 const Uuid = v.pipe(
