@@ -101,7 +101,8 @@ test("all that selects an operation, and every parameter of an object, is a subr
     ...(/\?([\w-]+)/.exec(route)?.slice(1) ?? []),
     ...(route.includes("/key") ? query : []),
   ]);
-  // These only page through a listing, or are extensions of MinIO or qdfs. No client signs them, so a presigned URL with one of them is refused.
+  // These only page through a listing, or are extensions of MinIO or qdfs. No client signs them, so a presigned URL
+  // with one of them is refused.
   const others = ["events", "list-type", "max-parts", "part-number-marker", "qdfs-changes"];
   expect(names.filter((name) => !SUBRESOURCES.has(name)).sort()).toEqual(others);
 });
