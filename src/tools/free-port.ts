@@ -1,18 +1,39 @@
+/** Ports for servers that tests and benchmarks start later, or start again. */
+import { createSocket, type Socket } from "node:dgram";
 import { createServer } from "node:net";
+import { assert } from "../base/errors.ts";
 
 /** The system gives no outgoing connection a port below 32,768. So a port that is free here stays free until a server uses it. */
-const FIRST = 20_000;
-const COUNT = 12_000;
-const given = new Set<number>();
+const FIRST = 10_000;
+const LAST = 32_000;
+const ATTEMPTS_MAX = 1000;
+/** Keeps the sockets from the garbage collector, which would close them. */
+const locks: Socket[] = [];
 
-/** A port on which no process is listening. This process gets each port only once, so it can ask for several in advance. */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    const port = FIRST + Math.floor(Math.random() * COUNT);
-    if (given.has(port) || !(await isFree(port))) continue;
-    given.add(port);
-    return port;
+/**
+ * Reserves a TCP port on which no process is listening, and the ports at these offsets from it, for as long as this process runs.
+ * No other caller gets them, even in another process.
+ */
+export async function freePort(offsets: readonly number[] = []): Promise<number> {
+  for (let attempt = 0; ; attempt++) {
+    assert(attempt < ATTEMPTS_MAX, "some port is free");
+    const first = FIRST + Math.floor(Math.random() * (LAST - FIRST - Math.max(0, ...offsets)));
+    const ports = [first, ...offsets.map((offset) => first + offset)];
+    const taken = await Promise.all(ports.map(async (port) => (await reserve(port)) && (await isFree(port))));
+    if (taken.every(Boolean)) return first;
   }
+}
+
+/** The UDP port of the same number serves as a lock: only one socket can bind it, and it leaves the TCP port to the server. */
+function reserve(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket("udp4");
+    socket.once("error", () => socket.close(() => resolve(false)));
+    socket.bind({ port, address: "127.0.0.1", exclusive: true }, () => {
+      locks.push(socket.unref());
+      resolve(true);
+    });
+  });
 }
 
 function isFree(port: number): Promise<boolean> {

@@ -4,17 +4,16 @@
  * printed, or the command before, as a reader does. A block is selected by the name after its language, as in "```sh drain".
  */
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
-import { createServer } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import type { S3Access } from "../../src/cli/serve/serving.ts";
 import type { Ready } from "../../src/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
+import { freePort } from "../../src/tools/free-port.ts";
 import { BINARY, readLines, scratch, until } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 /** The ports in documents: 7000 for the SuperNode, and 7101 and up for DataNodes. Each server's HTTP port is 80 higher. */
 const FIRST_PORT = 7000;
-const PORTS = 500;
 /** What the test replaces by 127.0.0.1. */
 const HOST = /\b10\.0\.0\.(\d+)\b/g;
 const SERVER = /^(?:\w+=\S+ )*(?:dist\/)?qdfs (up|server|supernode|datanode|s3)\b/;
@@ -214,20 +213,7 @@ function secureFlag(line: string): string {
   return line.includes("qdfs supernode --host 10.") ? " --secure" : "";
 }
 
-/** The first of PORTS free ports, below the range from which the system assigns ports. */
-export async function freePorts(): Promise<number> {
-  for (;;) {
-    const first = 10_000 + PORTS * Math.floor(Math.random() * 40);
-    const offsets = [0, 2, 3, 4, 80, 82, 83, 84, 100, 101, 102, 103, 181, 182, 183, 201, 281, 301, 381, 401, 481];
-    const free = await Promise.all(offsets.map((offset) => isFree(first + offset)));
-    if (free.every(Boolean)) return first;
-  }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((done) => {
-    const server = createServer();
-    server.once("error", () => done(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => done(true)));
-  });
+/** The first of the ports that the servers of a page or of `qdfs server` use. */
+export function freePorts(): Promise<number> {
+  return freePort([2, 3, 4, 80, 82, 83, 84, 100, 101, 102, 103, 181, 182, 183, 201, 281, 301, 381, 401, 481]);
 }

@@ -29,7 +29,7 @@ export const seaweedfs: Store = {
 };
 
 async function launch(setup: Setup, role: string, name: string, ...flags: readonly string[]) {
-  const port = (await freePort()) - GRPC_PORT_OFFSET;
+  const port = await freePort([GRPC_PORT_OFFSET]);
   const args = ["-logtostderr", role, "-ip=127.0.0.1", `-port=${port}`, ...flags];
   return { daemon: new Daemon(setup, name, args), address: `127.0.0.1:${port}` };
 }
@@ -59,7 +59,7 @@ async function start(setup: Setup): Promise<Cluster> {
   const { master, volumes } = await startVolumes(setup, 4, REPLICATION);
   const config = join(setup.logDir, "s3.json");
   writeFileSync(config, JSON.stringify({ identities: [IDENTITY] }));
-  const s3Port = (await freePort()) - GRPC_PORT_OFFSET;
+  const s3Port = await freePort([GRPC_PORT_OFFSET]);
   const gateway = ["-s3", `-s3.port=${s3Port}`, "-s3.port.iceberg=0", `-s3.config=${config}`];
   const sockets = ["-localSocket=filer.sock", "-s3.localSocket=s3.sock"];
   const filer = await launch(setup, "filer", "filer", `-master=${master.address}`, "-defaultStoreDir=.", ...gateway, ...sockets);
