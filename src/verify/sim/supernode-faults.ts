@@ -1,9 +1,13 @@
 /** A SuperNode that dies, loses its state, runs twice, or goes back to an older state, and what its operator does then. */
+import { ignoreFailure } from "../../base/errors.ts";
 import type { DataHost, Death, SimCluster } from "./cluster.ts";
 import type { CopiedDisks } from "./copied-disks.ts";
 import type { Heal, Inject, NetworkFaults } from "./network-faults.ts";
 import type { PlannedFault } from "./plan.ts";
 import { type ProcessFaults, USES_MAX } from "./process-faults.ts";
+
+/** How long after a SuperNode has ended its operator looks at the alarms of the one that remains. */
+const ALARM_READ_MS = 1_000;
 
 export class SuperNodeFaults {
   readonly #cluster: SimCluster;
@@ -99,6 +103,16 @@ export class SuperNodeFaults {
       this.#cluster.kill(host, "kill");
       this.#cluster.startDataNode(host);
     }
+    this.#cluster.runtime.timers.after(ALARM_READ_MS, () => void this.#readAlarms());
+  }
+
+  /**
+   * DataNodes may have promised to follow the SuperNode that ended, and never got a map from it. The remaining SuperNode cannot
+   * use them (P36). Its operator replaces it only if it raises the alarm that says so.
+   */
+  async #readAlarms(): Promise<void> {
+    const status = await this.#cluster.superHost.superNode?.status({ eventual: true }).catch(ignoreFailure);
+    if (status?.raised.some(({ alarm }) => alarm.kind === "elsewhere")) this.replaceBrokenOff();
   }
 
   /** The faults are over. */

@@ -30,6 +30,10 @@ test.each(RECIPES.map(({ name }) => name))("a short run of %s holds", async (rec
   expect(await violated({ seed: 1, recipe, operations: 40 })).toBeUndefined();
 });
 
+test.if(LONG)("when a copy of the SuperNode wins half of the DataNodes and ends, the alarm leads to a recovery", async () => {
+  expect(await violated({ seed: 63_000_641, recipe: "all" })).toBeUndefined();
+});
+
 /** Runs these seeds in a process of their own. @returns what it printed if one failed */
 async function failuresOf(first: number, seeds: number): Promise<readonly string[]> {
   const args = ["sim", "--seed", `${first}`, "--seeds", `${seeds}`, "--recipe", "all"];
