@@ -91,10 +91,14 @@ export function formatShardsLacking(status: StatusReply): string {
   const thin = thinStripes(storage);
   const full = fullHolders(status);
   const otherwise = waitingPlaces > 0 ? "another DataNode joins" : "all DataNodes are up";
-  const until = full.length > 0 ? `there is room on ${andList(full)}` : otherwise;
+  // The command does not wait for a full disk, so some of these chunks may only be waiting for their turn.
+  const lack =
+    full.length > 0
+      ? `${formatMany(thin, "chunk")} may still lack shards. Those that belong on ${andList(full)} wait until there is room, and any others are being rebuilt`
+      : `the shards of ${formatMany(thin, "chunk")} cannot be completed until ${otherwise}`;
   const lacking = [
     ...(unreadable > 0 ? [`${formatMany(unreadable, "chunk")} cannot be read (see \`qdfs doctor\`)`] : []),
-    ...(thin > 0 ? [`the shards of ${formatMany(thin, "chunk")} cannot be completed until ${until}`] : []),
+    ...(thin > 0 ? [lack] : []),
   ];
   return lacking.length === 0 ? "" : `, but ${andList(lacking)}`;
 }

@@ -12,6 +12,7 @@ import { upIn } from "../cluster/up-nodes.ts";
 import type { ClusterMap, StatusReply } from "../wire/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { nodeList, type Severity } from "./finding.ts";
+import { isListed } from "./launch.ts";
 import type { FileObservations } from "./observations.ts";
 
 export interface Headline {
@@ -83,6 +84,11 @@ export function headline(
   if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt")) {
     const sentence = `Some copies are damaged or missing, and not repaired yet${why === "" ? "" : `; ${why}`}.`;
     return { severity: "warning", short: "Copies damaged", sentence };
+  }
+  // `qdfs server` opens its S3 port only after it has reached a SuperNode.
+  if (status === undefined && isListed(map)) {
+    const sentence = `No SuperNode answers${why === "" ? "" : `, and ${why}`}. Files cannot be listed, and S3 cannot start.`;
+    return { severity: "warning", short: "No SuperNode", sentence };
   }
   const well = "All files can be read and written";
   if (away.length > 0)

@@ -67,7 +67,9 @@ test("a replacement does not wait for shards that a full disk cannot take, and n
   const waitingFor = (names) => ({ ...status, nodes, quorums: [{ n: 3 }], storage: { ...storage, waitsFor: [names] } });
   const stuck = waitingFor("dn-1, dn-2");
   expect(await endOf(replaced(4), [...Array(4).fill(waitingFor("dn-1")), stuck])).toBe(stuck);
-  expect(formatShardsLacking(stuck)).toBe(", but the shards of 7 chunks cannot be completed until there is room on dn-2");
+  expect(formatShardsLacking(stuck)).toBe(
+    ", but 7 chunks may still lack shards. Those that belong on dn-2 wait until there is room, and any others are being rebuilt",
+  );
 });
 
 test("a command that waits for a chunk with too few shards names its file", async () => {

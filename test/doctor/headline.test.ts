@@ -24,6 +24,14 @@ describe("the sentence about a cluster", () => {
     ]);
   });
 
+  test("does not call files usable if `qdfs server` cannot open its S3 port", () => {
+    const observations = observationsOf({ headless: true, dead: [3] });
+    const map = { ...observations.map, launch: { listed: true, unit: "" } };
+    expect(headline(map, answering(observations), undefined).sentence).toBe(
+      "No SuperNode answers, and dn-3 does not answer. Files cannot be listed, and S3 cannot start.",
+    );
+  });
+
   test("does not say that all files can be read if one has no copy, or may have none", () => {
     const files = { checked: 1, isAll: true, thin: [{ path: "/big", copies: 0, n: 3, lacking: [] }], sameNames: [] };
     expect(said({ files })).toEqual(["critical", "1 file cannot be read: chunks are missing."]);

@@ -1,6 +1,7 @@
 /** The parts of `qdfs recover` in a machine's server. e2e/replacement.test.ts runs the whole command. */
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
+import { disksOfLostMachines } from "../../src/client/admin/recover.ts";
 import { refuseIfGivenUp } from "../../src/supervisor/machines/given-up.ts";
 import { requestRepair, serveMachinePort } from "../../src/supervisor/machines/machine-port.ts";
 import { freePort } from "../../src/tools/free-port.ts";
@@ -31,14 +32,32 @@ function machineWith(...diskIds) {
 
 const saying = (givenUp, clusterId = "c") => new Map([["node1", { name: "node1", clusterId, givenUp }]]);
 
-test("a machine whose disks were all given up refuses to run, also when nobody answers later", () => {
+test("a machine whose disks were given up refuses to run, also when nobody answers later", () => {
   const machine = machineWith("a", undefined);
   expect(() => refuseIfGivenUp(machine, saying(["a", "b"]))).toThrow("node2 was given up");
   expect(() => refuseIfGivenUp(machine, new Map())).toThrow("node2 was given up");
 });
 
+test("a disk that was removed earlier does not hide that its machine was given up", () => {
+  const machine = machineWith("a");
+  machine.directories.push({ ...machineWith("removed").directories[0], path: "/other" });
+  expect(() => refuseIfGivenUp(machine, saying(["a"]))).toThrow(
+    expect.objectContaining({ details: { hint: expect.stringContaining("empty /data. ") } }),
+  );
+});
+
+test("a surviving machine is not given up because one of its disks is", () => {
+  const nodes = ["node1", "node1", "node2", "node2", "node3", "node3"].map((host, at) => ({
+    number: at + 1,
+    grpc: `${host}:${7001 + at}`,
+    diskId: `disk${at + 1}`,
+  }));
+  const plan = { survivor: { address: "node1:7000" }, lostNodes: [1, 2, 3, 5, 6] };
+  expect(disksOfLostMachines({ nodes }, plan)).toEqual(["disk5", "disk6"]);
+});
+
 test("other machines run, and pass on the list of their own cluster", () => {
-  for (const machine of [machineWith("new"), machineWith("a", "new"), machineWith(undefined)]) {
+  for (const machine of [machineWith("new"), machineWith(undefined)]) {
     refuseIfGivenUp(machine, saying(["new"], "other"));
     refuseIfGivenUp(machine, saying(["a"]));
     expect(machine.record.givenUp).toEqual(["a"]);

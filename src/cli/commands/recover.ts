@@ -4,8 +4,13 @@ import { nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies, formatMany } from "../../base/units.ts";
 import { inService } from "../../client/admin/goals.ts";
-import { giveUpNodes, planRecovery, type RecoveryPlan, untilSurvivorLeads } from "../../client/admin/recover.ts";
-import { machineOf } from "../../client/admin/replace.ts";
+import {
+  disksOfLostMachines,
+  giveUpNodes,
+  planRecovery,
+  type RecoveryPlan,
+  untilSurvivorLeads,
+} from "../../client/admin/recover.ts";
 import type { Client } from "../../client/client.ts";
 import type { ObservedMap } from "../../cluster/health.ts";
 import { hostOf } from "../../cluster/hosts.ts";
@@ -66,6 +71,10 @@ export class RecoverCommand extends ClientCommand {
       output.notice(words);
       adviseIfInterrupted("the recovery is not finished; run the same command again");
       await recover(client, output, plan, observations.map);
+      if (lost.length > 0)
+        output.notice(
+          "do not start the lost servers with their old data. If they cannot reach a survivor, they act as a second cluster",
+        );
       const short = plan.losingShards > 0 ? ". `qdfs doctor` names the large files that are lost" : "";
       output.row({ ...row, state: "recovered" }, `the cluster is in service, with ${formatCopies(n)} of each file${short}`);
       return Exit.DONE;
@@ -92,8 +101,7 @@ async function recover(client: Client, output: Output, plan: RecoveryPlan, map: 
     );
   if (lostSuperNodes.length > 0) await repair?.({ step: "continue-alone" });
   await untilSurvivorLeads(ports, plan);
-  const elsewhere = map.nodes.filter((node) => lostNodes.includes(node.number) && machineOf(node) !== home);
-  await repair?.({ step: "give-up", diskIds: elsewhere.map(({ diskId }) => diskId) });
+  await repair?.({ step: "give-up", diskIds: disksOfLostMachines(map, plan) });
   await giveUpNodes(ports, plan);
   await waitFor(client, output, inService(), REPAIR_PROGRESS);
   // If no DataNode was ever given up, a low N is the operator's choice.

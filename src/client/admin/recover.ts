@@ -17,8 +17,8 @@ import { isMajority } from "../../cluster/supernodes.ts";
 import { outcomeOf } from "../../doctor/exposure.ts";
 import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
 import { type ObservedSuperNode, observedSuperNodes } from "../../doctor/supernodes.ts";
-import { LeaveStep, type Node, NodeState } from "../../wire/messages.ts";
-import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../wire/messages.ts";
+import { ARRIVAL_MS, machineOf, type OperatorPorts, poll } from "./replace.ts";
 
 export interface RecoveryPlan {
   /** The SuperNode that continues, and those that are given up. If there are none, it has a majority already. */
@@ -61,6 +61,14 @@ export function planRecovery(observations: Observations): RecoveryPlan {
   const losing = partitionsLosingWrites(map, lostNodes);
   const quorum = lostNodes.length === 0 ? map.policy : quorumFor(observations);
   return { survivor, lostSuperNodes, lostNodes, quorum, losing, losingShards: lostNodes.length === 0 ? 0 : fewShards.length };
+}
+
+/** The disks of the machines on which no server survives. A machine that has only lost one of its disks goes on running. */
+export function disksOfLostMachines(map: ClusterMap, { survivor, lostNodes }: RecoveryPlan): string[] {
+  const dead = deadOf(map);
+  const surviving = map.nodes.filter(({ number }) => !lostNodes.includes(number) && !dead.has(number));
+  const machines = new Set([hostOf(survivor.address), ...surviving.map(machineOf)]);
+  return map.nodes.filter((node) => !machines.has(machineOf(node))).map(({ diskId }) => diskId);
 }
 
 function isAnswering({ silence }: ObservedSuperNode): boolean {

@@ -5,7 +5,7 @@
  */
 import { QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
-import { isMember } from "./directories.ts";
+import type { ServerDirectory } from "./directories.ts";
 import type { MachineState } from "./machine-state.ts";
 import { GIVEN_UP_MAX } from "./repair-requests.ts";
 import { type Answers, reportsIn } from "./start-plan.ts";
@@ -16,7 +16,7 @@ export function noteGivenUp(state: MachineState, diskIds: readonly string[]): vo
   state.update({ givenUp: [...new Set([...known, ...diskIds])].slice(-GIVEN_UP_MAX) });
 }
 
-/** Copies the lists of the other machines. @throws QdfsError DISK_REFUSED: all DataNodes of this machine were given up */
+/** Copies the lists of the other machines. @throws QdfsError DISK_REFUSED: this machine has a disk that was given up */
 export function refuseIfGivenUp(state: MachineState, answers: Answers): void {
   const { name, clusterId } = state.record;
   const reports = reportsIn(answers).filter((report) => report.clusterId === clusterId);
@@ -24,11 +24,11 @@ export function refuseIfGivenUp(state: MachineState, answers: Answers): void {
     state,
     reports.flatMap(({ givenUp = [] }) => givenUp),
   );
-  const diskIds = state.directories.flatMap(({ dataNodes }) =>
-    dataNodes.filter(isMember).map(({ identity }) => identity?.diskId),
-  );
-  if (diskIds.length === 0 || !diskIds.every((id) => id !== undefined && state.record.givenUp?.includes(id))) return;
-  const paths = andList(state.directories.map(({ path }) => path));
+  // One disk is enough: the others may have been removed from the cluster earlier, so that the survivor no longer knew them.
+  const isGivenUp = ({ identity }: ServerDirectory): boolean => state.record.givenUp?.includes(identity?.diskId ?? "") ?? false;
+  const old = state.directories.filter(({ dataNodes }) => dataNodes.some(isGivenUp));
+  if (old.length === 0) return;
+  const paths = andList(old.map(({ path }) => path));
   const hint = `to let it join as a new machine, empty ${paths}. They may hold the only copy of the last writes before the loss`;
   throw new QdfsError("DISK_REFUSED", `${name} was given up by \`qdfs recover\`, and cluster ${clusterId} runs without it`, {
     hint,
