@@ -7,6 +7,7 @@ import { shareLink, type WantedLink } from "../../src/buckets/share-link.ts";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { openKeys } from "../../src/s3/gateway/open-keys.ts";
+import { LONG } from "../long.ts";
 import { ServedS3 } from "../s3/served.ts";
 
 setDefaultTimeout(120_000);
@@ -92,17 +93,20 @@ test("a key that somebody made never becomes the one that a gateway shows, and o
   expect((await readOpenKeys(client))?.map(({ accessKey }) => accessKey)).toEqual([made.accessKey, "root"]);
 });
 
-test("in a secure cluster, a link needs a key that may read the bucket for as long, and tokens are not revoked as keys", async () => {
-  await using s3 = await ServedS3.start({}, (admin) => serveUpS3(runtime, admin, 0));
-  const keys = new S3Keys(s3.client, runtime);
-  for (const path of ["/photos/a", "/other/a"]) await s3.client.put(path, Buffer.from("a"));
-  const key = await keys.create({ name: "anna", role: "reader", prefixes: ["/photos"], untilMs: Date.now() + 2 * DAY_MS });
-  const url = await linkOf(s3, { key });
-  expect(await statusSoon(url)).toBe(200);
-  await expect(linkOf(s3, {})).rejects.toThrow("needs an S3 key");
-  await expect(linkOf(s3, { key, path: "/other/a" })).rejects.toThrow("may not read the bucket other");
-  await expect(linkOf(s3, { key, lifetimeMs: 3 * DAY_MS })).rejects.toThrow("ends before the link would");
-  await expect(keys.revoke("gateway-of-up")).rejects.toThrow("there is no S3 key called");
-  await keys.revoke("anna");
-  expect(await statusSoon(url)).toBe(403);
-});
+test.if(LONG)(
+  "in a secure cluster, a link needs a key that may read the bucket for as long, and tokens are not revoked as keys",
+  async () => {
+    await using s3 = await ServedS3.start({}, (admin) => serveUpS3(runtime, admin, 0));
+    const keys = new S3Keys(s3.client, runtime);
+    for (const path of ["/photos/a", "/other/a"]) await s3.client.put(path, Buffer.from("a"));
+    const key = await keys.create({ name: "anna", role: "reader", prefixes: ["/photos"], untilMs: Date.now() + 2 * DAY_MS });
+    const url = await linkOf(s3, { key });
+    expect(await statusSoon(url)).toBe(200);
+    await expect(linkOf(s3, {})).rejects.toThrow("needs an S3 key");
+    await expect(linkOf(s3, { key, path: "/other/a" })).rejects.toThrow("may not read the bucket other");
+    await expect(linkOf(s3, { key, lifetimeMs: 3 * DAY_MS })).rejects.toThrow("ends before the link would");
+    await expect(keys.revoke("gateway-of-up")).rejects.toThrow("there is no S3 key called");
+    await keys.revoke("anna");
+    expect(await statusSoon(url)).toBe(403);
+  },
+);

@@ -4,6 +4,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { partitionOf } from "../../src/cluster/map.ts";
 import { PROBE_MS } from "../../src/limits.ts";
+import { LONG } from "../long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
@@ -19,7 +20,7 @@ function pathOf(cluster: MemoryCluster, node: number, isHome: boolean): string {
   for (let index = 0; ; index += 1) if ((homeOf(cluster, `/f${index}`) === node) === isHome) return `/f${index}`;
 }
 
-test("a replica learns what was chosen without it, even if nobody remembers that it was chosen", async () => {
+test.if(LONG)("a replica learns what was chosen without it, even if nobody remembers that it was chosen", async () => {
   const cluster = new MemoryCluster({ n: 4, w: 2, r: 3 });
   const client = await cluster.client();
   const path = pathOf(cluster, 1, false);

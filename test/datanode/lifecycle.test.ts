@@ -56,7 +56,7 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
 }, 60_000);
 
-test("an old version that is current again is not discarded", async () => {
+test.if(LONG)("an old version that is current again is not discarded", async () => {
   await warmUpChecksums(8);
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
   const client = await cluster.client();

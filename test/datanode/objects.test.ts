@@ -6,6 +6,7 @@ import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../src/datanode/garbage/scheduling.ts";
 import type { AnswerBody } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
+import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -125,7 +126,7 @@ test("a put takes over the chunks of its multipart upload, in any order", async 
   expect(Buffer.from(bytes).equals(turned)).toBe(true);
 });
 
-test("an abandoned multipart upload and its parts are removed after a week", async () => {
+test.if(LONG)("an abandoned multipart upload and its parts are removed after a week", async () => {
   const { cluster, client } = await made();
   const names = ["multipart /b/x 0123456789abcdef", "part /b/x 0123456789abcdef 00001"];
   for (const name of names) await cluster.until(client.put(name, SMALL));

@@ -173,7 +173,7 @@ test("a purge works on full disks, also for files whose current version is small
   expect([await versions("/f"), chunks()]).toEqual([[2], 0]);
 });
 
-test("a put that is under way survives a purge, unless uploads are purged", async () => {
+test.if(LONG)("a put that is under way survives a purge, unless uploads are purged", async () => {
   const { cluster, client, until, bytes, chunks } = await start();
   const begin = (path: string, options: object) => {
     const { content, resume } = stalling();

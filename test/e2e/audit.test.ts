@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
+import { LONG } from "../long.ts";
 import { fails, startCluster } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -14,7 +15,7 @@ interface Entry {
   readonly outcome: string;
 }
 
-test("the audit log shows who did what, and names the servers whose logs somebody has changed", async () => {
+test.if(LONG)("the audit log shows who did what, and names the servers whose logs somebody has changed", async () => {
   await using cluster = await startCluster({ nodes: 4, superFlags: ["--secure"] });
   const tokenOf = async (role: string, name: string) => {
     const [made] = await cluster.rows<{ readonly token: string }>(["token", "create", "--role", role, "--name", name]);

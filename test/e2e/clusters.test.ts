@@ -2,11 +2,12 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { LONG } from "../long.ts";
 import { PATIENCE_MS, scratch, startCluster, startSmallCluster } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
-test("a cluster is used by its name, and a sync goes from one to another", async () => {
+test.if(LONG)("a cluster is used by its name, and a sync goes from one to another", async () => {
   await using home = await startSmallCluster();
   await using office = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   using files = scratch();

@@ -35,7 +35,7 @@ test("commands, flags, nodes and paths in the cluster are completed", async () =
   expect(shell.stdout.toString().split(/\s/)).toEqual(["stat", "status", "storage", ""]);
 });
 
-test("names of clusters are completed, and paths in the cluster that was named", async () => {
+test.if(LONG)("names of clusters are completed, and paths in the cluster that was named", async () => {
   await using home = await startSmallCluster();
   await using office = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   using files = scratch();

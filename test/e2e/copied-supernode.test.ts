@@ -61,16 +61,19 @@ test.each(SEEDS)("one of two SuperNodes with the same directory survives (QDFS_S
   expect(load.writes).toBeGreaterThan(10);
 });
 
-test("a copy of all directories of a running cluster ends when it is started, and leaves the cluster alone", async () => {
-  await using cluster = await startCluster();
-  const { supernode, nodes, dir } = cluster;
-  const copy = join(dir, "copy");
-  for (const name of ["super", "dn1", "dn2", "dn3"]) cpSync(join(dir, name), join(copy, name), { recursive: true });
-  const { exit, stderr } = await cluster.run(["up", "--data", copy, "--port", "0", "--no-s3"], { timeoutMs: 180_000 });
-  expect([exit, stderr]).toEqual([Exit.DENIED, expect.stringContaining(`is still running at ${supernode.ready.grpc}`)]);
-  await cluster.waitFor(({ state }) => state === "ok");
-  expect([supernode, ...nodes].map(({ running }) => running)).toEqual([true, true, true, true]);
-});
+test.if(LONG)(
+  "a copy of all directories of a running cluster ends when it is started, and leaves the cluster alone",
+  async () => {
+    await using cluster = await startCluster();
+    const { supernode, nodes, dir } = cluster;
+    const copy = join(dir, "copy");
+    for (const name of ["super", "dn1", "dn2", "dn3"]) cpSync(join(dir, name), join(copy, name), { recursive: true });
+    const { exit, stderr } = await cluster.run(["up", "--data", copy, "--port", "0", "--no-s3"], { timeoutMs: 180_000 });
+    expect([exit, stderr]).toEqual([Exit.DENIED, expect.stringContaining(`is still running at ${supernode.ready.grpc}`)]);
+    await cluster.waitFor(({ state }) => state === "ok");
+    expect([supernode, ...nodes].map(({ running }) => running)).toEqual([true, true, true, true]);
+  },
+);
 
 test.if(LONG)("a SuperNode whose directory was restored to an older state is refused", async () => {
   await using cluster = await startCluster();

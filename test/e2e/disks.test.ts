@@ -186,7 +186,7 @@ function failingDisk(path: string): ({ fail(): void } & Disposable) | string {
   };
 }
 
-test("a failed disk ends only its own DataNode, and the command reports that and continues", async () => {
+test.if(LONG)("a failed disk ends only its own DataNode, and the command reports that and continues", async () => {
   const [bad = "", ...rest] = dirsOf("d1", "d2", "d3", "d4");
   const disk = failingDisk(bad);
   if (typeof disk === "string") {

@@ -56,7 +56,7 @@ async function diagnosed(
 
 // These tests mostly wait.
 describe("qdfs doctor", () => {
-  test.concurrent("says what is wrong with nodes and how to fix it, and is satisfied after that was typed", async () => {
+  test.concurrent.if(LONG)("says what is wrong with nodes and how to fix it, and is satisfied after that was typed", async () => {
     await using cluster = await startCluster();
     for (const path of ["/a", "/b"]) await putText(cluster, path, "x");
     await cluster.ok(["put", "-", "/big"], { stdin: bytesOf(9 * 2 ** 20) });

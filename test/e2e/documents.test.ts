@@ -170,7 +170,7 @@ test.if(LONG)("docs/operations/tracing.md leads an operator to a log in JSON and
   expect(guide.left).toEqual([]);
 });
 
-test(`docs/guides/library.md works for a programmer, on Node.js${LONG ? " and on Bun" : ""}`, async () => {
+test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on Bun", async () => {
   await using guide = await TypedDocument.open("docs/guides/library.md");
   await guide.serve("qdfs up --temp");
   await guide.write("package.json", "{}");
@@ -192,7 +192,7 @@ test(`docs/guides/library.md works for a programmer, on Node.js${LONG ? " and on
     const shown = [...program.matchAll(/\/\/ => (.*)$/gm)].map(([, line = ""]) => line);
     expect((await guide.run(run)).trim().split("\n")).toEqual(shown);
   };
-  await Promise.all((LONG ? runs : runs.slice(0, 1)).map(works));
+  await Promise.all(runs.map(works));
   // Node.js has other code for hashes, which decide where a file is.
   expect(await guide.run("qdfs cat /node/log.txt | tail -n 1")).toContain("line 20000");
 });
@@ -244,7 +244,7 @@ test.if(LONG)("docs/guides/s3.md works with the tools that people have", async (
   expect(guide.left).toEqual([]);
 });
 
-test("docs/operations/encryption.md works for an operator, and the disks show nothing of what was stored", async () => {
+test.if(LONG)("docs/operations/encryption.md works for an operator, and the disks show nothing of what was stored", async () => {
   await using guide = await TypedDocument.open("docs/operations/encryption.md");
   await guide.type("servers");
   const options = "--supernode TOKEN --encrypt --key-file /etc/qdfs.key";

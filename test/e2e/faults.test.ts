@@ -153,7 +153,7 @@ describe("the SuperNode", () => {
     await cluster.ok(["ls"]);
   });
 
-  test.concurrent("and all other servers may be killed at once and come back in any order", async () => {
+  test.concurrent.if(LONG)("and all other servers may be killed at once and come back in any order", async () => {
     await using cluster = await startCluster();
     using dir = scratch();
     makeTree(join(dir.path, "in"), 60);
@@ -189,7 +189,7 @@ describe("disks", () => {
     await cluster.waitFor((status) => status.alarms.length === 0);
   });
 
-  test.concurrent("a full disk refuses writes, and serves reads until there is room", () =>
+  test.concurrent.if(LONG)("a full disk refuses writes, and serves reads until there is room", () =>
     onSmallDisk(256 * 2 ** 20, async (disk) => {
       const dataDirs = { 0: join(disk.path, "dn1"), 1: join(disk.path, "dn2"), 2: join(disk.path, "dn3") };
       await using cluster = await startCluster({ dataDirs });
@@ -208,7 +208,8 @@ describe("disks", () => {
       await putText(cluster, "/kept", "after");
       expect(await textOf(cluster, "/kept")).toBe("after");
       await fails(cluster, Exit.NOT_FOUND, ["stat", "/large"]);
-    }));
+    }),
+  );
 });
 
 function fullNodes({ alarms }: ClusterStatus): readonly string[] {

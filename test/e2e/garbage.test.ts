@@ -60,18 +60,21 @@ test.concurrent.if(LONG)("a node that missed a deletion delays the erase, and br
   expect(head?.version).toBe(1);
 });
 
-test.concurrent("versions that were replaced long enough ago are dropped with the next change, and others stay", async () => {
-  await using cluster = await startCluster({ superFlags: ["--keep-for", "1s"] });
-  for (const text of ["one", "two"]) await putText(cluster, "/f", text);
-  expect(await textOf(cluster, "/f@1")).toBe("one");
-  await Bun.sleep(1_100);
-  expect(await textOf(cluster, "/f@1")).toBe("one"); // nothing has changed
-  await putText(cluster, "/f", "three");
-  const versions = (await cluster.rows<Row>(["versions", "/f"])).map(({ version }) => version);
-  expect(versions.toSorted()).toEqual([2, 3]);
-  expect((await cluster.run(["get", "/f@1", "-"])).exit).toBe(3);
-  expect(await textOf(cluster, "/f@2")).toBe("two");
-});
+test.concurrent.if(LONG)(
+  "versions that were replaced long enough ago are dropped with the next change, and others stay",
+  async () => {
+    await using cluster = await startCluster({ superFlags: ["--keep-for", "1s"] });
+    for (const text of ["one", "two"]) await putText(cluster, "/f", text);
+    expect(await textOf(cluster, "/f@1")).toBe("one");
+    await Bun.sleep(1_100);
+    expect(await textOf(cluster, "/f@1")).toBe("one"); // nothing has changed
+    await putText(cluster, "/f", "three");
+    const versions = (await cluster.rows<Row>(["versions", "/f"])).map(({ version }) => version);
+    expect(versions.toSorted()).toEqual([2, 3]);
+    expect((await cluster.run(["get", "/f@1", "-"])).exit).toBe(3);
+    expect(await textOf(cluster, "/f@2")).toBe("two");
+  },
+);
 
 test.if(LONG)("chunks of versions that retention dropped are collected while the file is read and written", async () => {
   await using cluster = await startCluster({ superFlags: [...SOON, "--keep-versions", "1"] });

@@ -4,11 +4,12 @@ import { Exit } from "../../src/base/errors.ts";
 import type { EventRow } from "../../src/views/events.ts";
 import type { HistoryRow } from "../../src/views/history.ts";
 import type { Top } from "../../src/views/top.ts";
+import { LONG } from "../long.ts";
 import { BINARY, fails, follow, putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-test.concurrent("the load is remembered, and who was killed also by the next SuperNode", async () => {
+test.concurrent.if(LONG)("the load is remembered, and who was killed also by the next SuperNode", async () => {
   await using cluster = await startCluster();
   const busy = async () => {
     await putText(cluster, "/a", "x");
@@ -39,48 +40,51 @@ interface Listed {
   readonly gone?: boolean;
 }
 
-test.concurrent("--watch shows what changes, also after the SuperNode was away, and renews the screen of a terminal", async () => {
-  await using cluster = await startCluster();
-  await putText(cluster, "/in/a", "1");
-  const listed: string[] = [];
-  const listing = follow<Listed>(cluster, ["ls", "/in", "--watch"], ({ path, version, gone }) => {
-    listed.push(gone ? `${path} is gone` : version === null ? `${path}/` : `${path}@${version}`);
-  });
-  const states: string[] = [];
-  const nodes = follow<{ id: string; state: string }>(cluster, ["nodes", "--watch"], ({ id, state }) => {
-    states.push(`${id} ${state}`);
-  });
-  const shows = async (line: string, lines = listed) => await until(() => lines.includes(line), line);
-  await shows("/in/a@1");
-  await putText(cluster, "/in/a", "2");
-  await shows("/in/a@2");
-  await putText(cluster, "/in/b/c", "1");
-  await shows("/in/b/");
-  await cluster.ok(["rm", "/in/b/c"]);
-  await shows("/in/b is gone");
+test.concurrent.if(LONG)(
+  "--watch shows what changes, also after the SuperNode was away, and renews the screen of a terminal",
+  async () => {
+    await using cluster = await startCluster();
+    await putText(cluster, "/in/a", "1");
+    const listed: string[] = [];
+    const listing = follow<Listed>(cluster, ["ls", "/in", "--watch"], ({ path, version, gone }) => {
+      listed.push(gone ? `${path} is gone` : version === null ? `${path}/` : `${path}@${version}`);
+    });
+    const states: string[] = [];
+    const nodes = follow<{ id: string; state: string }>(cluster, ["nodes", "--watch"], ({ id, state }) => {
+      states.push(`${id} ${state}`);
+    });
+    const shows = async (line: string, lines = listed) => await until(() => lines.includes(line), line);
+    await shows("/in/a@1");
+    await putText(cluster, "/in/a", "2");
+    await shows("/in/a@2");
+    await putText(cluster, "/in/b/c", "1");
+    await shows("/in/b/");
+    await cluster.ok(["rm", "/in/b/c"]);
+    await shows("/in/b is gone");
 
-  let screen = "";
-  const data = (_: unknown, bytes: Uint8Array) => {
-    screen += Buffer.from(bytes);
-  };
-  const terminal = { cols: 100, rows: 20, data };
-  const status = Bun.spawn([BINARY, "status", "--watch"], { env: { ...cluster.env, TERM: "xterm" }, terminal });
-  const displays = async (text: string) => await until(() => screen.includes(text), text);
-  await displays("All files can be read and written.");
-  await shows("dn-3 up", states);
-  await cluster.node(2).stop("SIGKILL");
-  await displays("but dn-3 does not answer.");
-  await shows("dn-3 down", states);
+    let screen = "";
+    const data = (_: unknown, bytes: Uint8Array) => {
+      screen += Buffer.from(bytes);
+    };
+    const terminal = { cols: 100, rows: 20, data };
+    const status = Bun.spawn([BINARY, "status", "--watch"], { env: { ...cluster.env, TERM: "xterm" }, terminal });
+    const displays = async (text: string) => await until(() => screen.includes(text), text);
+    await displays("All files can be read and written.");
+    await shows("dn-3 up", states);
+    await cluster.node(2).stop("SIGKILL");
+    await displays("but dn-3 does not answer.");
+    await shows("dn-3 down", states);
 
-  await cluster.supernode.stop("SIGKILL");
-  await displays("! as of ");
-  await putText(cluster, "/in/d", "1");
-  await cluster.supernode.start();
-  await shows("/in/d@1");
-  status.terminal?.write("q");
-  expect(await status.exited).toBe(Exit.DONE);
-  expect(listed).toEqual(["/in/a@1", "/in/a@2", "/in/b/", "/in/b is gone", "/in/d@1"]);
-  await Promise.all([listing.kill(), nodes.kill()]);
-  await fails(cluster, Exit.NOT_FOUND, ["ls", "/nowhere", "--watch"]);
-  await fails(cluster, Exit.USAGE, ["ls", "--watch", "--at", "1h"]);
-});
+    await cluster.supernode.stop("SIGKILL");
+    await displays("! as of ");
+    await putText(cluster, "/in/d", "1");
+    await cluster.supernode.start();
+    await shows("/in/d@1");
+    status.terminal?.write("q");
+    expect(await status.exited).toBe(Exit.DONE);
+    expect(listed).toEqual(["/in/a@1", "/in/a@2", "/in/b/", "/in/b is gone", "/in/d@1"]);
+    await Promise.all([listing.kill(), nodes.kill()]);
+    await fails(cluster, Exit.NOT_FOUND, ["ls", "/nowhere", "--watch"]);
+    await fails(cluster, Exit.USAGE, ["ls", "--watch", "--at", "1h"]);
+  },
+);

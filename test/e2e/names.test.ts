@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
+import { LONG } from "../long.ts";
 import { fails, PATIENCE_MS, putText, scratch, startSmallCluster, textOf } from "./harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -16,7 +17,7 @@ interface Row {
   readonly path: string;
 }
 
-test("names that cannot be typed work like any others, and never lead out of a local directory", async () => {
+test.if(LONG)("names that cannot be typed work like any others, and never lead out of a local directory", async () => {
   await using cluster = await startSmallCluster();
   using files = scratch();
   const listed = async (...args: string[]) => (await cluster.rows<Row>(args)).map(({ path }) => path);

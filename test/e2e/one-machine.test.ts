@@ -139,7 +139,7 @@ test.concurrent.each([[[]], [["--secure"]]])(
   },
 );
 
-test.concurrent("the command line makes a bucket, a key and a link, and takes each back", async () => {
+test.concurrent.if(LONG)("the command line makes a bucket, a key and a link, and takes each back", async () => {
   using dir = scratch();
   await using one = await up(dir.path, [], envOf(FIRST));
   const { endpoint } = one.s3;

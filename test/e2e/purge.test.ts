@@ -10,7 +10,7 @@ setDefaultTimeout(PATIENCE_MS);
 
 const MIB = 2 ** 20;
 
-test("purge says what it would do, what it has done, and which DataNode holds it up", async () => {
+test.if(LONG)("purge says what it would do, what it has done, and which DataNode holds it up", async () => {
   await using cluster = await startCluster();
   for (const path of ["/b/kept", "/b/kept", "/b/gone", "/other"]) await putText(cluster, path, "text");
   const beforeRm = new Date().toISOString();

@@ -46,7 +46,7 @@ async function fill(cluster: LocalCluster): Promise<void> {
 const listed = async (cluster: LocalCluster) => (await cluster.ok(["ls", "/", "-r", "--json"])).stdout.toString();
 const trash = async (cluster: LocalCluster) => (await cluster.ok(["trash", "--json"])).stdout.toString();
 
-test("a lost SuperNode is rebuilt from one DataNode, with the same catalogue, and the old one is refused", async () => {
+test.if(LONG)("a lost SuperNode is rebuilt from one DataNode, with the same catalogue, and the old one is refused", async () => {
   await using cluster = await startCluster();
   await fill(cluster);
   const before = { ls: await listed(cluster), trash: await trash(cluster) };

@@ -110,7 +110,7 @@ test.if(LONG)("each DataNode gets new keys under load, keeps its number and its 
   await Promise.all(clients.map((client) => client.close()));
 });
 
-test("a secure cluster gets a new key under load, and no operation fails; then the old one is worthless", async () => {
+test.if(LONG)("a secure cluster gets a new key under load, and no operation fails; then the old one is worthless", async () => {
   await using cluster = await startCluster({ superFlags: ["--secure"] });
   const { supernode } = cluster;
   const old = { env: { QDFS_SUPERNODE: cluster.address } };

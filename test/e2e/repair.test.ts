@@ -71,33 +71,36 @@ function bytesIn(path: string): Buffer | undefined {
 }
 
 // Concurrent tests mostly wait.
-test.concurrent("`scrub --until-done` restores every damaged, cut or removed chunk file of a node without a reader", async () => {
-  await using cluster = await startCluster();
-  for (const index of [1, 2, 3]) await cluster.ok(["put", "-", `/big/${index}`], { stdin: bytesOf(9 * 2 ** 20, index) });
-  await putText(cluster, "/small", "inline");
-  const files = await everywhere(cluster, 9);
-  const dataDir = join(cluster.dir, "dn2");
-  damage(chunkFiles(dataDir));
-  expect(isWhole(files, dataDir)).toBe(false);
+test.concurrent.if(LONG)(
+  "`scrub --until-done` restores every damaged, cut or removed chunk file of a node without a reader",
+  async () => {
+    await using cluster = await startCluster();
+    for (const index of [1, 2, 3]) await cluster.ok(["put", "-", `/big/${index}`], { stdin: bytesOf(9 * 2 ** 20, index) });
+    await putText(cluster, "/small", "inline");
+    const files = await everywhere(cluster, 9);
+    const dataDir = join(cluster.dir, "dn2");
+    damage(chunkFiles(dataDir));
+    expect(isWhole(files, dataDir)).toBe(false);
 
-  const rows = await cluster.rows<Scrubbed>(["scrub", "--node", "dn-2", "--until-done"]);
-  expect(rows).toMatchObject([{ node: "dn-2", running: false, contents: 1, found: 9, repaired: 9, unrepaired: 0 }]);
-  expect(isWhole(files, dataDir)).toBe(true);
-  expect(readdirSync(join(dataDir, "quarantine")).length).toBe(9);
-  await cluster.waitFor(({ alarms }) => alarms.length === 0); // alarms come with the next heartbeat
+    const rows = await cluster.rows<Scrubbed>(["scrub", "--node", "dn-2", "--until-done"]);
+    expect(rows).toMatchObject([{ node: "dn-2", running: false, contents: 1, found: 9, repaired: 9, unrepaired: 0 }]);
+    expect(isWhole(files, dataDir)).toBe(true);
+    expect(readdirSync(join(dataDir, "quarantine")).length).toBe(9);
+    await cluster.waitFor(({ alarms }) => alarms.length === 0); // alarms come with the next heartbeat
 
-  const again = await cluster.rows<Scrubbed>(["scrub", "--until-done"]);
-  expect(again.map(({ node, found, chunks }) => [node, found, chunks])).toEqual([
-    ["dn-1", 0, 9],
-    ["dn-2", 0, 9],
-    ["dn-3", 0, 9],
-  ]);
-  const shown = await cluster.rows<Scrubbed>(["scrub", "--show"]);
-  expect(shown.length).toBe(3);
-  expect((await cluster.ok(["scrub", "--show"])).stdout.toString()).toContain("no bad copies");
-});
+    const again = await cluster.rows<Scrubbed>(["scrub", "--until-done"]);
+    expect(again.map(({ node, found, chunks }) => [node, found, chunks])).toEqual([
+      ["dn-1", 0, 9],
+      ["dn-2", 0, 9],
+      ["dn-3", 0, 9],
+    ]);
+    const shown = await cluster.rows<Scrubbed>(["scrub", "--show"]);
+    expect(shown.length).toBe(3);
+    expect((await cluster.ok(["scrub", "--show"])).stdout.toString()).toContain("no bad copies");
+  },
+);
 
-test.concurrent("`repair PATH` repairs all copies of that file and reports it, or ends with exit code 9", async () => {
+test.concurrent.if(LONG)("`repair PATH` repairs all copies of that file and reports it, or ends with exit code 9", async () => {
   await using cluster = await startCluster();
   await cluster.ok(["put", "-", "/big"], { stdin: bytesOf(9 * 2 ** 20, 5) });
   const files = await everywhere(cluster, 3);

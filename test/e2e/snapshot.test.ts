@@ -10,7 +10,7 @@ import { RegisterLoad } from "./register-load.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-test("a cluster whose disks were restored from a snapshot starts again, and says how old its data is", async () => {
+test.if(LONG)("a cluster whose disks were restored from a snapshot starts again, and says how old its data is", async () => {
   await using cluster = await startCluster();
   await putText(cluster, "/old", "kept");
   await using load = await RegisterLoad.begin([cluster.address]);

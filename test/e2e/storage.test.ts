@@ -35,7 +35,7 @@ async function expectEveryByte(): Promise<void> {
   expect((await cluster.ok(["cat", "/old"])).stdout.equals(BYTES)).toBe(true);
 }
 
-test("4+2 halves the space of old data, and says so first", async () => {
+test.if(LONG)("4+2 halves the space of old data, and says so first", async () => {
   expect(space()).toBeGreaterThanOrEqual(2);
   const { stderr } = await cluster.ok(["storage", "set", "4", "+", "2", "--drop-copies-after", "0", "--wait"]);
   expect(stderr).toContain("4+2: large files take 1.5 times their size, and survive the loss of 2 disks");

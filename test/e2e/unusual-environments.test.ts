@@ -14,7 +14,7 @@ import { S3Gateway } from "./s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
-test("a secure cluster starts in any order, on volumes that are not quite empty, and uses no proxy", async () => {
+test.if(LONG)("a secure cluster starts in any order, on volumes that are not quite empty, and uses no proxy", async () => {
   let proxied = 0;
   const open = (socket: Bun.Socket): void => {
     proxied += 1;

@@ -37,7 +37,7 @@ function clusterIn(path: string, port: number) {
   };
 }
 
-test("it starts with a SuperNode that was restored from a backup", async () => {
+test.if(LONG)("it starts with a SuperNode that was restored from a backup", async () => {
   using files = scratch();
   await using cluster = clusterIn(files.path, PORT);
   await cluster.start();

@@ -22,7 +22,7 @@ function startWatch(cluster: LocalCluster, args: readonly string[], take: (line:
   return follow(cluster, ["watch", ...args], take);
 }
 
-test("each acknowledged version is shown, and in order, whoever is killed", async () => {
+test.if(LONG)("each acknowledged version is shown, and in order, whoever is killed", async () => {
   await using cluster = await startCluster({ superFlags: ["--keep-versions", "200"] });
   const shown = new Map<string, number[]>();
   const gaps: string[] = [];

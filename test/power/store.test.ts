@@ -251,7 +251,7 @@ function catalogueLife(seed: number): Life {
   };
 }
 
-for (const [what, followedIncarnation] of [
+for (const [what, life] of [
   ["a DataNode that loses power keeps what it acknowledged, and", (seed: number) => nodeLife(seed)],
   ...(LONG ? [["an encrypted DataNode that loses power", (seed: number) => nodeLife(seed, newKeyFile())] as const] : []),
   ["a SuperNode that loses power keeps what it acknowledged, and", superNodeLife],
@@ -260,7 +260,7 @@ for (const [what, followedIncarnation] of [
   test.skipIf(!canLosePower)(`${what} shows nothing half written`, async () => {
     for (const seed of SEEDS) {
       await using disks = new PowerDisks();
-      expect(await losePower(disks, seed, followedIncarnation(seed))).toBeGreaterThan(MOMENTS_MIN);
+      expect(await losePower(disks, seed, life(seed))).toBeGreaterThan(MOMENTS_MIN);
     }
   });
 }
@@ -275,14 +275,14 @@ const LOSSES = [
 ] as const;
 
 // One is enough to see that the tests above would notice a missing flush. The others are long tests.
-for (const [file, loss, followedIncarnation] of LONG ? LOSSES : LOSSES.slice(0, 1)) {
+for (const [file, loss, life] of LONG ? LOSSES : LOSSES.slice(0, 1)) {
   test.skipIf(!canLosePower)(`the test detects a loss when flushes of ${file.source} do nothing`, async () => {
     const losses: string[] = [];
     // With some seeds, only a catalogue is damaged that is filled again.
     for (const seed of [1, 2, 3, 4]) {
       await using disks = new PowerDisks();
       disks.flushes(file, "lies");
-      await losePower(disks, seed, followedIncarnation(seed)).catch((error: unknown) => losses.push(messageOf(error)));
+      await losePower(disks, seed, life(seed)).catch((error: unknown) => losses.push(messageOf(error)));
       if (losses.length > 0) break;
     }
     expect(losses).toEqual([expect.stringMatching(loss)]);

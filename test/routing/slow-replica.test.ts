@@ -43,7 +43,7 @@ describe("with one DataNode slowed tenfold", () => {
     expect((await slowed.read(READS, 16)).p99Ms).toBeGreaterThan(5 * healthy.p99Ms);
   });
 
-  test("a node is asked again soon after it has recovered", async () => {
+  test.if(LONG)("a node is asked again soon after it has recovered", async () => {
     const slowed = await SlowedCluster.start({ n: 3, w: 2, r: 2 }, 1);
     slowed.slow(SLOW_NODE, TENFOLD);
     await slowed.read(READS, 1);

@@ -9,6 +9,7 @@ import { realRuntime } from "../../src/runtime/runtime.ts";
 import { GatewayCache } from "../../src/s3/cache.ts";
 import { openChunkCache } from "../../src/storage/cache/chunk-cache.ts";
 import { runCli } from "../cli/run-cli.ts";
+import { LONG } from "../long.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -56,7 +57,7 @@ test("content is fetched once, is never stale, and is still there after a restar
   expect((await s3.send("GET", "/photos/a")).status).toBe(404);
 });
 
-test("a cached object goes only to keys that may read it, and nothing of an encrypted one is in clear", async () => {
+test.if(LONG)("a cached object goes only to keys that may read it, and nothing of an encrypted one is in clear", async () => {
   const directory = newDir();
   const serve = (admin) => serveUpS3(runtime, admin, 0, { cache: cacheIn(directory) });
   await using s3 = await ServedS3.start({}, serve, { isEncrypted: true });

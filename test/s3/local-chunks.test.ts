@@ -7,13 +7,14 @@ import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { chunkPath, stagingDirectory } from "../../src/storage/datanode/chunk-files.ts";
 import { chunksOf } from "../../src/wire/extents.ts";
+import { LONG } from "../long.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const TEXT = randomBytes(200_000).toString("hex");
 
-test("in a secure cluster, a gateway stages chunks, and does not serve a file that is damaged", async () => {
+test.if(LONG)("in a secure cluster, a gateway stages chunks, and does not serve a file that is damaged", async () => {
   let admin = "";
   await using s3 = await ServedS3.start({}, (token) => {
     admin = token;

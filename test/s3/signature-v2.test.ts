@@ -7,6 +7,7 @@ import { OPERATIONS } from "../../src/s3/gateway/operations.ts";
 import { parseRequest } from "../../src/s3/request.ts";
 import { verifySignature } from "../../src/s3/signature.ts";
 import { SUBRESOURCES } from "../../src/s3/signature-v2.ts";
+import { LONG } from "../long.ts";
 import { ServedS3 } from "./served.ts";
 
 const NOW_MS = Date.UTC(2026, 0, 31, 12);
@@ -127,7 +128,7 @@ test("a malformed header, an unknown key, two signatures and a request to STS ar
   expect(outcome("POST /", { date: DATE, authorization }, "Action=AssumeRole")).toBe("AccessDenied");
 });
 
-test("in a secure cluster, only keys with the flag can use it, and gateways get only their secrets", async () => {
+test.if(LONG)("in a secure cluster, only keys with the flag can use it, and gateways get only their secrets", async () => {
   const secretKey = "a long secret";
   await using s3 = await ServedS3.start({}, (admin) => serveUpS3(realRuntime("quiet"), admin, 0));
   for (const [name, signatureV2] of [

@@ -1,5 +1,6 @@
 /** Versions as S3 clients see them, through a real gateway. What S3 itself answers was recorded by the authors of LocalStack. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { LONG } from "../long.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -170,7 +171,7 @@ test("a bucket whose directory was deleted can be created again, and has the ver
   expect((await s3.send("GET", "/kept?versioning")).xml?.textOf("Status")).toBe("Enabled");
 });
 
-test("a null version stays, however many versions follow it", async () => {
+test.if(LONG)("a null version stays, however many versions follow it", async () => {
   await s3.send("PUT", "/earlier");
   await idOf("PUT", "/earlier/a", "before");
   await setVersioning("earlier", "Enabled");

@@ -5,6 +5,7 @@ import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
 import { firstMap, otherQuorum } from "../../src/supernode/membership/first-map.ts";
 import { ADAPTIVE_CALM_MS } from "../../src/supernode/rebalancing/quorum-controller.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../long.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
 describe("a cluster with an adaptive quorum", () => {
@@ -35,7 +36,7 @@ describe("a cluster with an adaptive quorum", () => {
     expect(fixed.superNode.metrics()).not.toContain("qdfs_quorum_moves_total");
   });
 
-  test("counts strong reads and writes, measures its replicas, and changes to the best quorum", async () => {
+  test.if(LONG)("counts strong reads and writes, measures its replicas, and changes to the best quorum", async () => {
     const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, quorumName: "adaptive" });
     const client = await cluster.client();
     await cluster.until(client.put("/f", Buffer.from("content")));

@@ -6,6 +6,7 @@ import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { policyFindings } from "../../../src/doctor/policies.ts";
 import { realRuntime } from "../../../src/runtime/runtime.ts";
 import { SecurityMode } from "../../../src/wire/messages.ts";
+import { LONG } from "../../long.ts";
 import { ServedS3 } from "../served.ts";
 
 setDefaultTimeout(600_000);
@@ -41,15 +42,18 @@ async function cluster(mode: "open" | "mixed" | "secure") {
   return { s3, restart, notices, anybody, [Symbol.asyncDispose]: () => s3[Symbol.asyncDispose]() };
 }
 
-test.each(["open", "secure"])("a new key of `qdfs up` takes over the policies of the old one (%s)", async (mode) => {
-  await using up = await cluster(mode);
-  await up.s3.send("PUT", "/photos?policy", POLICY);
-  await up.restart(SECOND);
-  expect([await up.anybody(), (await up.s3.send("GET", "/photos?policy")).text]).toEqual([200, POLICY]);
-  expect(up.notices).toEqual([expect.stringContaining("takes over the bucket policies of photos")]);
-});
+test.each(LONG ? ["open", "secure"] : ["secure"])(
+  "a new key of `qdfs up` takes over the policies of the old one (%s)",
+  async (mode) => {
+    await using up = await cluster(mode);
+    await up.s3.send("PUT", "/photos?policy", POLICY);
+    await up.restart(SECOND);
+    expect([await up.anybody(), (await up.s3.send("GET", "/photos?policy")).text]).toEqual([200, POLICY]);
+    expect(up.notices).toEqual([expect.stringContaining("takes over the bucket policies of photos")]);
+  },
+);
 
-test("a policy of an open cluster is reported until its key is added to the secure one, and then holds", async () => {
+test.if(LONG)("a policy of an open cluster is reported until its key is added to the secure one, and then holds", async () => {
   await using up = await cluster("mixed");
   const { s3 } = up;
   await s3.send("PUT", "/photos?policy", POLICY);

@@ -229,7 +229,7 @@ async function explore(seed, { rounds, callersPerRound }) {
   return { violations, verdicts };
 }
 
-const SHORT = { rounds: 30, callersPerRound: 1 };
+const SHORT = { rounds: 5, callersPerRound: 1 };
 const THOROUGH = { rounds: 300, callersPerRound: Object.keys(CALLERS).length };
 const replayed = process.env.QDFS_AUTH_SEED;
 const seeds = replayed ? [Number(replayed)] : Array.from({ length: LONG ? 6 : 1 }, (_, at) => at + 1);

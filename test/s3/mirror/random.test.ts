@@ -10,7 +10,7 @@ setDefaultTimeout(120_000); // for busy machines
 const KEYS = ["a", "a/", "a/b", "b", "c", "d", "e", "f"];
 const STEPS = 150;
 const { MIRROR_SEED } = process.env;
-const SEEDS = MIRROR_SEED ? [Number(MIRROR_SEED)] : Array.from({ length: LONG ? 100 : 4 }, (_, index) => index + 1);
+const SEEDS = MIRROR_SEED ? [Number(MIRROR_SEED)] : Array.from({ length: LONG ? 100 : 1 }, (_, index) => index + 1);
 
 for (const seed of SEEDS)
   test(`every write before the shown time is at the copy, or a later one of its key (MIRROR_SEED=${seed})`, async () => {

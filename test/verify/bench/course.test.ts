@@ -124,7 +124,7 @@ describe("the course of a run", () => {
 });
 
 describe("--until-stable", () => {
-  test("ends the run when its throughput is level", async () => {
+  test.if(LONG)("ends the run when its throughput is level", async () => {
     const { run, target, world } = setUp();
     // Throughput rises for five seconds.
     target.delayMs = () => Math.max(1, 10 - 2 * (world.clock.monotonicMs() / 1000));

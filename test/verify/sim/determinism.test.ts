@@ -10,19 +10,19 @@ setDefaultTimeout(600_000);
 const ROOT = join(import.meta.dir, "..", "..", "..");
 /** The executable needs no time to warm up, but is not worth building for this file alone. */
 const PROGRAM = process.env.QDFS_BIN ? [process.env.QDFS_BIN] : [process.execPath, join(ROOT, "src/main.ts")];
-const SEEDS = LONG ? [1, 2, 3, 4, 5, 6] : [1, 2];
+const SEEDS = [1, 2, 3, 4, 5, 6];
 const SWEEP = LONG ? 4 : 1;
 /** The long tests have as many as each recipe says. */
 const OPERATIONS = LONG ? undefined : 40;
 
 beforeAll(() => warmUpChecksums(32));
 
-test("the same seed gives the same run in one process, to the byte, and another seed gives another run", async () => {
+test.if(LONG)("the same seed gives the same run in one process, to the byte, and another seed gives another run", async () => {
   const digests = new Set<string>();
   for (const seed of SEEDS) {
-    const first = simulate(planOf({ seed, recipe: "all", operations: OPERATIONS }), true);
+    const first = simulate(planOf({ seed, recipe: "all" }), true);
     await warmUpChecksums(32);
-    const second = simulate(planOf({ seed, recipe: "all", operations: OPERATIONS }), true);
+    const second = simulate(planOf({ seed, recipe: "all" }), true);
     expect(second.digest).toBe(first.digest);
     expect(second.trace).toEqual(first.trace);
     digests.add(first.digest);
