@@ -1,60 +1,180 @@
-/** Forms and buttons that send a change to the server, wait for the answer, and show its error. */
-import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { reasonOf } from "./server.ts";
+/** Forms that send a change to the server, wait for the answer, and show its error at the field that it concerns. */
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useEffect, useId, useRef, useState } from "preact/hooks";
+import { Confirmation, type ConfirmationProps } from "./dialog.tsx";
+import { Refusal, reasonOf } from "./server.ts";
 
 export type Fields = Readonly<Record<string, string>>;
+
+export type Question = Omit<ConfirmationProps, "onConfirm" | "onClose">;
+
+interface Failure {
+  readonly message: string;
+  /** Undefined: the failure concerns the whole form. */
+  readonly field: string | undefined;
+}
+
+const FormFailure = createContext<Failure | undefined>(undefined);
 
 interface FormProps {
   /** The label of the submit button. */
   readonly action: string;
   readonly onSubmit: (fields: Fields, form: HTMLFormElement) => Promise<void>;
+  /** Returns what the user must confirm first, if these values make the change destructive. */
+  readonly question?: (fields: Fields) => Question | undefined;
   readonly onInput?: () => void;
+  /** Adds a Cancel button. */
+  readonly onCancel?: () => void;
   readonly children: ComponentChildren;
 }
 
-export function Form({ action, onSubmit, onInput, children }: FormProps) {
-  const { run, isBusy, failure } = useChange();
+export function Form({ action, onSubmit, question, onInput, onCancel, children }: FormProps) {
+  const [isBusy, setBusy] = useState(false);
+  const [failure, fail] = useState<Failure>();
+  const [asked, askFirst] = useState<Question & { readonly onConfirm: () => void }>();
+  const send = (fields: Fields, form: HTMLFormElement): void => {
+    setBusy(true);
+    fail(undefined);
+    onSubmit(fields, form)
+      .catch((error: unknown) => {
+        const field = error instanceof Refusal && error.field !== undefined && error.field in fields ? error.field : undefined;
+        fail({ message: reasonOf(error), field });
+      })
+      .finally(() => setBusy(false));
+  };
   const submit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
+    // Disabling the button instead would make it lose the focus.
+    if (isBusy) return;
     const form = event.currentTarget;
     const fields = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));
-    run(() => onSubmit(fields, form));
+    const first = question?.(fields);
+    if (first === undefined) send(fields, form);
+    else askFirst({ ...first, onConfirm: () => send(fields, form) });
   };
   return (
-    <form class="fields" onSubmit={submit} onInput={onInput}>
-      {children}
-      <button type="submit" class="main" aria-disabled={isBusy}>
-        {isBusy ? `${action} …` : action}
-      </button>
-      <p role="alert">{failure}</p>
-    </form>
+    <>
+      <form class="fields" onSubmit={submit} onInput={onInput}>
+        <FormFailure.Provider value={failure}>{children}</FormFailure.Provider>
+        <p class="row">
+          <button type="submit" class="main" aria-disabled={isBusy}>
+            {isBusy ? `${action} …` : action}
+          </button>
+          {onCancel && (
+            <button type="button" onClick={onCancel}>
+              Cancel
+            </button>
+          )}
+        </p>
+        <p role="alert">{failure?.field === undefined && failure?.message}</p>
+      </form>
+      {asked && <Confirmation {...asked} onClose={() => askFirst(undefined)} />}
+    </>
   );
 }
 
-interface ChoiceProps {
+/** The fields whose values differ from those that the form showed at first. The others must stay as they are stored. */
+export function changedFields(fields: Fields, shown: Fields): Fields {
+  return Object.fromEntries(Object.entries(fields).filter(([name, value]) => value !== shown[name]));
+}
+
+interface FieldProps {
   readonly label: string;
   readonly name: string;
+  readonly hint?: ComponentChildren;
+}
+
+interface ControlAttributes {
+  readonly id: string;
+  readonly name: string;
+  readonly "aria-invalid": boolean;
+  readonly "aria-describedby": string;
+}
+
+/** A control with its label, its hint and its error. An error moves the focus to the control. */
+function Field({ label, name, hint, control }: FieldProps & { readonly control: (own: ControlAttributes) => ComponentChildren }) {
+  const id = useId();
+  const failure = useContext(FormFailure);
+  const isInvalid = failure?.field === name;
+  const field = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (!isInvalid) return;
+    field.current?.closest("details")?.setAttribute("open", "");
+    document.getElementById(id)?.focus();
+  }, [failure]);
+  return (
+    <div ref={field}>
+      <label for={id}>{label}</label>
+      {control({ id, name, "aria-invalid": isInvalid, "aria-describedby": `${id}-about` })}
+      <div id={`${id}-about`} class="described">
+        {isInvalid && <small role="alert">{failure.message}</small>}
+        {hint && <small>{hint}</small>}
+      </div>
+    </div>
+  );
+}
+
+const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
+
+interface InputProps extends FieldProps {
+  /** The initial value. */
+  readonly first?: string | undefined;
+  readonly placeholder?: string;
+  readonly isRequired?: boolean;
+  readonly isNumber?: boolean;
+  /** Values that the browser offers while the user types. */
+  readonly suggestions?: readonly string[];
+}
+
+export function Input({ first = "", placeholder, isRequired, isNumber, suggestions, ...field }: InputProps) {
+  const list = useId();
+  const control = (own: ControlAttributes) => (
+    <>
+      <input
+        {...own}
+        {...VERBATIM}
+        type="text"
+        defaultValue={first}
+        placeholder={placeholder}
+        required={isRequired}
+        inputmode={isNumber ? "numeric" : undefined}
+        list={suggestions && list}
+      />
+      {suggestions && (
+        <datalist id={list}>
+          {suggestions.map((one) => (
+            <option key={one} value={one} />
+          ))}
+        </datalist>
+      )}
+    </>
+  );
+  return <Field {...field} control={control} />;
+}
+
+export function TextArea({ first = "", rows, ...field }: FieldProps & { readonly first?: string; readonly rows: number }) {
+  return <Field {...field} control={(own) => <textarea {...own} {...VERBATIM} rows={rows} defaultValue={first} />} />;
+}
+
+interface ChoiceProps extends FieldProps {
   /** Pairs of a value and its label. */
   readonly options: readonly (readonly [string, string])[];
   /** The value that is selected initially. The default is the first option. */
   readonly first?: string;
 }
 
-export function Choice({ label, name, options, first }: ChoiceProps) {
+export function Choice({ options, first, ...field }: ChoiceProps) {
   const [value, choose] = useState(first ?? options[0]?.[0]);
-  return (
-    <label>
-      {label}
-      <select name={name} value={value} onInput={(event) => choose(event.currentTarget.value)}>
-        {options.map(([one, text]) => (
-          <option key={one} value={one}>
-            {text}
-          </option>
-        ))}
-      </select>
-    </label>
+  const control = (own: ControlAttributes) => (
+    <select {...own} value={value} onInput={(event) => choose(event.currentTarget.value)}>
+      {options.map(([one, text]) => (
+        <option key={one} value={one}>
+          {text}
+        </option>
+      ))}
+    </select>
   );
+  return <Field {...field} control={control} />;
 }
 
 interface ConfirmedProps {

@@ -2,7 +2,15 @@
 import { useEffect, useState } from "preact/hooks";
 
 /** The server refused, or the cluster could not do it. The message is for people. */
-export class Refusal extends Error {}
+export class Refusal extends Error {
+  /** The name of the form field whose value was refused. */
+  readonly field: string | undefined;
+
+  constructor(message: string, field?: string) {
+    super(message);
+    this.field = field;
+  }
+}
 
 /** The user must sign in with the access key first. */
 class NeedsKey extends Refusal {}
@@ -19,8 +27,13 @@ export function addressOf(call: string, query: Query = {}): string {
 export async function ask<Answer>(call: string, query?: Query, options: RequestInit = {}): Promise<Answer> {
   const response = await fetch(addressOf(call, query), options);
   const answer = await response.json();
-  if (!response.ok) throw new (answer.details?.needsKey ? NeedsKey : Refusal)(answer.message);
+  if (!response.ok) throw new (answer.details?.needsKey ? NeedsKey : Refusal)(answer.message, answer.details?.field);
   return answer;
+}
+
+/** Makes an API call that changes something. `body` is sent as JSON. @throws as `ask` */
+export function post<Answer>(call: string, query: Query, body: object = {}): Promise<Answer> {
+  return ask(call, query, { method: "POST", body: JSON.stringify(body) });
 }
 
 /** Why something failed, for people. */
