@@ -91,7 +91,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   mount: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "client", ...BUCKETS],
   "mount/fuse": ["base", "limits.ts", "ports.ts", "mount", "runtime"],
   s3: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "access", "client"],
-  console: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "views", "client"],
+  console: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "views", "client", "s3"],
   // It runs in browsers.
   "console/page": ["base", "limits.ts", "wire", "views", "console"],
   "verify/bench": [...PURE, "views", "verify/check"],

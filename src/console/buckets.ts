@@ -2,11 +2,11 @@
 import { QdfsError } from "../base/errors.ts";
 import { applyOptions, optionsOf, parseOptions } from "../buckets/bucket-options.ts";
 import type { Bucket as StoredBucket } from "../buckets/buckets.ts";
-import type { ConsoleRequest } from "./call.ts";
+import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
 import type { Bucket, MeasuredBucket } from "./model.ts";
 
-export async function listBuckets({ buckets }: ConsoleRequest): Promise<readonly Bucket[]> {
-  return (await buckets.list()).map(shownBucket);
+export async function listBuckets({ rights }: UncheckedRequest): Promise<readonly Bucket[]> {
+  return (await rights.visibleBuckets()).map(shownBucket);
 }
 
 export async function oneBucket({ buckets }: ConsoleRequest, name: string): Promise<MeasuredBucket> {

@@ -1,27 +1,118 @@
-/** The input and output types of the web console's API calls. */
+/**
+ * How the web console's API calls are declared. A handler reaches the cluster only through a ConsoleRequest, and gets one only
+ * from a check of the caller's rights. So a call that checks nothing does not compile, or has nothing to act with.
+ */
 
-import type { Buckets } from "../buckets/buckets.ts";
+import { QdfsError } from "../base/errors.ts";
+import type { Bucket } from "../buckets/buckets.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
-import type { Client } from "../client/client.ts";
+import type { Change } from "../buckets/users/changes.ts";
 import type { Runtime } from "../ports.ts";
+import type { Authorizer } from "../s3/gateway/authorize.ts";
+import type { ClusterAccess } from "../s3/gateway/owners.ts";
+import type { Need, Needs } from "./needs.ts";
 
-export interface ConsoleRequest {
-  readonly client: Client;
-  readonly buckets: Buckets;
+/** The S3 gateway that runs beside the web console, and the key with which the caller has signed in. */
+export interface OwnGateway extends AccessKey {
+  readonly endpoint: string;
+  readonly region: string;
+}
+
+/** What the caller may do. An operator has signed in with a token or the root key, or needs no sign-in, and may do everything. */
+export interface Rights {
+  readonly isOperator: boolean;
+  /** Whether the caller may manage users. Operators may. */
+  readonly isManager: boolean;
+  /** Whether the caller is a user that may manage its own service accounts. */
+  readonly mayManageOwnServiceAccounts: boolean;
+  /** The name of the user, also for its service accounts. Undefined for an operator. */
+  readonly user: string | undefined;
+  /** Use this for parts of an answer that are left out rather than refused. */
+  allows(need: Need): Promise<boolean>;
+  /** The buckets that S3's ListBuckets shows to the caller. */
+  visibleBuckets(): Promise<readonly Bucket[]>;
+  /** Makes a change of the users fail if, in the users that it changes, the caller has lost the right to manage. */
+  guarded(change: Change): Change;
+  /** The gateway's authorizer, for the checks that go beyond permissions. Undefined for an operator. */
+  authorizerFor(need: Need): Authorizer | undefined;
+}
+
+/** A request whose rights have not been checked. It gives no access to the cluster. */
+export interface UncheckedRequest {
   readonly runtime: Runtime;
   readonly gateway: OwnGateway | undefined;
+  readonly rights: Rights;
   readonly query: URLSearchParams;
+  readonly headers: Headers;
+  /** Aborts when the browser disconnects. */
+  readonly signal: AbortSignal;
   readonly body: AsyncIterable<Uint8Array>;
   readonly sizeBytes: number;
   /** The author of changes. */
   readonly by: string;
+  /** Checks S3 permissions with the caller's current rights, and returns the access to act with. @throws ACCESS_DENIED */
+  permit(...needs: Needs): Promise<ConsoleRequest>;
+  /** Returns the console's own access to the cluster. @throws QdfsError ACCESS_DENIED: the caller is a user */
+  asOperator(): Promise<ConsoleRequest>;
+  /** Makes the gateways beside the console forget the settings and policies that they have cached. */
+  settingsChanged(): Promise<void>;
 }
 
-/** The handler of one API call. A result that is not a Response is sent as JSON. */
-export type Call = (asked: ConsoleRequest) => Promise<object>;
+/** A request that has passed a check. Its client can do more than was checked, so a handler must keep to that. */
+export interface ConsoleRequest extends UncheckedRequest, ClusterAccess {}
 
-/** The S3 gateway that runs beside the web console, and the key with which browsers sign in. */
-export interface OwnGateway extends AccessKey {
-  readonly endpoint: string;
-  readonly region: string;
+/** A result that is not a Response is sent as JSON. */
+type Handler<Asked> = (asked: Asked) => Promise<object>;
+
+/** `own` returns the request with the console's own access to the cluster, whoever the caller is. */
+type Run = (asked: UncheckedRequest, own: () => Promise<ConsoleRequest>) => Promise<object>;
+
+/** Only the functions of this file create calls, because the class is exported only as a type. */
+class Call {
+  readonly #run: Run;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  async run(...request: Parameters<Run>): Promise<object> {
+    return await this.#run(...request);
+  }
+}
+
+export type { Call };
+
+/** A call about the cluster or its S3 keys, which users must not see. */
+export function operatorCall(handler: Handler<ConsoleRequest>): Call {
+  return new Call(async (asked) => await handler(await asked.asOperator()));
+}
+
+/** A call for operators, and for the users that may use `mc admin`. */
+export function managerCall(handler: Handler<ConsoleRequest>): Call {
+  return new Call(async ({ rights }, own) => {
+    if (!rights.isManager) throw notManager();
+    return await handler(await own());
+  });
+}
+
+/** Like `managerCall`, but users may call it too. `owner` then names the user, and the handler must keep to its accounts. */
+export function serviceAccountCall(handler: (asked: ConsoleRequest, owner: string | undefined) => Promise<object>): Call {
+  return new Call(async ({ rights }, own) => {
+    if (!rights.isManager && !rights.mayManageOwnServiceAccounts) throw notManager();
+    return await handler(await own(), rights.isManager ? undefined : rights.user);
+  });
+}
+
+/** A call whose S3 permissions follow from its query. */
+export function s3Call(needs: (query: URLSearchParams) => Needs, handler: Handler<ConsoleRequest>): Call {
+  return new Call(async (asked) => await handler(await asked.permit(...needs(asked.query))));
+}
+
+/** A call that finds out while it runs which permissions it needs, and calls `permit` for each key. */
+export function perKeyCall(handler: Handler<UncheckedRequest>): Call {
+  return new Call((asked) => handler(asked));
+}
+
+export function notManager(): QdfsError {
+  return new QdfsError("ACCESS_DENIED", "Only the root key and users with a policy such as consoleAdmin may do this.");
 }

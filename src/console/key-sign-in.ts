@@ -1,67 +1,154 @@
-/** Signs browsers in with the S3 access key and secret. Used for the web console of `qdfs up --host`, which others can reach. */
+/**
+ * Signs browsers in with an access key and its secret: the root key, or that of a user or a service account. Used for the web
+ * console of `qdfs up --host`, which others can reach.
+ *
+ * A session is a cookie that is signed with the secret of its key. So every machine of a cluster accepts it without shared
+ * state, and it ends when the key is changed, disabled or removed.
+ */
+import { createHmac } from "node:crypto";
+import { BoundedCache } from "../base/bounded-cache.ts";
 import { QdfsError } from "../base/errors.ts";
 import { isSameSecret } from "../base/same-secret.ts";
-import type { AccessKey } from "../buckets/open-keys.ts";
-import type { Clock, Random } from "../ports.ts";
+import type { Runtime } from "../ports.ts";
+import type { Arrival } from "../s3/gateway/condition-values.ts";
+import type { GatewayAuthority } from "../s3/gateway/gateway.ts";
+import type { KnownUser } from "../s3/gateway/user-directory.ts";
+import { parseRequest } from "../s3/request.ts";
+import { S3Error } from "../s3/s3-error.ts";
 import { checkOrigin } from "./access.ts";
+import type { OwnGateway } from "./call.ts";
 import { SECRET_DIGITS, SIGNED_IN_MS, sessionCookie, sessionOf } from "./sign-in.ts";
+import { SignInLimit } from "./sign-in-limit.ts";
+import { SignedInUser } from "./signed-in-user.ts";
 
-/** The maximum number of sessions. A further sign-in ends the oldest one. */
-const SESSIONS_MAX = 1_000;
+/** How many sessions that were signed out are remembered, so that a copy of their cookie is refused. */
+const SIGNED_OUT_MAX = 10_000;
+/** The access key in base64url, the time of expiry, a random ID, and the signature of those three. */
+const SESSION = /^(([\w-]+)\.(\d{1,15})\.([0-9a-f]+))\.([\w-]+)$/;
+
+/** Who has an access key. `user` is undefined for the root key. */
+interface Holder {
+  readonly user: KnownUser | undefined;
+  readonly secret: string;
+}
 
 export class KeySignIn {
-  readonly #key: AccessKey;
-  readonly #random: Random;
-  readonly #clock: Clock;
-  /** The expiry time of each session. Sessions live only in memory, so a restart with a new key ends them all. */
-  readonly #sessions = new Map<string, number>();
+  readonly #gateway: OwnGateway;
+  readonly #authority: GatewayAuthority;
+  readonly #runtime: Pick<Runtime, "clock" | "random">;
+  readonly #limit: SignInLimit;
+  /** A bounded set of session IDs. */
+  readonly #signedOut = new BoundedCache<string, number>(SIGNED_OUT_MAX);
 
-  constructor(key: AccessKey, random: Random, clock: Clock) {
-    this.#key = key;
-    this.#random = random;
-    this.#clock = clock;
-  }
-
-  /** The user name that the web console shows as signed in. */
-  get user(): string {
-    return this.#key.accessKey;
+  /** `gateway` has the root key. */
+  constructor(gateway: OwnGateway, authority: GatewayAuthority, runtime: Pick<Runtime, "clock" | "random">) {
+    this.#gateway = gateway;
+    this.#authority = authority;
+    this.#runtime = runtime;
+    this.#limit = new SignInLimit(runtime.clock);
   }
 
   /**
    * Answers the calls that sign in and out. Undefined: this is another request.
-   * @throws QdfsError ACCESS_DENIED, and what `body` throws
+   * @throws QdfsError ACCESS_DENIED, OVERLOADED, and what `body` throws; S3Error ServiceUnavailable
    */
-  async answer(request: Request, body: () => Promise<Uint8Array>): Promise<Response | undefined> {
+  async answer(request: Request, address: string, body: () => Promise<Uint8Array>): Promise<Response | undefined> {
     const { pathname } = new URL(request.url);
     if (request.method !== "POST" || !["/api/sign-in", "/api/sign-out"].includes(pathname)) return undefined;
     checkOrigin(request);
-    const cookie = pathname === "/api/sign-in" ? this.#signIn(request, await body()) : this.#signOut(request);
+    const session =
+      pathname === "/api/sign-in" ? await this.#signIn(request, address, await body()) : await this.#signOut(request);
+    // Without a path, browsers send the cookie only to the directory of this call, under whatever sub-path a proxy serves it.
+    const cookie = sessionCookie(request, session, session === "" ? 0 : SIGNED_IN_MS, undefined);
     return Response.json({}, { headers: { "set-cookie": cookie, "cache-control": "no-store" } });
   }
 
   /**
-   * Requires a valid session. @throws QdfsError ACCESS_DENIED with `needsKey`, which makes the web console show its sign-in form
+   * Requires a valid session, and returns its user, or undefined for the root key.
+   * @throws QdfsError ACCESS_DENIED with `needsKey`, which makes the web console show its sign-in form
    */
-  check(request: Request): void {
-    if (this.#clock.monotonicMs() < (this.#sessions.get(sessionOf(request)) ?? 0)) return;
-    throw new QdfsError("ACCESS_DENIED", "You are not signed in.", { needsKey: true });
+  async check(request: Request, address: string): Promise<SignedInUser | undefined> {
+    const cookie = sessionOf(request);
+    const session = await this.#verify(cookie);
+    if (session === undefined) throw notSignedIn();
+    const { accessKey, user, secret } = session;
+    if (user === undefined) return undefined;
+    const { endpoint, region } = this.#gateway;
+    const current = async (): Promise<KnownUser> => {
+      const again = await this.#verify(cookie);
+      if (again?.user === undefined) throw notSignedIn();
+      return again.user;
+    };
+    return new SignedInUser({
+      authority: this.#authority,
+      clock: this.#runtime.clock,
+      arrival: this.#arrivalOf(request, address),
+      caller: user,
+      gateway: { endpoint, region, accessKey, secretKey: secret },
+      current,
+    });
   }
 
-  #signIn(request: Request, body: Uint8Array): string {
+  async #signIn(request: Request, address: string, body: Uint8Array): Promise<string> {
     const form = new URLSearchParams(new TextDecoder().decode(body));
-    const matches = (["accessKey", "secretKey"] as const).map((name) =>
-      isSameSecret(form.get(name)?.trim() ?? "", this.#key[name]),
-    );
-    if (matches.includes(false)) throw new QdfsError("ACCESS_DENIED", "The access key or the secret key is wrong.");
-    const [oldest] = this.#sessions.keys();
-    if (oldest !== undefined && this.#sessions.size >= SESSIONS_MAX) this.#sessions.delete(oldest);
-    const session = this.#random.hex(SECRET_DIGITS);
-    this.#sessions.set(session, this.#clock.monotonicMs() + SIGNED_IN_MS);
-    return sessionCookie(request, session, SIGNED_IN_MS);
+    const [accessKey, typed] = [form.get("accessKey")?.trim() ?? "", form.get("secretKey") ?? ""];
+    const takeBack = this.#limit.attempt(this.#arrivalOf(request, address).address, accessKey);
+    const holder = await this.#holderOf(accessKey);
+    // A pasted secret often has a space at its end, but a user's secret may also really have one.
+    const matches = [typed, typed.trim()].map((one) => isSameSecret(one, holder?.secret ?? ""));
+    if (holder === undefined || !matches.includes(true))
+      throw new QdfsError("ACCESS_DENIED", "The access key or the secret key is wrong.");
+    takeBack();
+    const { clock, random } = this.#runtime;
+    const untilMs = Math.floor(clock.wallMs()) + SIGNED_IN_MS;
+    const claims = [Buffer.from(accessKey).toString("base64url"), untilMs, random.hex(SECRET_DIGITS)].join(".");
+    return `${claims}.${signatureOf(claims, holder)}`;
   }
 
-  #signOut(request: Request): string {
-    this.#sessions.delete(sessionOf(request));
-    return sessionCookie(request, "", 0);
+  /** Only valid sessions are remembered, or anybody could push the others out. The browser always loses its cookie. */
+  async #signOut(request: Request): Promise<string> {
+    const session = await this.#verify(sessionOf(request)).catch((error: unknown) => {
+      if (!(error instanceof S3Error)) throw error;
+    });
+    if (session) this.#signedOut.set(session.id, 1);
+    return "";
   }
+
+  async #verify(cookie: string): Promise<(Holder & { readonly accessKey: string; readonly id: string }) | undefined> {
+    const [, claims, encodedKey = "", untilMs, id = "", signature = ""] = SESSION.exec(cookie) ?? [];
+    if (claims === undefined || this.#runtime.clock.wallMs() >= Number(untilMs) || this.#signedOut.get(id)) return undefined;
+    const accessKey = Buffer.from(encodedKey, "base64url").toString();
+    const holder = await this.#holderOf(accessKey);
+    return holder !== undefined && isSameSecret(signature, signatureOf(claims, holder))
+      ? { ...holder, accessKey, id }
+      : undefined;
+  }
+
+  /** The root key needs no look-up, so that an operator can sign in to a cluster that is down. Other S3 keys cannot sign in. */
+  async #holderOf(accessKey: string): Promise<Holder | undefined> {
+    if (isSameSecret(accessKey, this.#gateway.accessKey)) return { user: undefined, secret: this.#gateway.secretKey };
+    try {
+      const { caller } = await this.#authority.callers.identify(accessKey);
+      return caller.kind === "user" ? { user: caller, secret: caller.secret } : undefined;
+    } catch (error) {
+      if (error instanceof S3Error && error.code === "InvalidAccessKeyId") return undefined;
+      throw error;
+    }
+  }
+
+  /** Bun does not report the version of TLS, and accepts none below 1.2. */
+  #arrivalOf(request: Request, address: string): Arrival {
+    const tlsVersion = request.url.startsWith("https:") ? "1.2" : undefined;
+    return this.#authority.arrivalOf(parseRequest("GET", "/", [...request.headers].flat()), { address, tlsVersion });
+  }
+}
+
+function signatureOf(claims: string, { user, secret }: Holder): string {
+  return createHmac("sha256", secret)
+    .update(`web console session\n${user?.sessionBinding ?? ""}\n${claims}`)
+    .digest("base64url");
+}
+
+function notSignedIn(): QdfsError {
+  return new QdfsError("ACCESS_DENIED", "You are not signed in.", { needsKey: true });
 }

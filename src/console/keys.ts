@@ -10,7 +10,7 @@ import type { Client } from "../client/client.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import type { Runtime } from "../ports.ts";
 import { validateBucket } from "./buckets.ts";
-import type { ConsoleRequest } from "./call.ts";
+import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
 import type { Keys, Link, NewKey, Sharing } from "./model.ts";
 
 /** The size limit of a form: enough for an access key and its secret with every character percent-encoded. */
@@ -100,10 +100,10 @@ export class OwnKeyWatch {
   }
 }
 
-export async function sharing(asked: ConsoleRequest): Promise<Sharing> {
+export async function sharing(asked: UncheckedRequest): Promise<Sharing> {
   const { gateway } = asked;
   if (gateway !== undefined) return { endpoint: gateway.endpoint, region: gateway.region, needsKey: false };
-  return { endpoint: null, region: null, needsKey: await keysOf(asked).canLimit() };
+  return { endpoint: null, region: null, needsKey: await keysOf(await asked.asOperator()).canLimit() };
 }
 
 /** Creates a presigned link. Its fields are in the request body, because they may include a secret and URLs get logged. */

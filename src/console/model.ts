@@ -9,6 +9,17 @@ export const PREVIEW_BYTES_MAX = 16 * 2 ** 20;
 /** `critical`: files cannot be read or written. `warning`: something is not as it should be. `note`: nothing is wrong. */
 export type Severity = "note" | "warning" | "critical";
 
+/** The answer to `GET /api/session`: who is signed in. */
+export interface Session {
+  /** The access key with which the browser has signed in. Absent if this console has no sign-in form. */
+  readonly user?: string;
+  /** An operator has a token or the root key, and sees the cluster. Everybody else is a user or a service account. */
+  readonly isOperator: boolean;
+  /** Whether the caller may manage users. Operators may. */
+  readonly isManager: boolean;
+  readonly mayManageOwnServiceAccounts: boolean;
+}
+
 /** The answer to `GET /api/status`. */
 export interface Status {
   /** The access key with which the browser has signed in. */

@@ -1,18 +1,19 @@
 /**
- * Serves the web console and its API. All cluster data comes through an ordinary client, so the console can do what the CLI can,
- * and any server can host it.
+ * Serves the web console and its API. An operator's calls use an ordinary client, so the console can do what the CLI can, and any
+ * server can host it. A user's calls use the S3 gateway's authorizer and client (signed-in-user.ts).
  */
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
-import { asQdfsError } from "../buckets/bucket-error.ts";
-import { Buckets } from "../buckets/buckets.ts";
+import { QdfsError } from "../base/errors.ts";
 import type { Client } from "../client/client.ts";
 import type { Caller, Runtime } from "../ports.ts";
+import { type ClusterAccess, clusterAccessOf } from "../s3/gateway/owners.ts";
 import { checkHost, checkOrigin, methodOf } from "./access.ts";
-import type { OwnGateway } from "./call.ts";
+import { type ConsoleRequest, type OwnGateway, operatorCall, type UncheckedRequest } from "./call.ts";
 import { CALLS } from "./calls.ts";
+import { asConsoleError, rethrow } from "./failures.ts";
 import { OwnKeyWatch } from "./keys.ts";
 import type { Status } from "./model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
+import { operator, type Principal } from "./principal.ts";
 import { statusOf } from "./status.ts";
 
 /**
@@ -28,12 +29,10 @@ const PACKED_BYTES_MIN = 1_024;
 
 /** Authenticates browsers. Implemented in sign-in.ts (one-time link) and key-sign-in.ts (S3 key). */
 export interface Entrance {
-  /** @throws QdfsError ACCESS_DENIED */
-  check(request: Request): void;
+  /** Returns the user who is signed in, or undefined for an operator. @throws QdfsError ACCESS_DENIED */
+  check(request: Request, address: string): Promise<Principal | undefined> | undefined;
   /** Answers a link that signs a browser in. */
   enter?(request: Request): Response | undefined;
-  /** Who is signed in, if they can sign out. */
-  readonly user?: string;
 }
 
 export interface PageServerOptions {
@@ -45,6 +44,8 @@ export interface PageServerOptions {
   /** The author to record for changes. Default: `browser@` and the caller's address. */
   readonly by?: string;
   readonly gateway?: OwnGateway;
+  /** Makes that gateway forget the settings and policies of buckets that it has cached. */
+  readonly settingsChanged?: () => Promise<void>;
   /** Authenticates browsers. If undefined, no sign-in is required. */
   readonly signIn?: Entrance;
   /** The allowed Host names, besides `localhost` and IP addresses. "any" is safe with a sign-in, because cookies are per host. */
@@ -55,9 +56,10 @@ export class PageServer {
   readonly #options: PageServerOptions;
   readonly #names: ReadonlySet<string> | undefined;
   readonly #ownKey: OwnKeyWatch | undefined;
+  readonly #statusCall = operatorCall(async ({ gateway }) => ({ ...(await this.#status()), user: gateway?.accessKey }));
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
-  #buckets: Buckets | undefined;
+  #access: ClusterAccess | undefined;
   #look: { readonly status: Promise<Status>; untilMs: number } | undefined;
 
   constructor(options: PageServerOptions) {
@@ -70,45 +72,56 @@ export class PageServer {
    * Returns undefined for requests that are not for the web console. @throws QdfsError, even for a bug, so the server survives
    */
   async answer(request: Request, caller: Caller): Promise<Response | undefined> {
-    try {
-      return await this.#answer(request, caller);
-    } catch (thrown) {
-      const error = asQdfsError(thrown);
-      if (codeOf(error) !== undefined) throw error;
-      this.#options.runtime.log.warn("a request of the page failed because of a bug in qdfs", { why: messageOf(error) });
-      throw new QdfsError("BUG", messageOf(error));
-    }
+    return await this.#answer(request, caller).catch((thrown: unknown) => rethrow(thrown, this.#options.runtime.log));
+  }
+
+  async #answerCall(request: Request, caller: Caller): Promise<Response | undefined> {
+    const { runtime, gateway, receive, signIn, settingsChanged, by = `browser@${caller.address}` } = this.#options;
+    const { pathname, searchParams: query } = new URL(request.url);
+    if (this.#names) checkHost(request, this.#names);
+    checkOrigin(request);
+    const user = await signIn?.check(request, caller.address);
+    if (user === undefined) await this.#ownKey?.check(await this.#connected());
+    const name = `${methodOf(request)} ${pathname.slice(CALLS_PREFIX.length)}`;
+    const call = name === "GET status" ? this.#statusCall : CALLS.get(name);
+    if (call === undefined) return undefined;
+    const principal = user ?? operator(() => this.#ownAccess(), by, gateway);
+    const own = async (): Promise<ConsoleRequest> => ({ ...asked, ...(await this.#ownAccess()) });
+    const asked: UncheckedRequest = {
+      runtime,
+      gateway: principal.gateway,
+      rights: principal.rights,
+      by: principal.by,
+      query,
+      headers: request.headers,
+      signal: request.signal,
+      body: receive(request, caller),
+      sizeBytes: Number(request.headers.get("content-length")),
+      permit: async (...needs) => {
+        try {
+          return { ...asked, ...(await principal.accessFor(needs)) };
+        } catch (thrown) {
+          throw asConsoleError(thrown);
+        }
+      },
+      asOperator: async () => {
+        if (user !== undefined) throw new QdfsError("ACCESS_DENIED", "Only the root key may do this.");
+        return await own();
+      },
+      settingsChanged: async () => {
+        this.#access?.buckets.forgetAll();
+        this.#access?.policies.forgetAll();
+        await settingsChanged?.();
+      },
+    };
+    const answer = await call.run(asked, own);
+    return answer instanceof Response ? answer : jsonAnswer(request, answer);
   }
 
   async #answer(request: Request, caller: Caller): Promise<Response | undefined> {
-    const { pathname, searchParams: query } = new URL(request.url);
-    const method = methodOf(request);
-    if (pathname.startsWith(CALLS_PREFIX)) {
-      if (this.#names) checkHost(request, this.#names);
-      checkOrigin(request);
-      this.#options.signIn?.check(request);
-      await this.#ownKey?.check(await this.#connected());
-      const name = `${method} ${pathname.slice(CALLS_PREFIX.length)}`;
-      if (name === "GET status") return jsonAnswer(request, { ...(await this.#status()), user: this.#options.signIn?.user });
-      const call = CALLS.get(name);
-      if (call === undefined) return undefined;
-      const { runtime, gateway, receive, by = `browser@${caller.address}` } = this.#options;
-      const sizeBytes = Number(request.headers.get("content-length"));
-      const client = await this.#connected();
-      this.#buckets ??= new Buckets(client, runtime);
-      const answer = await call({
-        client,
-        buckets: this.#buckets,
-        runtime,
-        gateway,
-        query,
-        body: receive(request, caller),
-        sizeBytes,
-        by,
-      });
-      return answer instanceof Response ? answer : jsonAnswer(request, answer);
-    }
-    if (method !== "GET") return undefined;
+    const { pathname } = new URL(request.url);
+    if (pathname.startsWith(CALLS_PREFIX)) return await this.#answerCall(request, caller);
+    if (methodOf(request) !== "GET") return undefined;
     this.#files ??= pageFiles();
     const file = (await this.#files).get(pathname);
     if (file === undefined) return undefined;
@@ -123,6 +136,12 @@ export class PageServer {
   async close(): Promise<void> {
     const client = await this.#client?.catch(() => undefined);
     await client?.close();
+  }
+
+  async #ownAccess(): Promise<ClusterAccess> {
+    const client = await this.#connected();
+    this.#access ??= clusterAccessOf(client, this.#options.runtime);
+    return this.#access;
   }
 
   /** Connects again after a failure: the cluster may just be starting. */

@@ -5,12 +5,14 @@ import { formatAddress } from "../base/units.ts";
 import { connect } from "../client/connect.ts";
 import { CHUNK_BYTES_MAX, HTTP_IDLE_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
+import type { S3Server } from "../s3/serve.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { receivedBytes, receivedPieces } from "../transport/http/bodies.ts";
 import { errorResponse } from "../transport/http/errors.ts";
 import { startHttpServer } from "../transport/http/server.ts";
 import { listenFailure } from "../transport/listen-failure.ts";
 import type { OwnGateway } from "./call.ts";
+import { rethrow } from "./failures.ts";
 import { KeySignIn } from "./key-sign-in.ts";
 import { KEY_FORM_BYTES_MAX } from "./keys.ts";
 import { type Entrance, PageServer, type PageServerOptions } from "./page-server.ts";
@@ -25,12 +27,13 @@ interface PageOptions {
   readonly by?: string;
   readonly signIn?: Entrance;
   readonly gateway?: OwnGateway;
+  readonly settingsChanged?: PageServerOptions["settingsChanged"];
 }
 
-export function openPageServer({ runtime, addresses, names = [], by, signIn, gateway }: PageOptions): PageServer {
+export function openPageServer({ runtime, addresses, names = [], ...options }: PageOptions): PageServer {
   // If no SuperNode answers, the web console should say so at once instead of waiting for one.
   const open = () => connect({ addresses, runtime, cacheDir: null, absentMs: 0 });
-  return new PageServer({ runtime, connect: open, receive: receivedPieces, names, by, signIn, gateway });
+  return new PageServer({ ...options, runtime, connect: open, receive: receivedPieces, names });
 }
 
 export interface ServedConsole {
@@ -56,22 +59,26 @@ export function serveConsole(options: PageOptions & { readonly port: number }): 
 interface SharedPageOptions extends Pick<PageOptions, "runtime" | "addresses"> {
   readonly host: string;
   readonly port: number;
-  readonly gateway: OwnGateway;
+  /** The gateway in this process, with the root key. */
+  readonly gateway: OwnGateway & Pick<S3Server, "authority">;
   readonly tls?: CertificateFiles | undefined;
 }
 
 /**
- * Serves only the web console, to everybody who signs in with the gateway's key. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE,
- * LOCAL_FILE
+ * Serves only the web console, to everybody who signs in with the root key or as a user.
+ * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE
  */
 export function serveSharedPage({ runtime, addresses, host, port, gateway, tls }: SharedPageOptions): ServedConsole {
-  const signIn = new KeySignIn(gateway, runtime.random, runtime.clock);
-  const page = openPageServer({ runtime, addresses, names: "any", by: gateway.accessKey, signIn, gateway });
+  const authority = gateway.authority();
+  const signIn = new KeySignIn(gateway, authority, runtime);
+  const { settingsChanged } = authority;
+  const page = openPageServer({ runtime, addresses, names: "any", by: gateway.accessKey, signIn, gateway, settingsChanged });
   const answer = async (request: Request, address: string): Promise<Response> => {
     if (!URL.canParse(request.url)) throw new QdfsError("BAD_REQUEST", "the Host header of the request is malformed");
     const caller = { address, node: 0 };
     const body = () => receivedBytes(request, caller, KEY_FORM_BYTES_MAX);
-    const answered = (await signIn.answer(request, body)) ?? (await page.answer(request, caller));
+    const signedIn = await signIn.answer(request, address, body).catch((thrown: unknown) => rethrow(thrown, runtime.log));
+    const answered = signedIn ?? (await page.answer(request, caller));
     if (answered === undefined) throw new QdfsError("NOT_FOUND", "this port serves only the page. S3 has a port of its own");
     return answered;
   };

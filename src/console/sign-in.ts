@@ -38,12 +38,12 @@ export class SignIn {
     if (this.#untilMs !== undefined || !isSameSecret(key, this.key))
       return new Response(`This link was used before. ${HELP}.\n`, { status: 401 });
     this.#untilMs = this.#clock.monotonicMs() + SIGNED_IN_MS;
-    const cookie = sessionCookie(request, this.#session, SIGNED_IN_MS);
+    const cookie = sessionCookie(request, this.#session, SIGNED_IN_MS, "/");
     return new Response(undefined, { status: 303, headers: { ...headers, "set-cookie": cookie } });
   }
 
   /** @throws QdfsError ACCESS_DENIED */
-  check(request: Request): void {
+  check(request: Request): undefined {
     if (!this.#isSignedIn(request)) throw new QdfsError("ACCESS_DENIED", `You are not signed in. ${HELP}.`);
   }
 
@@ -53,10 +53,11 @@ export class SignIn {
 }
 
 /** The value of Set-Cookie that begins a session, or ends it if `lastsMs` is 0. */
-export function sessionCookie(request: Request, session: string, lastsMs: number): string {
+export function sessionCookie(request: Request, session: string, lastsMs: number, path: string | undefined): string {
   const url = new URL(request.url);
   const isHttps = url.protocol === "https:" || request.headers.get("origin")?.startsWith("https:");
-  return `${cookieName(url)}=${session}; Max-Age=${lastsMs / 1_000}; Path=/; HttpOnly; SameSite=Strict${isHttps ? "; Secure" : ""}`;
+  const scope = `Max-Age=${lastsMs / 1_000}${path === undefined ? "" : `; Path=${path}`}`;
+  return `${cookieName(url)}=${session}; ${scope}; HttpOnly; SameSite=Strict${isHttps ? "; Secure" : ""}`;
 }
 
 /** The session in a request's cookie; "": none. */

@@ -24,7 +24,7 @@ import { GatewayCache } from "./cache.ts";
 import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
 import { connectionLimits, OpenResponses, superviseConnections } from "./connections.ts";
 import { type KeyAlias, keysOfAccounts } from "./gateway/access-keys.ts";
-import { Gateway, type GatewayParts } from "./gateway/gateway.ts";
+import { Gateway, type GatewayAuthority, type GatewayParts } from "./gateway/gateway.ts";
 import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
@@ -92,6 +92,8 @@ export interface S3Server extends AccessKey {
   readonly region: string;
   /** Makes the gateways on this port accept one more key. False: a stored key has the same access key. */
   addAlias(alias: KeyAlias): Promise<boolean>;
+  /** For a web console in the same process. */
+  authority(): GatewayAuthority;
   /** Refuses new connections, and closes each open one after its request in progress. Waits for that at most DRAIN_MS. */
   drain(): Promise<void>;
 }
@@ -233,7 +235,8 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       await siblings?.tell({ kind: "alias", alias });
       return keys.addAlias(alias);
     };
-    return { endpoint: `${secure ? "https" : "http"}://${formatAddress(host, own)}`, region, ...newest, addAlias, drain };
+    const endpoint = `${secure ? "https" : "http"}://${formatAddress(host, own)}`;
+    return { endpoint, region, ...newest, addAlias, authority: () => gateway.authority(), drain };
   } catch (error) {
     await close();
     throw asListenFailure(error, host, port);

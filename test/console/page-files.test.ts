@@ -10,8 +10,8 @@ test("a browser loads less than 90 KB, all of it from this server", async () => 
   expect(files.map(([path]) => path.replace(/chunk-\w+/, "chunk")).sort()).toEqual(names);
   expect(files.reduce((sum, [, { packed }]) => sum + packed.length, 0)).toBeLessThan(PAGE_BYTES_MAX);
   const page = Buffer.from(Bun.gunzipSync(new Map(files).get("/")?.packed ?? new Uint8Array())).toString();
-  expect([...page.matchAll(/(?:src|href)="(?!data:)([^"]+)"/g)].map(([, address]) => address?.slice(0, 6))).toEqual([
-    "/page/",
-    "/page/",
+  expect([...page.matchAll(/(?:src|href)="(?!data:)([^"]+)"/g)].map(([, address]) => address?.slice(0, 7))).toEqual([
+    "./page/",
+    "./page/",
   ]);
 });

@@ -152,7 +152,7 @@ export class MachineFront {
     const { wanted, runtime, output } = this.#options;
     const { page, s3 } = wanted;
     if (page === undefined || this.#rootKey === undefined || this.#isStopped) return;
-    const own = { endpoint: gateway.endpoint, region: gateway.region, ...this.#rootKey };
+    const own = { ...gateway, ...this.#rootKey };
     try {
       this.#page = serveSharedPage({
         runtime,

@@ -1,8 +1,9 @@
 /** The layout around every view: the navigation sidebar, with a short status of the cluster. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Status } from "../model.ts";
+import type { Session, Status } from "../model.ts";
 import { State } from "./parts.tsx";
+import { useSession } from "./session.ts";
 import { SignOut } from "./sign-in.tsx";
 
 interface View {
@@ -11,41 +12,50 @@ interface View {
   readonly title: string;
   /** The keyboard shortcut: `g`, followed by this key, opens the view. */
   readonly key: string;
+  readonly shownTo: "operator" | "manager" | "everybody";
 }
 
 export const VIEWS: readonly View[] = [
-  { id: "", title: "Overview", key: "o" },
-  { id: "files", title: "Files", key: "f" },
-  { id: "buckets", title: "Buckets", key: "b" },
-  { id: "keys", title: "S3 keys", key: "k" },
-  { id: "nodes", title: "Nodes", key: "n" },
-  { id: "activity", title: "Activity", key: "a" },
-  { id: "quorum", title: "Quorum", key: "q" },
+  { id: "", title: "Overview", key: "o", shownTo: "operator" },
+  { id: "files", title: "Files", key: "f", shownTo: "everybody" },
+  { id: "buckets", title: "Buckets", key: "b", shownTo: "everybody" },
+  { id: "keys", title: "S3 keys", key: "k", shownTo: "operator" },
+  { id: "nodes", title: "Nodes", key: "n", shownTo: "operator" },
+  { id: "activity", title: "Activity", key: "a", shownTo: "operator" },
+  { id: "quorum", title: "Quorum", key: "q", shownTo: "operator" },
 ];
 
+export function viewsFor({ isOperator, isManager }: Session): readonly View[] {
+  return VIEWS.filter(({ shownTo }) => ({ operator: isOperator, manager: isManager, everybody: true })[shownTo]);
+}
+
 interface FrameProps {
-  readonly status: Status;
+  /** Undefined for users, who see nothing of the cluster. */
+  readonly status: Status | undefined;
   /** The id of the view that is highlighted in the sidebar. */
   readonly view: string;
   readonly children: ComponentChildren;
 }
 
-export function Frame({ status: { address, version, headline, nodes, user }, view, children }: FrameProps) {
+export function Frame({ status, view, children }: FrameProps) {
   const keys = useRef<HTMLDialogElement>(null);
-  useKeys(() => keys.current?.showModal());
-  const away = nodes.filter(({ severity }) => severity !== "note").length;
+  const session = useSession();
+  const { user } = session;
+  const views = viewsFor(session);
+  useKeys(views, () => keys.current?.showModal());
+  const away = status?.nodes.filter(({ severity }) => severity !== "note").length ?? 0;
   const beside: Readonly<Record<string, string>> = { nodes: away > 0 ? `${away} down` : "" };
   return (
     <div class="frame">
       <header class="rail">
         <div class="cluster">
-          <strong>{address}</strong>
-          <State severity={headline.severity}>{headline.short}</State>
+          <strong>{status?.address ?? user}</strong>
+          {status && <State severity={status.headline.severity}>{status.headline.short}</State>}
           {user !== undefined && <SignOut user={user} />}
         </div>
         <nav aria-label="Views">
           <ul>
-            {VIEWS.map(({ id, title }) => (
+            {views.map(({ id, title }) => (
               <li key={id}>
                 <a href={`#/${id}`} aria-current={id === view ? "page" : undefined}>
                   {title}
@@ -57,7 +67,7 @@ export function Frame({ status: { address, version, headline, nodes, user }, vie
         </nav>
         <div class="about">
           <Theme />
-          <span>qdfs {version}</span>
+          <span>qdfs {status?.version}</span>
           <span>
             <kbd>?</kbd> for shortcuts
           </span>
@@ -67,7 +77,7 @@ export function Frame({ status: { address, version, headline, nodes, user }, vie
       <dialog ref={keys} aria-label="Shortcuts">
         <h2>Shortcuts</h2>
         <dl>
-          {VIEWS.map(({ title, key }) => (
+          {views.map(({ title, key }) => (
             <div key={key}>
               <dt>
                 <kbd>g</kbd> <kbd>{key}</kbd>
@@ -123,12 +133,12 @@ function findFile(): void {
   setTimeout(() => field()?.focus());
 }
 
-function useKeys(showKeys: () => void): void {
+function useKeys(views: readonly View[], showKeys: () => void): void {
   useEffect(() => {
     let isGoing = false;
     const pressed = ({ key, target, ctrlKey, metaKey, altKey }: KeyboardEvent): void => {
       if (ctrlKey || metaKey || altKey || (target instanceof Element && target.matches("input, select, textarea"))) return;
-      const view = isGoing ? VIEWS.find((one) => one.key === key) : undefined;
+      const view = isGoing ? views.find((one) => one.key === key) : undefined;
       isGoing = key === "g";
       if (view !== undefined) location.hash = `#/${view.id}`;
       else if (key === "?") showKeys();
@@ -136,5 +146,5 @@ function useKeys(showKeys: () => void): void {
     };
     addEventListener("keydown", pressed);
     return () => removeEventListener("keydown", pressed);
-  }, []);
+  }, [views.length]);
 }

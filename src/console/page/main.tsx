@@ -1,18 +1,19 @@
 /** The entry point of the web console. A route such as `#/nodes/dn-3` names the view and its subject. */
 import { render } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import type { Status } from "../model.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Session, Status } from "../model.ts";
 import { Activity } from "./activity.tsx";
 import { Buckets, OneBucket } from "./buckets.tsx";
 import { Explain } from "./explain.tsx";
 import { Files } from "./files.tsx";
-import { Frame } from "./frame.tsx";
+import { Frame, viewsFor } from "./frame.tsx";
 import { KeysView } from "./keys.tsx";
 import { Nodes, OneNode } from "./nodes.tsx";
 import { Overview } from "./overview.tsx";
 import { QuorumView } from "./quorum.tsx";
 import { directoryOf } from "./routes.ts";
 import { ask, useAnswer } from "./server.ts";
+import { SessionContext } from "./session.ts";
 import { SignInForm } from "./sign-in.tsx";
 import { timeOfDay } from "./times.ts";
 import { Trash } from "./trash.tsx";
@@ -20,45 +21,70 @@ import { Trash } from "./trash.tsx";
 const AGAIN_MS = 1_000;
 
 function Page() {
-  const { answer: status, failure, needsKey, atMs, again } = useAnswer("status", () => ask<Status>("status"), AGAIN_MS);
+  const { answer, failure, needsKey, atMs, again } = useAnswer("session", useLook(), AGAIN_MS);
   const [view = "", ...rest] = useRoute();
-  const sentence = status?.headline.sentence;
+  const sentence = needsKey ? undefined : answer?.status?.headline.sentence;
   useEffect(() => {
     document.title = sentence ?? "qdfs";
   }, [sentence]);
-  if (needsKey) return <SignInForm onSignedIn={again} />;
-  if (status === undefined)
+  // Reloading drops whatever the page still holds of the previous user.
+  if (needsKey) return <SignInForm onSignedIn={answer === undefined ? again : () => location.reload()} />;
+  if (answer === undefined)
     return (
       <main class="view">
         <h1>{failure ?? "Connecting to the cluster …"}</h1>
       </main>
     );
+  const { session, status } = answer;
+  const isShown = viewsFor(session).some(({ id }) => id === (BELOW[view] ?? view));
+  const shown = isShown ? view : session.isOperator ? "" : "files";
   return (
-    <Frame status={status} view={BELOW[view] ?? view}>
-      {failure !== undefined && (
-        <p class="banner warning" role="status">
-          <strong>{failure}</strong> The data shown is from {timeOfDay(atMs)}. Retrying every second.
-        </p>
-      )}
-      <View status={status} view={view} about={rest.join("/")} />
-    </Frame>
+    <SessionContext.Provider value={session}>
+      <Frame status={status} view={BELOW[shown] ?? shown}>
+        {failure !== undefined && (
+          <p class="banner warning" role="status">
+            <strong>{failure}</strong> The data shown is from {timeOfDay(atMs)}. Retrying every second.
+          </p>
+        )}
+        <View status={status} view={shown} about={isShown ? rest.join("/") : ""} />
+      </Frame>
+    </SessionContext.Provider>
   );
+}
+
+interface Look {
+  readonly session: Session;
+  /** Only operators see the cluster. */
+  readonly status: Status | undefined;
+}
+
+/** Returns the function that the page polls. A user's rights can change, but an operator's cannot, so those are read once. */
+function useLook(): () => Promise<Look> {
+  const known = useRef<Session | undefined>(undefined);
+  return async () => {
+    const session = known.current?.isOperator ? known.current : await ask<Session>("session");
+    known.current = undefined; // somebody else may be signed in after a failure
+    const status = session.isOperator ? await ask<Status>("status") : undefined;
+    known.current = session;
+    return { session, status };
+  };
 }
 
 /** For each view without a link in the sidebar, the view whose link is highlighted instead. */
 const BELOW: Readonly<Record<string, string>> = { file: "files", trash: "files", explain: "files" };
 
-function View({ status, view, about }: { readonly status: Status; readonly view: string; readonly about: string }) {
+function View({ status, view, about }: { readonly status: Status | undefined; readonly view: string; readonly about: string }) {
   const path = `/${about}`;
-  const need = Math.max(status.quorum.w, status.quorum.r);
+  const need = status === undefined ? 0 : Math.max(status.quorum.w, status.quorum.r);
   if (view === "files" || view === "file")
     return <Files path={path} isFile={view === "file"} need={need} key={`/${view === "file" ? directoryOf(path) : path}`} />;
-  if (view === "explain") return <Explain path={path} key={path} />;
+  if (view === "trash") return <Trash />;
   if (view === "buckets") return about === "" ? <Buckets /> : <OneBucket name={about} key={about} />;
+  if (status === undefined) return <h1>Only the root key may see this.</h1>;
+  if (view === "explain") return <Explain path={path} key={path} />;
   if (view === "keys") return <KeysView />;
   if (view === "activity") return <Activity status={status} />;
   if (view === "quorum") return <QuorumView status={status} />;
-  if (view === "trash") return <Trash />;
   if (view === "nodes") return about === "" ? <Nodes status={status} /> : <OneNode status={status} id={about} />;
   return <Overview status={status} />;
 }

@@ -17,10 +17,10 @@ class NeedsKey extends Refusal {}
 
 export type Query = Readonly<Record<string, string | number>> | readonly (readonly [name: string, value: string])[];
 
-/** The URL of an API call. */
+/** The URL of an API call. It is relative, because a reverse proxy may serve the web console under a sub-path. */
 export function addressOf(call: string, query: Query = {}): string {
   const pairs: readonly (readonly [string, string | number])[] = Symbol.iterator in query ? query : Object.entries(query);
-  return `/api/${call}?${new URLSearchParams(pairs.map(([name, value]) => [name, String(value)]))}`;
+  return `api/${call}?${new URLSearchParams(pairs.map(([name, value]) => [name, String(value)]))}`;
 }
 
 /** Makes an API call. @throws Refusal; TypeError: the server does not answer */

@@ -40,11 +40,13 @@ export interface ConditionContext extends CallerContext, OperationRequest {
 
 /**
  * The context for a decision without an S3 request. It stands for the plainest request that needs this permission. For a listing,
- * `prefix` is the value of `s3:prefix`.
+ * `prefix` and `delimiter` are the values of `s3:prefix` and `s3:delimiter`.
  */
-export function contextFor(caller: CallerContext, need: RequiredPermission, prefix = ""): ConditionContext {
+export function contextFor(caller: CallerContext, need: RequiredPermission, prefix = "", delimiter?: string): ConditionContext {
   const { action, bucket, key, versionId } = need;
-  const query = new Map(Object.entries({ prefix, ...(versionId !== undefined && { versionId }) }));
+  const query = new Map(
+    Object.entries({ prefix, ...(delimiter && { delimiter }), ...(versionId !== undefined && { versionId }) }),
+  );
   const request = { ...parseRequest("GET", "/", []), bucket, key, query };
   const operation = { name: action, action, query: new Set(query.keys()), headers: new Set<string>() };
   return { ...caller, request, operation, document: undefined };

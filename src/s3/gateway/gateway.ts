@@ -68,6 +68,15 @@ export interface AdminEndpoint {
   refusal(thrown: unknown, path: string, requestId: string, report: () => string | undefined): S3Response;
 }
 
+/** What the web console needs in order to identify and authorize users exactly as the gateway does. */
+export interface GatewayAuthority {
+  readonly callers: Callers;
+  readonly owners: Owners;
+  readonly arrivalOf: Gateway["arrivalOf"];
+  /** Makes all gateways on the port forget the settings and policies of buckets that they have cached. */
+  readonly settingsChanged: () => Promise<void>;
+}
+
 /** A request as the HTTP server received it. */
 export interface Incoming {
   readonly method: string;
@@ -106,6 +115,18 @@ export class Gateway {
     this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
     this.#admin = parts.adminFor?.(this.callers, this.#owners);
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
+  }
+
+  authority(): GatewayAuthority {
+    return {
+      callers: this.callers,
+      owners: this.#owners,
+      arrivalOf: (request, peer) => this.arrivalOf(request, peer),
+      settingsChanged: async () => {
+        this.#owners.forgetSettings();
+        await this.#parts.siblings?.tell({ kind: "settings" });
+      },
+    };
   }
 
   /** Takes the news of another gateway on the same port. */
@@ -283,7 +304,7 @@ function changesObjects({ method, key }: S3Request, operation: string): boolean 
 }
 
 /** Only its mirror writes to a copy. @throws S3Error AccessDenied */
-async function refuseIfCopy({ buckets }: ClusterAccess, bucket: string): Promise<void> {
+export async function refuseIfCopy({ buckets }: ClusterAccess, bucket: string): Promise<void> {
   if ((await buckets.settings(bucket))?.copyOf === undefined) return;
   throw new S3Error("AccessDenied", "The bucket is a read-only copy of another one, until `qdfs mirror end` is run for it.");
 }

@@ -88,7 +88,7 @@ export class Owners {
   }
 }
 
-function clusterAccessOf(client: Client, runtime: Runtime): ClusterAccess {
+export function clusterAccessOf(client: Client, runtime: Runtime): ClusterAccess {
   const buckets = new Buckets(client, runtime);
   return { client, buckets, policies: new Policies(client, runtime, buckets) };
 }

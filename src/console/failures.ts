@@ -1,0 +1,26 @@
+/** Turns what a call of the web console throws into the error that the browser gets. */
+import { codeOf, type ErrorCode, messageOf, QdfsError } from "../base/errors.ts";
+import { asQdfsError } from "../buckets/bucket-error.ts";
+import type { Runtime } from "../ports.ts";
+import { S3Error } from "../s3/s3-error.ts";
+
+const CODES: Readonly<Record<number, ErrorCode>> = {
+  400: "BAD_USAGE",
+  403: "ACCESS_DENIED",
+  404: "NOT_FOUND",
+  500: "OUTCOME_UNKNOWN",
+  503: "CLUSTER_UNREACHABLE",
+};
+
+/** Converts the errors of S3 and of buckets. Anything else stays as it is. */
+export function asConsoleError(thrown: unknown): unknown {
+  return thrown instanceof S3Error ? new QdfsError(CODES[thrown.status] ?? "WRONG_STATE", thrown.message) : asQdfsError(thrown);
+}
+
+/** Always throws a QdfsError, even for a bug, so that the server survives. */
+export function rethrow(thrown: unknown, log: Runtime["log"]): never {
+  const error = asConsoleError(thrown);
+  if (codeOf(error) !== undefined) throw error;
+  log.warn("a request of the page failed because of a bug in qdfs", { why: messageOf(error) });
+  throw new QdfsError("BUG", messageOf(error));
+}

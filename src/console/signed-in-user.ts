@@ -1,0 +1,121 @@
+/**
+ * A user or service account that has signed in to the web console. The gateway's authorizer decides each permission, as it would
+ * for the plainest S3 request that needs it, and the call then runs with the client that the gateway uses for users.
+ */
+import { QdfsError } from "../base/errors.ts";
+import { isRead } from "../buckets/policy/actions.ts";
+import type { Change } from "../buckets/users/changes.ts";
+import { idOf, keptVersions, NULL } from "../buckets/versions.ts";
+import { userAuthor } from "../cluster/user-authors.ts";
+import type { Clock } from "../ports.ts";
+import { Authorizer } from "../s3/gateway/authorize.ts";
+import { type Arrival, type CallerContext, contextFor } from "../s3/gateway/condition-values.ts";
+import { type GatewayAuthority, refuseIfCopy } from "../s3/gateway/gateway.ts";
+import { isManager, mayManageOwnServiceAccounts } from "../s3/gateway/managing.ts";
+import { permissionFor, type RequiredPermission } from "../s3/gateway/needs.ts";
+import type { ClusterAccess } from "../s3/gateway/owners.ts";
+import { nameOf } from "../s3/gateway/target.ts";
+import { type KnownUser, UserDirectory } from "../s3/gateway/user-directory.ts";
+import { S3Error } from "../s3/s3-error.ts";
+import { notManager, type OwnGateway, type Rights } from "./call.ts";
+import type { Need, Needs } from "./needs.ts";
+import type { Principal } from "./principal.ts";
+
+export interface SignedInParts {
+  readonly authority: GatewayAuthority;
+  readonly clock: Clock;
+  readonly arrival: Arrival;
+  readonly caller: KnownUser;
+  /** The gateway's address, with the key of the user or service account. */
+  readonly gateway: OwnGateway;
+  /** Looks the caller up again. @throws QdfsError ACCESS_DENIED: its session has ended */
+  readonly current: () => Promise<KnownUser>;
+}
+
+export class SignedInUser implements Principal {
+  readonly rights: Rights;
+  readonly by: string;
+  readonly gateway: OwnGateway;
+  readonly #parts: SignedInParts;
+
+  constructor(parts: SignedInParts) {
+    const { caller } = parts;
+    this.#parts = parts;
+    this.by = userAuthor(caller.name);
+    this.gateway = parts.gateway;
+    const context = this.#contextOf(caller);
+    this.rights = {
+      isOperator: false,
+      isManager: isManager(context),
+      mayManageOwnServiceAccounts: mayManageOwnServiceAccounts(context),
+      user: caller.name,
+      allows: (need) => this.#allows(need),
+      visibleBuckets: () => this.#authorizer(caller, { action: "ListAllMyBuckets", bucket: "", key: "" }).visibleBuckets(),
+      guarded: (change) => this.#guarded(change),
+      authorizerFor: (need) => this.#authorizer(caller, need, need.listing),
+    };
+  }
+
+  async accessFor([first, ...others]: Needs): Promise<ClusterAccess> {
+    const caller = await this.#parts.current();
+    const access = await this.#permit(caller, first);
+    for (const need of others) await this.#permit(caller, need);
+    // Only a caller that has all permissions learns whether a bucket exists.
+    for (const { action, bucket, key } of [first, ...others]) {
+      if (action === "CreateBucket") continue;
+      // The client would store a file in any directory, and so create a bucket without the permission for that.
+      await access.buckets.require(bucket);
+      if (!isRead(action) && (key !== "" || action === "DeleteBucket")) await refuseIfCopy(access, bucket);
+    }
+    return access;
+  }
+
+  async #allows(need: Need): Promise<boolean> {
+    try {
+      await this.#permit(this.#parts.caller, need);
+      return true;
+    } catch (error) {
+      if (error instanceof S3Error && error.code === "AccessDenied") return false;
+      throw error;
+    }
+  }
+
+  /** @throws S3Error AccessDenied */
+  async #permit(caller: KnownUser, { action, bucket, key, version = 0, listing }: Need): Promise<ClusterAccess> {
+    if (bucket === "") throw new S3Error("AccessDenied", "Users have access only to buckets and the objects in them.");
+    if (version === 0) return await this.#authorizer(caller, { action, bucket, key }, listing).permit();
+    const { nobody } = this.#parts.authority.owners;
+    const [kept] = await keptVersions(nobody, nameOf({ bucket, key }), { below: version + 1, limit: 1 });
+    const stored = kept?.version === version ? kept : undefined;
+    const versionId = stored === undefined ? NULL : idOf((await nobody.buckets.settings(bucket))?.versioned ?? [], stored);
+    const permission = permissionFor(action, { bucket, key, versionId });
+    const authorizer = this.#authorizer(caller, permission);
+    // Several stored versions can have the ID "null", so the authorizer is told whose tags count.
+    if (stored !== undefined) await authorizer.allowsFor(stored, permission);
+    const access = await authorizer.permit();
+    // A version that is written after this check has not been judged.
+    if (stored === undefined) throw new QdfsError("NOT_FOUND", `${key} has no version ${version}`);
+    return access;
+  }
+
+  #authorizer(caller: KnownUser, permission: RequiredPermission, listing?: Need["listing"]): Authorizer {
+    const context = contextFor(this.#contextOf(caller), permission, listing?.prefix, listing?.delimiter);
+    return new Authorizer(this.#parts.authority.owners, context);
+  }
+
+  /** Policies that demand the current signature version are met, because a session is no weaker than that. */
+  #contextOf(caller: KnownUser): CallerContext {
+    const signer = { caller, secret: caller.secret, algorithm: "AWS4-HMAC-SHA256", authType: "REST-HEADER" } as const;
+    return { ...this.#parts.arrival, signer, nowMs: this.#parts.clock.wallMs() };
+  }
+
+  #guarded(change: Change): Change {
+    const mayManage = this.rights.isManager ? isManager : mayManageOwnServiceAccounts;
+    return (users, context) => {
+      const current = new UserDirectory(users).get(this.gateway.accessKey, context.nowMs);
+      if (current?.sessionBinding !== this.#parts.caller.sessionBinding || !mayManage(this.#contextOf(current)))
+        throw notManager();
+      return change(users, context);
+    };
+  }
+}
