@@ -17,6 +17,8 @@ export interface WantedLink {
   readonly lifetimeMs: number;
   /** The key that signs the link. Undefined: the gateways' key in an open cluster. */
   readonly key: AccessKey | undefined;
+  /** Set if `key` is that of a user or a service account, whose right to read the file the caller has checked. 0: no expiry. */
+  readonly ofUser?: { readonly expiresAtMs: number } | undefined;
 }
 
 export interface ShareLink {
@@ -28,7 +30,7 @@ export interface ShareLink {
 export async function shareLink(
   client: Client,
   runtime: Pick<Runtime, "clock" | "random">,
-  { path, endpoint, region, lifetimeMs, key }: WantedLink,
+  { path, endpoint, region, lifetimeMs, key, ofUser }: WantedLink,
 ): Promise<ShareLink> {
   const { origin, host } = parseEndpoint(endpoint);
   const lifetimeSec = Math.floor(lifetimeMs / 1_000);
@@ -44,7 +46,9 @@ export async function shareLink(
     throw new QdfsError("BAD_USAGE", `browsers would drop the "." or ".." from a link to ${path}`);
   const fromMs = Math.floor(runtime.clock.wallMs() / 1_000) * 1_000;
   const untilMs = fromMs + lifetimeSec * 1_000;
-  const { accessKey, secretKey } = await new S3Keys(client, runtime).forLink(key, bucket, untilMs);
+  if (ofUser !== undefined && ofUser.expiresAtMs !== 0 && ofUser.expiresAtMs < untilMs)
+    throw new QdfsError("BAD_USAGE", "this service account expires before the link would. Choose a shorter time");
+  const { accessKey, secretKey } = (ofUser && key) ?? (await new S3Keys(client, runtime).forLink(key, bucket, untilMs));
   const date = new Date(fromMs).toISOString().replace(/[-:]|\.\d+/g, "");
   const target = `${uriEncoded(path, "/")}?X-Amz-Date=${date}&X-Amz-Expires=${lifetimeSec}`;
   const request = { service: "s3", region, method: "GET", host, path: target, signQuery: true };

@@ -7,6 +7,7 @@ import { QdfsError } from "../base/errors.ts";
 import type { Bucket } from "../buckets/buckets.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
 import type { Change } from "../buckets/users/changes.ts";
+import type { FileVersion } from "../client/types.ts";
 import type { Runtime } from "../ports.ts";
 import type { Authorizer } from "../s3/gateway/authorize.ts";
 import type { ClusterAccess } from "../s3/gateway/owners.ts";
@@ -16,6 +17,8 @@ import type { Need, Needs } from "./needs.ts";
 export interface OwnGateway extends AccessKey {
   readonly endpoint: string;
   readonly region: string;
+  /** When the key expires, if it is that of a service account. Undefined or 0: never. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** What the caller may do. An operator has signed in with a token or the root key, or needs no sign-in, and may do everything. */
@@ -59,7 +62,15 @@ export interface UncheckedRequest {
 }
 
 /** A request that has passed a check. Its client can do more than was checked, so a handler must keep to that. */
-export interface ConsoleRequest extends UncheckedRequest, ClusterAccess {}
+export interface ConsoleRequest extends UncheckedRequest, PermittedAccess {}
+
+export interface PermittedAccess extends ClusterAccess {
+  /**
+   * Call this with the version of a file that is about to be read. Its tags may have allowed the read, and the file may have been
+   * replaced since. @throws S3Error SlowDown
+   */
+  requireJudged(path: string, version: FileVersion): void;
+}
 
 /** A result that is not a Response is sent as JSON. */
 type Handler<Asked> = (asked: Asked) => Promise<object>;

@@ -17,6 +17,11 @@ export function asConsoleError(thrown: unknown): unknown {
   return thrown instanceof S3Error ? new QdfsError(CODES[thrown.status] ?? "WRONG_STATE", thrown.message) : asQdfsError(thrown);
 }
 
+/** The details of a temporary failure name DataNodes and partitions. Users get only the message, as from the S3 gateway. */
+export function withoutClusterDetails(thrown: unknown): unknown {
+  return thrown instanceof QdfsError && thrown.retry !== "never" ? new QdfsError(thrown.code, thrown.message) : thrown;
+}
+
 /** Always throws a QdfsError, even for a bug, so that the server survives. */
 export function rethrow(thrown: unknown, log: Runtime["log"]): never {
   const error = asConsoleError(thrown);

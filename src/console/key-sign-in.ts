@@ -84,7 +84,7 @@ export class KeySignIn {
       clock: this.#runtime.clock,
       arrival: this.#arrivalOf(request, address),
       caller: user,
-      gateway: { endpoint, region, accessKey, secretKey: secret },
+      gateway: { endpoint, region, accessKey, secretKey: secret, expiresAtMs: user.serviceAccount?.expiresAtMs },
       current,
     });
   }

@@ -107,7 +107,7 @@ export async function sharing(asked: UncheckedRequest): Promise<Sharing> {
 }
 
 /** Creates a presigned link. Its fields are in the request body, because they may include a secret and URLs get logged. */
-export async function createLink({ client, runtime, gateway, body }: ConsoleRequest, path: string): Promise<Link> {
+export async function createLink({ client, runtime, gateway, rights, body }: ConsoleRequest, path: string): Promise<Link> {
   const form = await formIn(body);
   const field = (name: string): string => form.get(name)?.trim() ?? "";
   const typed = form.has("accessKey") ? { accessKey: field("accessKey"), secretKey: field("secretKey") } : undefined;
@@ -116,7 +116,9 @@ export async function createLink({ client, runtime, gateway, body }: ConsoleRequ
     endpoint: field("endpoint"),
     region: gateway?.region ?? field("region"),
     lifetimeMs: parseDuration(field("ttl")),
-    key: typed ?? gateway,
+    // A user's link is always signed with its own key, or this call could be used to guess the secrets of other keys.
+    key: rights.isOperator ? (typed ?? gateway) : gateway,
+    ofUser: rights.isOperator ? undefined : { expiresAtMs: gateway?.expiresAtMs ?? 0 },
   });
 }
 

@@ -5,11 +5,11 @@
 import { QdfsError } from "../base/errors.ts";
 import type { Client } from "../client/client.ts";
 import type { Caller, Runtime } from "../ports.ts";
-import { type ClusterAccess, clusterAccessOf } from "../s3/gateway/owners.ts";
+import { clusterAccessOf } from "../s3/gateway/owners.ts";
 import { checkHost, checkOrigin, methodOf } from "./access.ts";
-import { type ConsoleRequest, type OwnGateway, operatorCall, type UncheckedRequest } from "./call.ts";
+import { type ConsoleRequest, type OwnGateway, operatorCall, type PermittedAccess, type UncheckedRequest } from "./call.ts";
 import { CALLS } from "./calls.ts";
-import { asConsoleError, rethrow } from "./failures.ts";
+import { asConsoleError, rethrow, withoutClusterDetails } from "./failures.ts";
 import { OwnKeyWatch } from "./keys.ts";
 import type { Status } from "./model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
@@ -59,7 +59,7 @@ export class PageServer {
   readonly #statusCall = operatorCall(async ({ gateway }) => ({ ...(await this.#status()), user: gateway?.accessKey }));
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
-  #access: ClusterAccess | undefined;
+  #access: PermittedAccess | undefined;
   #look: { readonly status: Promise<Status>; untilMs: number } | undefined;
 
   constructor(options: PageServerOptions) {
@@ -114,7 +114,9 @@ export class PageServer {
         await settingsChanged?.();
       },
     };
-    const answer = await call.run(asked, own);
+    const answer = await call.run(asked, own).catch((thrown: unknown) => {
+      throw user === undefined ? thrown : withoutClusterDetails(thrown);
+    });
     return answer instanceof Response ? answer : jsonAnswer(request, answer);
   }
 
@@ -138,9 +140,9 @@ export class PageServer {
     await client?.close();
   }
 
-  async #ownAccess(): Promise<ClusterAccess> {
+  async #ownAccess(): Promise<PermittedAccess> {
     const client = await this.#connected();
-    this.#access ??= clusterAccessOf(client, this.#options.runtime);
+    this.#access ??= { ...clusterAccessOf(client, this.#options.runtime), requireJudged: () => {} };
     return this.#access;
   }
 

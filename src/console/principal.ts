@@ -1,6 +1,5 @@
 /** Who makes a call of the web console. signed-in-user.ts implements this for users, and this file for operators. */
-import type { ClusterAccess } from "../s3/gateway/owners.ts";
-import type { OwnGateway, Rights } from "./call.ts";
+import type { OwnGateway, PermittedAccess, Rights } from "./call.ts";
 import type { Needs } from "./needs.ts";
 
 export interface Principal {
@@ -9,11 +8,11 @@ export interface Principal {
   readonly by: string;
   readonly gateway: OwnGateway | undefined;
   /** @throws S3Error AccessDenied, NoSuchBucket; QdfsError ACCESS_DENIED */
-  accessFor(needs: Needs): Promise<ClusterAccess>;
+  accessFor(needs: Needs): Promise<PermittedAccess>;
 }
 
 /** An operator acts with the console's own client, and the servers check the rights of that client's token. */
-export function operator(own: () => Promise<ClusterAccess>, by: string, gateway: OwnGateway | undefined): Principal {
+export function operator(own: () => Promise<PermittedAccess>, by: string, gateway: OwnGateway | undefined): Principal {
   const rights: Rights = {
     isOperator: true,
     isManager: true,

@@ -2,7 +2,7 @@
  * A user or service account that has signed in to the web console. The gateway's authorizer decides each permission, as it would
  * for the plainest S3 request that needs it, and the call then runs with the client that the gateway uses for users.
  */
-import { QdfsError } from "../base/errors.ts";
+import { codeOf, QdfsError } from "../base/errors.ts";
 import { isRead } from "../buckets/policy/actions.ts";
 import type { Change } from "../buckets/users/changes.ts";
 import { idOf, keptVersions, NULL } from "../buckets/versions.ts";
@@ -17,7 +17,7 @@ import type { ClusterAccess } from "../s3/gateway/owners.ts";
 import { nameOf } from "../s3/gateway/target.ts";
 import { type KnownUser, UserDirectory } from "../s3/gateway/user-directory.ts";
 import { S3Error } from "../s3/s3-error.ts";
-import { notManager, type OwnGateway, type Rights } from "./call.ts";
+import { notManager, type OwnGateway, type PermittedAccess, type Rights } from "./call.ts";
 import type { Need, Needs } from "./needs.ts";
 import type { Principal } from "./principal.ts";
 
@@ -30,6 +30,12 @@ export interface SignedInParts {
   readonly gateway: OwnGateway;
   /** Looks the caller up again. @throws QdfsError ACCESS_DENIED: its session has ended */
   readonly current: () => Promise<KnownUser>;
+}
+
+interface Granted {
+  readonly access: ClusterAccess;
+  readonly authorizer: Authorizer;
+  readonly permission: RequiredPermission;
 }
 
 export class SignedInUser implements Principal {
@@ -56,10 +62,11 @@ export class SignedInUser implements Principal {
     };
   }
 
-  async accessFor([first, ...others]: Needs): Promise<ClusterAccess> {
+  async accessFor([first, ...others]: Needs): Promise<PermittedAccess> {
     const caller = await this.#parts.current();
-    const access = await this.#permit(caller, first);
-    for (const need of others) await this.#permit(caller, need);
+    const granted: [Granted, ...Granted[]] = [await this.#permit(caller, first)];
+    for (const need of others) granted.push(await this.#permit(caller, need));
+    const [{ access }] = granted;
     // Only a caller that has all permissions learns whether a bucket exists.
     for (const { action, bucket, key } of [first, ...others]) {
       if (action === "CreateBucket") continue;
@@ -67,7 +74,11 @@ export class SignedInUser implements Principal {
       await access.buckets.require(bucket);
       if (!isRead(action) && (key !== "" || action === "DeleteBucket")) await refuseIfCopy(access, bucket);
     }
-    return access;
+    const requireJudged: PermittedAccess["requireJudged"] = (path, version) => {
+      for (const { authorizer, permission } of granted)
+        if (isRead(permission.action) && nameOf(permission) === path) authorizer.requireJudged(permission, version);
+    };
+    return { ...access, requireJudged };
   }
 
   async #allows(need: Need): Promise<boolean> {
@@ -75,15 +86,19 @@ export class SignedInUser implements Principal {
       await this.#permit(this.#parts.caller, need);
       return true;
     } catch (error) {
-      if (error instanceof S3Error && error.code === "AccessDenied") return false;
+      if ((error instanceof S3Error && error.code === "AccessDenied") || codeOf(error) === "NOT_FOUND") return false;
       throw error;
     }
   }
 
   /** @throws S3Error AccessDenied */
-  async #permit(caller: KnownUser, { action, bucket, key, version = 0, listing }: Need): Promise<ClusterAccess> {
+  async #permit(caller: KnownUser, { action, bucket, key, version = 0, listing }: Need): Promise<Granted> {
     if (bucket === "") throw new S3Error("AccessDenied", "Users have access only to buckets and the objects in them.");
-    if (version === 0) return await this.#authorizer(caller, { action, bucket, key }, listing).permit();
+    if (version === 0) {
+      const permission = { action, bucket, key };
+      const authorizer = this.#authorizer(caller, permission, listing);
+      return { access: await authorizer.permit(), authorizer, permission };
+    }
     const { nobody } = this.#parts.authority.owners;
     const [kept] = await keptVersions(nobody, nameOf({ bucket, key }), { below: version + 1, limit: 1 });
     const stored = kept?.version === version ? kept : undefined;
@@ -95,7 +110,7 @@ export class SignedInUser implements Principal {
     const access = await authorizer.permit();
     // A version that is written after this check has not been judged.
     if (stored === undefined) throw new QdfsError("NOT_FOUND", `${key} has no version ${version}`);
-    return access;
+    return { access, authorizer, permission };
   }
 
   #authorizer(caller: KnownUser, permission: RequiredPermission, listing?: Need["listing"]): Authorizer {
