@@ -1,0 +1,74 @@
+/**
+ * The rights that each call of the web console needs, written down independently of its declaration. rights.test.ts runs them on:
+ * * the bucket `photos`, with `a.txt` (versions 1 and 2), `dir/b.txt`, `spare-1` to `spare-3`, and `gone.txt` in the trash;
+ * * the empty buckets `empty` and `settings`;
+ * * the user `anna` in the group `staff`, her service account `key-of-anna`, and the policy `of-anna`.
+ */
+import type { Action } from "../../src/buckets/policy/actions.ts";
+
+export interface RightsCase {
+  /**
+   * S3 actions, each of which is required. "service accounts" is a manager, or a user that may manage its own service accounts.
+   * "session" is anybody who is signed in.
+   */
+  readonly needs: readonly [Action, ...Action[]] | "operator" | "manager" | "service accounts" | "session";
+  readonly query?: Record<string, string>;
+  /** Anything but text is sent as JSON. */
+  readonly body?: unknown;
+}
+
+const file = { path: "/photos/a.txt" };
+const folder = { path: "/photos/dir" };
+const upload = { path: "/photos/large", upload: "0123456789abcdef" };
+
+/** A call has several cases if its rights depend on what it is asked. */
+type Cases = Readonly<Record<string, RightsCase | readonly RightsCase[]>>;
+
+const FILE_CASES: Cases = {
+  "GET files": { needs: ["ListBucket"], query: folder },
+  "GET names": { needs: ["ListBucket"], query: { ...folder, begin: "b" } },
+  "GET trash": { needs: ["ListBucketVersions"], query: { path: "/photos" } },
+  "GET copies": { needs: "operator", query: file },
+  "GET versions": { needs: ["ListBucketVersions"], query: file },
+  "GET at-stake": { needs: ["GetObject"], query: file },
+  "GET content": [
+    { needs: ["GetObject"], query: file },
+    { needs: ["GetObjectVersion"], query: { ...file, version: "1" } },
+  ],
+  "GET preview": [
+    { needs: ["GetObject"], query: { ...file, bytes: "2" } },
+    { needs: ["GetObjectVersion"], query: { ...file, bytes: "2", version: "1" } },
+  ],
+  "PUT content": { needs: ["PutObject"], query: { path: "/photos/new.txt" }, body: "new" },
+  "PUT part": { needs: ["PutObject"], query: { path: upload.path, number: "1" }, body: "part" },
+  "POST upload": { needs: ["PutObject"], query: { ...upload, parts: "1" } },
+  "POST restore": { needs: ["GetObjectVersion", "PutObject"], query: { ...file, version: "1" } },
+  "POST remove": { needs: ["DeleteObject"], query: { path: "/photos/spare-1" } },
+  "GET sharing": { needs: "session" },
+  "POST link": { needs: ["GetObject"], query: file, body: "endpoint=http://s3.example.com&ttl=1h" },
+};
+
+const BUCKET_CASES: Cases = {
+  "GET buckets": { needs: ["ListAllMyBuckets"] },
+  "GET bucket": { needs: "manager", query: { name: "photos" } },
+  "POST create-bucket": { needs: ["CreateBucket"], query: { name: "fresh" } },
+  "POST change-bucket": { needs: "operator", query: { name: "settings", quota: "1G" } },
+  "POST remove-bucket": { needs: ["DeleteBucket"], query: { name: "empty" } },
+};
+
+const CLUSTER_CASES: Cases = {
+  "GET session": { needs: "session" },
+  "GET status": { needs: "operator" },
+  "GET history": { needs: "operator", query: { spanMs: "1000" } },
+  "GET events": { needs: "operator" },
+  "GET explain": { needs: "operator", query: file },
+  "GET scrubs": { needs: "operator" },
+  "GET quorum": { needs: "operator", query: { n: "1", w: "1", r: "1" } },
+  "GET quorum-times": { needs: "operator", query: { n: "1" } },
+  "GET response-times": { needs: "operator" },
+  "GET keys": { needs: "operator" },
+  "POST create-key": { needs: "operator", query: { name: "app", role: "reader" } },
+  "POST revoke-key": { needs: "operator", query: { name: "unknown" } },
+};
+
+export const RIGHTS_CASES: Cases = { ...FILE_CASES, ...BUCKET_CASES, ...CLUSTER_CASES };

@@ -1,0 +1,114 @@
+/** Every call of the web console refuses whoever lacks one of its rights, and accepts whoever has exactly those. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { addServiceAccount, addToGroup, attachPolicies } from "../../src/buckets/users/changes.ts";
+import { CALLS } from "../../src/console/calls.ts";
+import { RIGHTS_CASES, type RightsCase } from "./rights-cases.ts";
+import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
+
+setDefaultTimeout(120_000);
+
+const CASES = Object.entries(RIGHTS_CASES).flatMap(([name, cases]) => [cases].flat().map((one) => ({ name, ...one })));
+const ACTION_LISTS = CASES.flatMap(({ needs }) => (typeof needs === "string" ? [] : [needs]));
+const NO_SERVICE_ACCOUNTS = {
+  Effect: "Deny",
+  Action: ["Create", "Update", "Remove"].map((verb) => `admin:${verb}ServiceAccount`),
+};
+
+const without = (action: string) => `without-${action}`;
+const only = (actions: readonly string[]) => `only-${Bun.hash(actions.join())}`;
+
+function refusedCallers({ needs }: RightsCase): readonly string[] {
+  if (needs === "session") return [];
+  if (needs === "operator") return ["nobody", "all-of-s3", "manager", "key-of-manager"];
+  if (needs === "manager") return ["nobody", "all-of-s3", "key-of-manager"];
+  if (needs === "service accounts") return ["no-service-accounts", "key-of-manager"];
+  return ["nobody", "limited-key", ...needs.map(without)];
+}
+
+function acceptedCaller({ needs }: RightsCase): string {
+  if (typeof needs !== "string") return only(needs);
+  return { operator: ROOT_KEY.accessKey, manager: "manager", "service accounts": "manager", session: "nobody" }[needs];
+}
+
+let served: SharedConsole;
+const visitors = new Map<string, Promise<Visitor>>();
+
+async function callAs(accessKey: string, { name, query, body }: (typeof CASES)[number]) {
+  if (!visitors.has(accessKey)) visitors.set(accessKey, served.signIn(accessKey));
+  return await (await visitors.get(accessKey))!.call(name, query, body);
+}
+
+beforeAll(async () => {
+  served = await SharedConsole.start("secure");
+  const { client } = served.s3;
+  for (const bucket of ["photos", "empty", "settings"]) await served.buckets.create(bucket, "test");
+  for (const key of ["a.txt", "a.txt", "dir/b.txt", "gone.txt", "spare-1", "spare-2", "spare-3"])
+    await client.put(`/photos/${key}`, Buffer.from("content"));
+  await client.remove("/photos/gone.txt");
+  const keyOf = (user: string, accessKey: string, policy?: string) =>
+    addServiceAccount(user, accessKey, { secretKey: secretOf(accessKey), policy });
+  await served.changeUsers(
+    userWith("anna", allow(["GetObject"])),
+    addToGroup("staff", ["anna"]),
+    keyOf("anna", "key-of-anna"),
+    userWith("nobody"),
+    userWith("all-of-s3", allow(["*"])),
+    keyOf("all-of-s3", "limited-key", JSON.stringify({ Statement: allow(["GetObjectAcl"], ["elsewhere/*"]) })),
+    userWith("no-service-accounts", allow(["*"]), NO_SERVICE_ACCOUNTS),
+    userWith("manager"),
+    attachPolicies({ user: "manager" }, ["consoleAdmin"]),
+    keyOf("manager", "key-of-manager"),
+    ...[...new Set(ACTION_LISTS.flat())].map((action) => userWith(without(action), allow(["*"]), deny([action]))),
+    ...new Map(ACTION_LISTS.map((actions) => [only(actions), userWith(only(actions), allow(actions))])).values(),
+  );
+});
+
+afterAll(() => served?.[Symbol.asyncDispose]());
+
+test("every call has a case", () => {
+  expect([...new Set(CASES.map(({ name }) => name))].sort()).toEqual(["GET status", ...CALLS.keys()].sort());
+});
+
+/** The current version of every file and bucket setting, the users and the S3 keys. */
+async function storedState() {
+  const { client, gateway } = served.s3;
+  const files = await Array.fromAsync(client.list("/", { recursive: true }));
+  const trash = await Array.fromAsync(client.trash("/"));
+  return {
+    files: [...files, ...trash].map(({ path, version }) => `${path}@${version}`),
+    buckets: await served.buckets.list(),
+    users: (await gateway.authority().callers.users(0)).users.serial,
+    keys: (await client.accounts()).map(({ name }) => name),
+  };
+}
+
+test("a caller without a session, or without one of the rights, is refused and changes nothing", async () => {
+  const before = await storedState();
+  const wrong: string[] = [];
+  for (const one of CASES) {
+    const stranger = await new Visitor(served.link).call(one.name, one.query, one.body);
+    if (stranger.json?.details?.needsKey !== true) wrong.push(`${one.name} without a session: ${stranger.text}`);
+    for (const caller of refusedCallers(one)) {
+      const { code, json, text } = await callAs(caller, one);
+      if (code !== "ACCESS_DENIED" || json.details.needsKey) wrong.push(`${one.name} as ${caller}: ${text}`);
+    }
+  }
+  expect(wrong).toEqual([]);
+  expect(await storedState()).toEqual(before);
+});
+
+test("a caller with exactly the rights is not refused, and a user learns nothing about DataNodes", async () => {
+  const wrong: string[] = [];
+  const [node] = served.s3.client.map.nodes;
+  const ofCluster = [`"${node?.id}"`, `${node?.http}`, '"partition"'];
+  const check = async (one: (typeof CASES)[number]) => {
+    const { code, text } = await callAs(acceptedCaller(one), one);
+    // Changes run at the same time, so one may fail because of another. Reads come first, and must succeed.
+    const isAccepted = one.name.startsWith("GET") ? code === "OK" : !["ACCESS_DENIED", "BUG", undefined].includes(code);
+    const leaks = one.needs !== "operator" && ofCluster.some((word) => text.includes(word));
+    if (!isAccepted || leaks) wrong.push(`${one.name}: ${text}`);
+  };
+  for (const one of CASES.filter(({ name }) => name.startsWith("GET"))) await check(one);
+  await Promise.all(CASES.filter(({ name }) => !name.startsWith("GET")).map(check));
+  expect(wrong).toEqual([]);
+});

@@ -1,0 +1,197 @@
+/** Users in the web console: their sessions, and the policies, locks and quotas that bind them. */
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { codeOf } from "../../src/base/errors.ts";
+import * as changes from "../../src/buckets/users/changes.ts";
+import { LOCK } from "../../src/cluster/locks.ts";
+import { KeySignIn } from "../../src/console/key-sign-in.ts";
+import { onObject } from "../../src/console/needs.ts";
+import { FAILURES_PER_ADDRESS, FAILURES_PER_KEY, SignInLimit } from "../../src/console/sign-in-limit.ts";
+import { LONG } from "../long.ts";
+import { allow, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
+
+setDefaultTimeout(120_000);
+
+const HOUR_MS = 3_600_000;
+const HOME = [
+  allow(["ListBucket"], ["homes"], { StringLike: { "s3:prefix": "anna/*" }, StringEquals: { "s3:delimiter": "/" } }),
+  allow(["GetObject", "PutObject"], ["homes/anna/*"]),
+];
+
+// rights.test.ts covers a secure cluster in every run.
+describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a cluster that is %s", (kind) => {
+  let served: SharedConsole;
+  const serviceAccount = (accessKey: string, more = {}) =>
+    changes.addServiceAccount("writer", accessKey, { secretKey: secretOf(accessKey), ...more });
+
+  beforeAll(async () => {
+    served = await SharedConsole.start(kind);
+    for (const bucket of ["homes", "small", "guarded", "copy"]) await served.buckets.create(bucket, "test");
+    for (const path of ["/homes/anna/a", "/homes/boris/b", "/guarded/secret", "/guarded/open", "/outside"])
+      await served.s3.client.put(path, Buffer.from(path));
+    await served.changeUsers(
+      userWith("anna", ...HOME),
+      userWith("writer", allow(["*"])),
+      userWith("in-office", allow(["GetObject"], ["*"], { IpAddress: { "aws:SourceIp": "10.1.0.0/16" } })),
+      userWith("by-tag", allow(["GetObject*"], ["*"], { StringEquals: { "s3:ExistingObjectTag/open": "yes" } })),
+      ...["disabled", "removed", "rekeyed", "recreated", "reenabled"].map((name) => userWith(name)),
+      serviceAccount("dropped-key"),
+      serviceAccount("short-key", { expiresAtMs: Date.now() + HOUR_MS }),
+    );
+  });
+
+  afterAll(() => served?.[Symbol.asyncDispose]());
+
+  test("a user reaches its own prefix, and no other", async () => {
+    const anna = await served.signIn("anna");
+    expect((await anna.call("GET session")).json).toMatchObject({ user: "anna", isOperator: false, isManager: false });
+    expect((await anna.call("GET files", { path: "/homes/anna" })).json.entries).toMatchObject([{ path: "/homes/anna/a" }]);
+    expect((await anna.call("PUT content", { path: "/homes/anna/new" }, "new")).code).toBe("OK");
+    expect((await served.s3.client.stat("/homes/anna/new")).version.by).toContain("user:anna");
+    for (const path of ["/homes", "/homes/boris", "/homes/annabel", "/small"])
+      expect([path, (await anna.call("GET files", { path })).code]).toEqual([path, "ACCESS_DENIED"]);
+    expect((await anna.call("GET content", { path: "/homes/boris/b" })).code).toBe("ACCESS_DENIED");
+    expect((await anna.call("GET content", { path: "/homes/anna/../boris/b" })).code).toBe("NOT_FOUND");
+  });
+
+  test("a user with every S3 right cannot leave the buckets, or create one by uploading", async () => {
+    const writer = await served.signIn("writer");
+    for (const path of ["/outside", "//outside", "/homes", "/homes/"])
+      expect([path, (await writer.call("PUT content", { path }, "x")).code]).toEqual([path, "ACCESS_DENIED"]);
+    expect((await writer.call("GET content", { path: "/outside" })).code).toBe("ACCESS_DENIED");
+    expect((await writer.call("PUT content", { path: "/missing/a" }, "x")).code).toBe("NOT_FOUND");
+    expect(await served.s3.client.head("/missing/a")).toBeUndefined();
+  });
+
+  test("a Deny in a bucket's policy and conditions on the address apply", async () => {
+    const Statement = { Effect: "Deny", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::guarded/secret" };
+    expect((await served.s3.send("PUT", "/guarded?policy", JSON.stringify({ Statement }))).status).toBe(204);
+    const [writer, inOffice] = [await served.signIn("writer"), await served.signIn("in-office")];
+    const read = async (visitor: Visitor, path: string, address = "10.2.0.1") =>
+      (await visitor.call("GET content", { path }, undefined, { "x-forwarded-for": address })).code;
+    expect([await read(writer, "/guarded/open"), await read(writer, "/guarded/secret")]).toEqual(["OK", "ACCESS_DENIED"]);
+    expect(await read(inOffice, "/guarded/open", "10.1.0.1")).toBe("OK");
+    expect(await read(inOffice, "/guarded/open")).toBe("ACCESS_DENIED");
+  });
+
+  test("each version is judged by its own tags, and a replaced file is not served on the old decision", async () => {
+    const path = "/homes/tagged";
+    await served.s3.send("PUT", path, "private");
+    await served.s3.send("PUT", path, "public", { "x-amz-tagging": "open=yes" });
+    const byTag = await served.signIn("by-tag");
+    expect((await byTag.call("GET content", { path })).text).toBe("public");
+    expect((await byTag.call("GET content", { path, version: "2" })).text).toBe("public");
+    expect((await byTag.call("GET content", { path, version: "1" })).code).toBe("ACCESS_DENIED");
+
+    const { gateway, client } = served.s3;
+    const request = new Request(served.link, { headers: { cookie: byTag.cookie } });
+    const user = await new KeySignIn(gateway, gateway.authority(), served.runtime).check(request, "10.0.0.1");
+    const permitted = await user?.accessFor([onObject("GetObject", path)]);
+    permitted?.requireJudged(path, (await client.stat(path)).version);
+    await served.s3.send("PUT", path, "private again");
+    const { version } = await client.stat(path);
+    expect(() => permitted?.requireJudged(path, version)).toThrow("has just been replaced");
+  });
+
+  test("quotas, locks and the read-only copy of a mirror hold", async () => {
+    const writer = await served.signIn("writer");
+    const rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>";
+    const lock = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
+    await served.buckets.change("small", () => ({ quotaBytes: 10 }), "test");
+    await served.buckets.change("copy", () => ({ copyOf: "http://source.example.com/photos" }), "test");
+    await served.s3.send("PUT", "/locked", "", { "x-amz-bucket-object-lock-enabled": "true" });
+    expect((await served.s3.send("PUT", "/locked?object-lock", lock)).status).toBe(200);
+    await served.s3.gateway.authority().settingsChanged();
+    expect((await writer.call("PUT content", { path: "/small/a" }, "x".repeat(11))).code).toBe("STORAGE_FULL");
+    expect((await writer.call("PUT content", { path: "/locked/a" }, "kept")).code).toBe("OK");
+    expect((await served.s3.send("HEAD", "/locked/a")).headers.get(LOCK.MODE)).toBe("COMPLIANCE");
+    expect((await writer.call("POST remove", { path: "/locked/a" })).code).toBe("OK");
+    expect((await writer.call("GET content", { path: "/locked/a", version: "1" })).text).toBe("kept");
+    expect((await writer.call("PUT content", { path: "/copy/a" }, "x")).text).toContain("read-only copy");
+  });
+
+  test("a user's link is signed with its own key, and does not outlast a service account", async () => {
+    const share = async (accessKey: string, ttl: string) => {
+      const form = new URLSearchParams({ endpoint: served.s3.gateway.endpoint, ttl, ...ROOT_KEY }).toString();
+      return (await (await served.signIn(accessKey)).call("POST link", { path: "/homes/anna/a" }, form)).json;
+    };
+    const { url } = await share("anna", "1h");
+    expect(new URL(url).searchParams.get("X-Amz-Credential")).toStartWith("anna/");
+    expect(await (await fetch(url)).text()).toBe("/homes/anna/a");
+    expect((await fetch((await share("short-key", "10m")).url)).status).toBe(200);
+    expect((await share("short-key", "1d")).message).toContain("expires before the link");
+  });
+
+  test("another machine accepts a session, and the session ends with its key on both", async () => {
+    const other = await served.anotherMachine();
+    const ending = ["disabled", "removed", "rekeyed", "recreated", "reenabled", "dropped-key"];
+    const visitors = await Promise.all([ROOT_KEY.accessKey, "anna", ...ending].map((name) => served.signIn(name)));
+    // Behind a load balancer both machines have one port, which is part of the cookie's name.
+    const there = visitors.map(({ cookie }) => new Visitor(other, cookie.replace(/\d+/, new URL(other).port)));
+    const signedIn = async (all: readonly Visitor[]) =>
+      (await Promise.all(all.map((visitor) => visitor.call("GET session")))).flatMap(({ json }) => json.user ?? []);
+    expect(await signedIn(there)).toEqual([ROOT_KEY.accessKey, "anna", ...ending]);
+    await served.changeUsers(
+      changes.setUserEnabled("disabled", false),
+      changes.removeUser("removed"),
+      changes.setUserSecret("rekeyed", "another-secret"),
+      changes.removeUser("recreated"),
+      userWith("recreated"),
+      changes.setUserEnabled("reenabled", false),
+      changes.setUserEnabled("reenabled", true),
+      changes.removeServiceAccount("dropped-key"),
+    );
+    for (const all of [visitors, there]) expect(await signedIn(all)).toEqual([ROOT_KEY.accessKey, "anna"]);
+    expect((await new Visitor(served.link).trySignIn("disabled", secretOf("disabled"))).code).toBe("ACCESS_DENIED");
+  });
+
+  test("a cookie is refused after a sign-out, after twelve hours, and if any part is changed", async () => {
+    const anna = await served.signIn("anna");
+    const [name, key, untilMs, id, signature] = anna.cookie.split(/[=.]/);
+    const root = Buffer.from(ROOT_KEY.accessKey).toString("base64url");
+    for (const parts of [
+      [root, untilMs, id, signature],
+      [key, Number(untilMs) + 1, id, signature],
+      [key, untilMs, `${id}0`, signature],
+      [key, untilMs, id, ""],
+    ])
+      expect((await new Visitor(served.link, `${name}=${parts.join(".")}`).call("GET session")).status).toBe(401);
+
+    const { gateway } = served.s3;
+    const checkAfter = (ms: number) => {
+      const runtime = { ...served.runtime, clock: { monotonicMs: () => 0, wallMs: () => Date.now() + ms } };
+      const request = new Request(served.link, { headers: { cookie: anna.cookie } });
+      return new KeySignIn(gateway, gateway.authority(), runtime).check(request, "10.0.0.1");
+    };
+    expect((await checkAfter(11 * HOUR_MS))?.rights.user).toBe("anna");
+    await expect(checkAfter(12 * HOUR_MS)).rejects.toThrow("not signed in");
+
+    expect((await anna.call("POST sign-out")).headers.get("set-cookie")).toContain("Max-Age=0");
+    expect((await anna.call("GET session")).json.details).toEqual({ needsKey: true });
+  });
+
+  test("guessing is stopped for one address, even with the right secret, and does not lock others out", async () => {
+    const attempt = async (secret: string, address: string) =>
+      (await new Visitor(served.link).trySignIn("anna", secret, { "x-forwarded-for": address })).status;
+    const statuses = await Promise.all(Array.from({ length: FAILURES_PER_KEY + 2 }, () => attempt("wrong", "10.9.0.1")));
+    expect(statuses.sort()).toEqual([...new Array(FAILURES_PER_KEY).fill(401), 429, 429]);
+    expect([await attempt(secretOf("anna"), "10.9.0.1"), await attempt(secretOf("anna"), "10.9.0.2")]).toEqual([429, 200]);
+  });
+});
+
+test("the limit counts failures for a minute, over all keys and over an IPv6 network", () => {
+  let nowMs = 0;
+  const limit = new SignInLimit({ monotonicMs: () => nowMs, wallMs: () => nowMs });
+  const refusal = (address: string, accessKey: string) => {
+    try {
+      return void limit.attempt(address, accessKey);
+    } catch (error) {
+      return codeOf(error);
+    }
+  };
+  for (let count = 0; count < 2 * FAILURES_PER_ADDRESS; count++) limit.attempt("2001:db8::1", "anna")();
+  for (let count = 0; count < FAILURES_PER_ADDRESS; count++) limit.attempt(`2001:db8::${count}:0:0:1`, `key-${count}`);
+  expect(refusal("2001:DB8:0:0:1:2:3:4", "anna")).toBe("OVERLOADED");
+  expect(refusal("2001:db8:0:1::1", "anna")).toBeUndefined();
+  nowMs += 60_000;
+  expect(refusal("2001:db8::1", "anna")).toBeUndefined();
+});
