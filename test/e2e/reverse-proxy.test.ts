@@ -65,13 +65,13 @@ for (const language of ["nginx", "caddyfile"] as const) {
     await guide.type("up", { "--nodes 1": `--nodes 1 --s3-port ${s3Port} --console-port ${consolePort}` });
     const certificate = `${dir.path}/example.crt`;
     await guide.run(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -out ${certificate} -keyout ${dir.path}/example.key \\
-      -addext subjectAltName=DNS:localhost,DNS:console.example.com`);
+      -addext subjectAltName=DNS:localhost,DNS:console.example.com,DNS:tools.example.com`);
     const config = guide
       .program(language)
       .replaceAll("/etc/tls", dir.path)
       .replace("s3.example.com", "localhost") // The AWS CLI has no option to resolve a name.
       .replace(":9000", `:${s3Port}`)
-      .replace(":9001", `:${consolePort}`);
+      .replaceAll(":9001", `:${consolePort}`);
     await using proxy = Bun.spawn(PROXIES[language](config, dir.path, port), { env: { HOME: dir.path } });
     endWithThisProcess(proxy);
 
@@ -79,7 +79,7 @@ for (const language of ["nginx", "caddyfile"] as const) {
     const client = (commands: string) =>
       guide.run(`export AWS_ACCESS_KEY_ID=my-key AWS_SECRET_ACCESS_KEY=my-secret AWS_REGION=us-east-1
         export AWS_ENDPOINT_URL=${s3} AWS_CA_BUNDLE=${certificate} AWS_EC2_METADATA_DISABLED=true
-        curl() { command curl -4 -sS --cacert ${certificate} --resolve console.example.com:${port}:127.0.0.1 "$@"; }
+        curl() { command curl -4 -sS --cacert ${certificate} --resolve '*:${port}:127.0.0.1' "$@"; }
         ${commands}`);
     await client(`curl -f --retry 30 --retry-delay 1 --retry-connrefused ${s3}/minio/health/ready`);
 
@@ -104,5 +104,10 @@ for (const language of ["nginx", "caddyfile"] as const) {
     expect(await client(`curl -f -i -c cookies ${signIn}`)).toMatch(/set-cookie: .*; Secure/i);
     await client(`curl -f -b cookies -H 'Origin: ${web}' -T large '${web}/api/content?path=/photos/uploaded'
       qdfs cat /photos/uploaded | cmp - large`);
+
+    const tools = `https://tools.example.com:${port}`;
+    expect(await client(`curl -f -L --compressed ${tools}/console`)).toContain('src="./page/');
+    await client(`curl -f -c cookies -H 'Origin: ${tools}' -d 'accessKey=my-key&secretKey=my-secret' ${tools}/console/api/sign-in
+      curl -f -b cookies '${tools}/console/api/content?path=/photos/uploaded' | cmp - large`);
   });
 }
