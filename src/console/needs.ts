@@ -1,6 +1,9 @@
 /** The S3 permissions that a call of the web console needs. They name paths, because the console browses paths. */
 import { markerOf } from "../base/register-name.ts";
 import type { Action } from "../buckets/policy/actions.ts";
+import type { FileVersion } from "../client/types.ts";
+import { PUBLIC_ACL, TAGGING } from "../s3/attributes.ts";
+import { PUBLIC_READ } from "../s3/gateway/canned-acl.ts";
 
 export interface Need {
   readonly action: Action;
@@ -12,6 +15,8 @@ export interface Need {
   readonly version?: number;
   /** The parameters of the equivalent S3 listing, which the conditions of policies can test. */
   readonly listing?: { readonly prefix: string; readonly delimiter?: string };
+  /** The headers of the equivalent S3 request. They can require further permissions, and conditions can test them. */
+  readonly headers?: ReadonlyMap<string, string>;
 }
 
 /** At least one permission, so that a check cannot pass by asking for nothing. */
@@ -21,6 +26,14 @@ export type Needs = readonly [Need, ...Need[]];
 export function onObject(action: Action, path: string, version = 0): Need {
   const [, bucket = "", key = ""] = /^\/([^/]+)\/(.+)$/s.exec(path) ?? [];
   return { action, bucket, key, version };
+}
+
+/** Writing a version that keeps the tags and the public ACL of `source`, as a move or a restore does. */
+export function onCopyTo(path: string, source: Pick<FileVersion, "headers">): Need {
+  const headers = new Map<string, string>();
+  if (source.headers[TAGGING]) headers.set(TAGGING, source.headers[TAGGING]);
+  if (source.headers[PUBLIC_ACL]) headers.set("x-amz-acl", PUBLIC_READ);
+  return { ...onObject("PutObject", path), headers };
 }
 
 /** A listing of a folder. `begin` limits it to the names that begin with this text. */

@@ -58,7 +58,7 @@ export class SignedInUser implements Principal {
       allows: (need) => this.#allows(need),
       visibleBuckets: () => this.#authorizer(caller, { action: "ListAllMyBuckets", bucket: "", key: "" }).visibleBuckets(),
       guarded: (change) => this.#guarded(change),
-      authorizerFor: (need) => this.#authorizer(caller, need, need.listing),
+      authorizerFor: (need) => this.#authorizer(caller, need, need),
     };
   }
 
@@ -92,11 +92,12 @@ export class SignedInUser implements Principal {
   }
 
   /** @throws S3Error AccessDenied */
-  async #permit(caller: KnownUser, { action, bucket, key, version = 0, listing }: Need): Promise<Granted> {
+  async #permit(caller: KnownUser, need: Need): Promise<Granted> {
+    const { action, bucket, key, version = 0 } = need;
     if (bucket === "") throw new S3Error("AccessDenied", "Users have access only to buckets and the objects in them.");
     if (version === 0) {
       const permission = { action, bucket, key };
-      const authorizer = this.#authorizer(caller, permission, listing);
+      const authorizer = this.#authorizer(caller, permission, need);
       return { access: await authorizer.permit(), authorizer, permission };
     }
     const { nobody } = this.#parts.authority.owners;
@@ -113,9 +114,11 @@ export class SignedInUser implements Principal {
     return { access, authorizer, permission };
   }
 
-  #authorizer(caller: KnownUser, permission: RequiredPermission, listing?: Need["listing"]): Authorizer {
+  #authorizer(caller: KnownUser, permission: RequiredPermission, { listing, headers = new Map() }: Pick<Need, "listing" | "headers"> = {}): Authorizer {
     const context = contextFor(this.#contextOf(caller), permission, listing?.prefix, listing?.delimiter);
-    return new Authorizer(this.#parts.authority.owners, context);
+    const request = { ...context.request, headers };
+    const operation = { ...context.operation, headers: new Set(headers.keys()) };
+    return new Authorizer(this.#parts.authority.owners, { ...context, request, operation });
   }
 
   /** Policies that demand the current signature version are met, because a session is no weaker than that. */

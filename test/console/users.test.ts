@@ -47,6 +47,9 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect((await anna.call("GET files", { path: "/homes/anna" })).json.entries).toMatchObject([{ path: "/homes/anna/a" }]);
     expect((await anna.call("PUT content", { path: "/homes/anna/new" }, "new")).code).toBe("OK");
     expect((await served.s3.client.stat("/homes/anna/new")).version.by).toContain("user:anna");
+    for (const call of ["GET files", "GET names"])
+      for (const after of ["/", "/homes/a", "/homes/b"])
+        expect((await anna.call(call, { path: "/homes/anna", begin: "", after })).text).not.toContain("/homes/boris");
     for (const path of ["/homes", "/homes/boris", "/homes/annabel", "/small"])
       expect([path, (await anna.call("GET files", { path })).code]).toEqual([path, "ACCESS_DENIED"]);
     expect((await anna.call("GET content", { path: "/homes/boris/b" })).code).toBe("ACCESS_DENIED");
