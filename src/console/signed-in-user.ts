@@ -114,7 +114,11 @@ export class SignedInUser implements Principal {
     return { access, authorizer, permission };
   }
 
-  #authorizer(caller: KnownUser, permission: RequiredPermission, { listing, headers = new Map() }: Pick<Need, "listing" | "headers"> = {}): Authorizer {
+  #authorizer(
+    caller: KnownUser,
+    permission: RequiredPermission,
+    { listing, headers = new Map() }: Pick<Need, "listing" | "headers"> = {},
+  ): Authorizer {
     const context = contextFor(this.#contextOf(caller), permission, listing?.prefix, listing?.delimiter);
     const request = { ...context.request, headers };
     const operation = { ...context.operation, headers: new Set(headers.keys()) };

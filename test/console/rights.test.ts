@@ -34,8 +34,9 @@ let served: SharedConsole;
 const visitors = new Map<string, Promise<Visitor>>();
 
 async function callAs(accessKey: string, { name, query, body }: (typeof CASES)[number]) {
-  if (!visitors.has(accessKey)) visitors.set(accessKey, served.signIn(accessKey));
-  return await (await visitors.get(accessKey))!.call(name, query, body);
+  const visitor = visitors.get(accessKey) ?? served.signIn(accessKey);
+  visitors.set(accessKey, visitor);
+  return await (await visitor).call(name, query, body);
 }
 
 beforeAll(async () => {

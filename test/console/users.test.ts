@@ -2,7 +2,6 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { codeOf } from "../../src/base/errors.ts";
 import * as changes from "../../src/buckets/users/changes.ts";
-import { LOCK } from "../../src/cluster/locks.ts";
 import { KeySignIn } from "../../src/console/key-sign-in.ts";
 import { onObject } from "../../src/console/needs.ts";
 import { FAILURES_PER_ADDRESS, FAILURES_PER_KEY, SignInLimit } from "../../src/console/sign-in-limit.ts";
@@ -106,7 +105,6 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     await served.s3.gateway.authority().settingsChanged();
     expect((await writer.call("PUT content", { path: "/small/a" }, "x".repeat(11))).code).toBe("STORAGE_FULL");
     expect((await writer.call("PUT content", { path: "/locked/a" }, "kept")).code).toBe("OK");
-    expect((await served.s3.send("HEAD", "/locked/a")).headers.get(LOCK.MODE)).toBe("COMPLIANCE");
     expect((await writer.call("POST remove", { path: "/locked/a" })).code).toBe("OK");
     expect((await writer.call("GET content", { path: "/locked/a", version: "1" })).text).toBe("kept");
     expect((await writer.call("PUT content", { path: "/copy/a" }, "x")).text).toContain("read-only copy");

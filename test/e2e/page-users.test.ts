@@ -27,39 +27,42 @@ function proxyTo(link: string, outside: string[]) {
   });
 }
 
-test.if(LONG && BROWSER !== undefined)("a user works under a sub-path, sees no cluster, and is signed out with its key", async () => {
-  await using served = await SharedConsole.start("open");
-  for (const bucket of ["photos", "payroll"]) await served.buckets.create(bucket, "test");
-  await served.s3.client.put("/photos/cat.txt", Buffer.from("miaow"));
-  await served.changeUsers(userWith("anna", allow(["*"], ["photos", "photos/*"])));
-  const outside: string[] = [];
-  await using proxy = proxyTo(served.link, outside);
-  await using browser = await TestBrowser.start();
-  const page = await browser.open(`127.0.0.1:${proxy.port}${PREFIX}`, "nodes", { shows: "form", width: 390 });
-  const failed: string[] = [];
-  expect(await flawsOf(page)).toEqual([]);
+test.if(LONG && BROWSER !== undefined)(
+  "a user works under a sub-path, sees no cluster, and is signed out with its key",
+  async () => {
+    await using served = await SharedConsole.start("open");
+    for (const bucket of ["photos", "payroll"]) await served.buckets.create(bucket, "test");
+    await served.s3.client.put("/photos/cat.txt", Buffer.from("miaow"));
+    await served.changeUsers(userWith("anna", allow(["*"], ["photos", "photos/*"])));
+    const outside: string[] = [];
+    await using proxy = proxyTo(served.link, outside);
+    await using browser = await TestBrowser.start();
+    const page = await browser.open(`127.0.0.1:${proxy.port}${PREFIX}`, "nodes", { shows: "form", width: 390 });
+    const failed: string[] = [];
+    expect(await flawsOf(page)).toEqual([]);
 
-  await page.getByLabel("Access key").fill("anna");
-  await page.getByLabel("Secret key").fill("wrong");
-  await page.keyboard.press("Enter");
-  await page.getByText("The access key or the secret key is wrong.").waitFor();
-  await page.getByLabel("Secret key").fill(secretOf("anna"));
-  await page.keyboard.press("Enter");
-  await page.getByRole("button", { name: "Sign out" }).waitFor();
-  page.on("response", (response) => void (response.ok() || failed.push(response.url())));
+    await page.getByLabel("Access key").fill("anna");
+    await page.getByLabel("Secret key").fill("wrong");
+    await page.keyboard.press("Enter");
+    await page.getByText("The access key or the secret key is wrong.").waitFor();
+    await page.getByLabel("Secret key").fill(secretOf("anna"));
+    await page.keyboard.press("Enter");
+    await page.getByRole("button", { name: "Sign out" }).waitFor();
+    page.on("response", (response) => void (response.ok() || failed.push(response.url())));
 
-  await page.getByRole("link", { name: "photos" }).first().click();
-  await page.getByRole("link", { name: "cat.txt" }).first().click();
-  await page.getByText("miaow").waitFor();
-  const links = await page.getByRole("navigation", { name: "Views" }).getByRole("link").allInnerTexts();
-  expect(links).toContain("Files");
-  for (const view of ["Overview", "Nodes", "Activity", "Quorum", "S3 keys", "Users"]) expect(links).not.toContain(view);
-  expect(await page.locator("body").innerText()).not.toMatch(/payroll|dn-1|Explain/);
-  expect([await flawsOf(page), await isTooWide(page)]).toEqual([[], false]);
-  expect(await page.evaluate("[...document.fonts].some(({ status }) => status === 'loaded')")).toBe(true);
-  expect((await page.context().cookies()).map(({ path }) => path)).toEqual([`${PREFIX}/api`]);
-  expect([failed, outside]).toEqual([[], []]);
+    await page.getByRole("link", { name: "photos" }).first().click();
+    await page.getByRole("link", { name: "cat.txt" }).first().click();
+    await page.getByText("miaow").waitFor();
+    const links = await page.getByRole("navigation", { name: "Views" }).getByRole("link").allInnerTexts();
+    expect(links).toContain("Files");
+    for (const view of ["Overview", "Nodes", "Activity", "Quorum", "S3 keys", "Users"]) expect(links).not.toContain(view);
+    expect(await page.locator("body").innerText()).not.toMatch(/payroll|dn-1|Explain/);
+    expect([await flawsOf(page), await isTooWide(page)]).toEqual([[], false]);
+    expect(await page.evaluate("[...document.fonts].some(({ status }) => status === 'loaded')")).toBe(true);
+    expect((await page.context().cookies()).map(({ path }) => path)).toEqual([`${PREFIX}/api`]);
+    expect([failed, outside]).toEqual([[], []]);
 
-  await served.changeUsers(setUserEnabled("anna", false));
-  await page.getByLabel("Secret key").waitFor();
-});
+    await served.changeUsers(setUserEnabled("anna", false));
+    await page.getByLabel("Secret key").waitFor();
+  },
+);
