@@ -27,6 +27,7 @@ import { qdfsThroughS3, qdfsWithLibrary, startCoded, startServers } from "./stor
 import { seaweedfs, WEED } from "./stores/seaweedfs.ts";
 import { measureTakeOvers, type TakeOvers } from "./take-overs.ts";
 import { takeOverBlocks } from "./take-overs-page.ts";
+import { type ConsoleFigures, type ConsoleSettings, consoleBlocks, measureConsole } from "./web-console.ts";
 
 const STORES: readonly Store[] = [qdfsThroughS3, minio, seaweedfs, garage, garageWithFsync, qdfsWithLibrary, etcd];
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
@@ -65,6 +66,9 @@ const PARQUET_QUICK: ParquetSettings = { rowGroups: 8, rounds: 1 };
 
 const [MIRROR_FULL_MS, MIRROR_QUICK_MS] = [30_000, 2_000];
 
+const CONSOLE_FULL: ConsoleSettings = { objects: 100_000, uploadBytes: 5 * 1024 * MIB };
+const CONSOLE_QUICK: ConsoleSettings = { objects: 2_000, uploadBytes: 64 * MIB };
+
 const SAVED = "build/bench.json";
 const TAKE_OVERS = 30;
 const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
@@ -75,6 +79,7 @@ Writes docs/reference/performance.md and the figures in README.md. It needs Linu
   --only mounts  measure only mounts, likewise. That needs /dev/fuse, fusermount3, git, rsync and sqlite3
   --only parquet measure only a DuckDB query over a Parquet file, likewise
   --only mirror  measure only the lag of a mirror, likewise
+  --only console measure only the web console, likewise. That needs Chromium
   --only take-overs
                  measure only what happens when the leading SuperNode fails; prints that part, and keeps it for --again
   --take-overs K kill the leader K times, and freeze it K times (default: ${TAKE_OVERS}; with --quick, 1; with --only NAME, 0)
@@ -87,6 +92,7 @@ const PARTS = new Map([
   ["mounts", printMounts],
   ["parquet", printParquet],
   ["mirror", printMirrorLag],
+  ["console", printConsole],
 ]);
 
 function say(text: string): void {
@@ -118,9 +124,10 @@ async function main(): Promise<void> {
     const largeObjects = await largeObjectsWith(LARGE_FULL);
     const parquet = await parquetWith(PARQUET_FULL);
     const mirrorLag = await mirrorLagWith(MIRROR_FULL_MS);
+    const webConsole = await consoleWith(CONSOLE_FULL);
     writeFileSync(
       join(ROOT, SAVED),
-      JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts, parquet, mirrorLag }),
+      JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts, parquet, mirrorLag, webConsole }),
     );
   }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
@@ -159,6 +166,16 @@ async function printMirrorLag(isQuick: boolean): Promise<void> {
   const mirrorLag = await mirrorLagWith(isQuick ? MIRROR_QUICK_MS : MIRROR_FULL_MS);
   process.stdout.write(joinBlocks(mirrorLagBlocks(mirrorLag)));
   if (!isQuick) keep({ mirrorLag });
+}
+
+async function printConsole(isQuick: boolean): Promise<void> {
+  const webConsole = await consoleWith(isQuick ? CONSOLE_QUICK : CONSOLE_FULL);
+  process.stdout.write(joinBlocks(consoleBlocks(webConsole)));
+  if (!isQuick) keep({ webConsole });
+}
+
+function consoleWith(settings: ConsoleSettings): Promise<ConsoleFigures> {
+  return inScratch(({ cleanup, setupOf }) => measureConsole(setupOf("console", BINARY, cleanup), settings, say));
 }
 
 function mirrorLagWith(durationMs: number): Promise<MirrorLag> {

@@ -15,6 +15,7 @@ import { parquetBlocks } from "./parquet-page.ts";
 import type { StoreDescription } from "./store.ts";
 import type { TakeOvers } from "./take-overs.ts";
 import { takeOverBlocks } from "./take-overs-page.ts";
+import { type ConsoleFigures, consoleBlocks } from "./web-console.ts";
 
 export interface Run {
   readonly machine: Machine;
@@ -23,6 +24,7 @@ export interface Run {
   readonly commands: readonly CommandTime[];
   readonly largeObjects?: LargeObjects | undefined;
   readonly mirrorLag?: MirrorLag | undefined;
+  readonly webConsole?: ConsoleFigures | undefined;
   readonly parquet?: ParquetQuery | undefined;
   readonly mounts?: MountTimes | undefined;
   readonly takeOvers?: TakeOvers | undefined;
@@ -159,6 +161,7 @@ export function formatPage(run: Run): string {
     figuresTable(run, "own"),
     ...(run.largeObjects ? largeObjectBlocks(run.largeObjects) : []),
     ...(run.mirrorLag ? mirrorLagBlocks(run.mirrorLag) : []),
+    ...(run.webConsole ? consoleBlocks(run.webConsole) : []),
     ...(run.parquet ? parquetBlocks(run.parquet) : []),
     ...(run.mounts ? mountBlocks(run.mounts) : []),
     ["## Commands"],
