@@ -167,7 +167,7 @@ export function checkedName(name: string): Path {
   if (file === "/") throw bad(name, "it does not name a file");
   if (file.includes("\0")) throw bad(name, "it contains a NUL character");
   if (!file.isWellFormed()) throw bad(name, "it is not valid Unicode");
-  const sizeBytes = 3 * file.length > PATH_BYTES_MAX ? Buffer.byteLength(file) : 0;
+  const sizeBytes = 3 * file.length > PATH_BYTES_MAX ? new TextEncoder().encode(file).length : 0;
   if (sizeBytes > PATH_BYTES_MAX) throw bad(name, `it has ${sizeBytes} bytes, at most ${PATH_BYTES_MAX} are allowed`);
   return name;
 }

@@ -4,69 +4,16 @@ import { parseCount } from "../base/units.ts";
 import { REPLICAS_MAX } from "../limits.ts";
 import { changeBucket, createBucket, listBuckets, oneBucket, removeBucket } from "./buckets.ts";
 import { type Call, managerCall, operatorCall, perKeyCall, s3Call } from "./call.ts";
-import { atStake, copies, download, folder, namesIn, preview, remove, trash, versions } from "./files.ts";
+import { FILE_CALLS } from "./file-calls.ts";
 import { events, explain, planQuorum, quorumTimes, responseTimesOf, scrubs } from "./insight.ts";
 import { createKey, createLink, listKeys, revokeKey, sharing } from "./keys.ts";
 import type { Session } from "./model.ts";
-import { type Needs, onBucket, onFolder, onObject, onVersionsOf } from "./needs.ts";
-import { bucket, count, own, path, text, version } from "./query.ts";
-import { completeUpload, put, putPart } from "./uploads.ts";
+import { onBucket, onObject } from "./needs.ts";
+import { bucket, count, path, text } from "./query.ts";
 
 type Row = readonly [name: string, call: Call];
 
-const toRead = (query: URLSearchParams): Needs => [onObject("GetObject", path(query), version(query))];
-const toWrite = (query: URLSearchParams): Needs => [onObject("PutObject", path(query))];
-
-const FILE_CALLS: readonly Row[] = [
-  [
-    "GET files",
-    s3Call(
-      (query) => [onFolder("ListBucket", path(query))],
-      ({ client, query }) => folder(client, path(query), query.get("after") ?? ""),
-    ),
-  ],
-  [
-    "GET names",
-    s3Call(
-      (query) => [onFolder("ListBucket", path(query), { begin: text(query, "begin") })],
-      ({ client, query }) => namesIn(client, path(query), text(query, "begin")),
-    ),
-  ],
-  [
-    "GET trash",
-    s3Call(
-      (query) => [onFolder("ListBucketVersions", path(query), { isRecursive: true })],
-      ({ client, query }) => trash(client, path(query), query.get("after") ?? ""),
-    ),
-  ],
-  ["GET copies", operatorCall(({ client, query }) => copies(client, query.getAll("path").map(own)))],
-  [
-    "GET versions",
-    s3Call(
-      (query) => [onVersionsOf(path(query))],
-      ({ client, query }) => versions(client, path(query)),
-    ),
-  ],
-  ["GET at-stake", s3Call(toRead, (asked) => atStake(asked, path(asked.query)))],
-  ["GET content", s3Call(toRead, ({ client, query }) => download(client, path(query), version(query)))],
-  ["GET preview", s3Call(toRead, ({ client, query }) => preview(client, path(query), version(query), text(query, "bytes")))],
-  ["PUT content", s3Call(toWrite, (asked) => put(asked, path(asked.query)))],
-  ["PUT part", s3Call(toWrite, (asked) => putPart(asked, path(asked.query)))],
-  ["POST upload", s3Call(toWrite, (asked) => completeUpload(asked, path(asked.query)))],
-  [
-    "POST restore",
-    s3Call(
-      (query) => [onObject("GetObjectVersion", path(query), version(query)), ...toWrite(query)],
-      ({ client, query, by }) => client.restore(path(query), version(query), { by }),
-    ),
-  ],
-  [
-    "POST remove",
-    s3Call(
-      (query) => [onObject("DeleteObject", path(query))],
-      (asked) => remove(asked, path(asked.query), asked.query.has("toTrash")),
-    ),
-  ],
+const SHARING_CALLS: readonly Row[] = [
   ["GET sharing", perKeyCall(sharing)],
   [
     "POST link",
@@ -129,6 +76,7 @@ const session = perKeyCall(
 export const CALLS: ReadonlyMap<string, Call> = new Map([
   ["GET session", session],
   ...FILE_CALLS,
+  ...SHARING_CALLS,
   ...BUCKET_CALLS,
   ...CLUSTER_CALLS,
 ]);

@@ -1,68 +1,117 @@
-/** The web console's API calls for files. They use the same functions as the CLI. */
+/** The web console's API calls that list folders and describe files. */
 
-import { codeOf, QdfsError } from "../base/errors.ts";
-import { baseName } from "../base/path.ts";
-import { markerOf } from "../base/register-name.ts";
-import { parseCount } from "../base/units.ts";
+import { QdfsError } from "../base/errors.ts";
+import { ifFound } from "../base/if-found.ts";
+import { ROOT } from "../base/path.ts";
+import { markerOf, unmarked } from "../base/register-name.ts";
+import { requireComplete } from "../buckets/buckets.ts";
 import { shardsIn } from "../client/admin/file-health.ts";
 import type { Client } from "../client/client.ts";
-import type { Listing } from "../client/files/listing.ts";
 import type { Stat } from "../client/files/stat.ts";
-import { isKept } from "../cluster/versioning.ts";
-import type { ConsoleRequest } from "./call.ts";
-import {
-  type AtStake,
-  type CopiesByPath,
-  type Copy,
-  type FileVersion,
-  type Folder,
-  PREVIEW_BYTES_MAX,
-  type Removed,
-} from "./model.ts";
+import { LOCK, retainedUntilMs } from "../cluster/locks.ts";
+import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../s3/attributes.ts";
+import type { ListEntry, NameEntry } from "../wire/messages.ts";
+import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
+import { mediaOf } from "./content.ts";
+import { type FileDetails, VERSIONS_MAX } from "./file-model.ts";
+import { isLostForGood } from "./keeping.ts";
+import type { CopiesByPath, Copy, Entry, FileVersion, Folder } from "./model.ts";
+import { onFolder, onObject } from "./needs.ts";
 
-/** The page size of directory listings, and the most files whose replicas one request compares. */
-const ENTRIES_MAX = 100;
-const VERSIONS_MAX = 100;
+/** The default page size of listings, and the most files whose replicas one request compares. */
+export const ENTRIES_MAX = 100;
 
-export async function folder(client: Client, path: string, after: string): Promise<Folder> {
-  return await entriesOf(client.list(path, { after, limit: ENTRIES_MAX + 1 }));
+/** One page of a listing. */
+export interface Page {
+  readonly after: string;
+  readonly limit: number;
 }
 
-/** The entries of a directory whose names begin with `begin`. The others are not read, however many there are. */
-export async function namesIn(client: Client, path: string, begin: string): Promise<Folder> {
-  const { entries, more, incomplete } = await client.names(markerOf(path) + begin, { delimiter: "/", limit: ENTRIES_MAX });
+/** The entries of a folder. The root folder of a user consists of the buckets that the user may see. */
+export async function folder(asked: UncheckedRequest, path: string, { after, limit }: Page): Promise<Folder> {
+  if (path === ROOT && !asked.rights.isOperator) return await bucketsAsFolder(asked, "");
+  const { client } = await asked.permit(onFolder("ListBucket", path));
+  const listing = client.list(path, { after, limit: limit + 1 });
+  const found = await Array.fromAsync(listing);
+  const entries = found.slice(0, limit).map(shownEntry);
+  return { entries, next: found.length > limit ? (entries.at(-1)?.path ?? "") : "", incomplete: listing.incomplete };
+}
+
+/** The entries of a folder whose names begin with `begin`. The others are not read, however many there are. */
+export async function namesIn(asked: UncheckedRequest, path: string, begin: string, page: Page): Promise<Folder> {
+  if (path === ROOT && !asked.rights.isOperator) return await bucketsAsFolder(asked, begin);
+  const { client } = await asked.permit(onFolder("ListBucket", path, { begin }));
+  const { entries, more, incomplete } = await client.names(markerOf(path) + begin, { delimiter: "/", ...page });
   return {
-    entries: entries.map(({ name, group, sizeBytes, version, modifiedAtMs }) => {
-      return {
-        path: group ? name.slice(0, -1) : name,
-        isDirectory: group,
-        sizeBytes,
-        version,
-        changedAtMs: modifiedAtMs,
-        by: "",
-      };
-    }),
+    entries: entries.map((entry) => ({ ...shownName(entry), path: unmarked(entry.name) })),
     next: more ? (entries.at(-1)?.name ?? "") : "",
     incomplete,
   };
 }
 
-/** Deleted files below a directory. */
-export async function trash(client: Client, path: string, after: string): Promise<Folder> {
-  return await entriesOf(client.trash(path, { after, limit: ENTRIES_MAX + 1 }), true);
+/**
+ * All names below a folder, including the markers of folders, which end with "/". An incomplete listing is refused, because an
+ * action on it would seem to have covered the whole folder. @throws BucketError ServiceUnavailable
+ */
+export async function tree(asked: UncheckedRequest, path: string, page: Page): Promise<Folder> {
+  const { client } = await asked.permit(onFolder("ListBucket", path, { isRecursive: true }));
+  const { entries, more, incomplete } = await client.names(markerOf(path), page);
+  requireComplete(incomplete);
+  return { entries: entries.map(shownName), next: more ? (entries.at(-1)?.name ?? "") : "", incomplete };
 }
 
-async function entriesOf(listing: Listing, isTrash = false): Promise<Folder> {
-  const found = await Array.fromAsync(listing);
-  const entries = found.slice(0, ENTRIES_MAX).map(({ path, directory, sizeBytes, version, modifiedAtMs, writtenAtMs, by }) => ({
-    path,
-    isDirectory: directory,
-    sizeBytes,
-    version,
-    changedAtMs: isTrash ? writtenAtMs : modifiedAtMs,
-    by,
+async function bucketsAsFolder({ rights }: UncheckedRequest, begin: string): Promise<Folder> {
+  const names = (await rights.visibleBuckets()).map(({ name }) => name).filter((name) => name.startsWith(begin));
+  const entries = names.map((name) => ({
+    path: `/${name}`,
+    isDirectory: true,
+    sizeBytes: 0,
+    version: 0,
+    changedAtMs: 0,
+    by: "",
   }));
-  return { entries, next: found.length > ENTRIES_MAX ? (entries.at(-1)?.path ?? "") : "", incomplete: listing.incomplete };
+  return { entries, next: "", incomplete: "" };
+}
+
+export function shownEntry({ path, directory, sizeBytes, version, modifiedAtMs, by }: ListEntry): Entry {
+  return { path, isDirectory: directory, sizeBytes, version, changedAtMs: modifiedAtMs, by };
+}
+
+function shownName({ name, sizeBytes, version, modifiedAtMs }: NameEntry): Entry {
+  return { path: name, isDirectory: name.endsWith("/"), sizeBytes, version, changedAtMs: modifiedAtMs, by: "" };
+}
+
+/** Describes the current version of a file. @throws QdfsError NOT_FOUND */
+export async function details(asked: ConsoleRequest, path: string): Promise<FileDetails> {
+  const current = await asked.client.head(path);
+  if (current === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+  asked.requireJudged(path, current);
+  const { version, sizeBytes, modifiedAtMs, metadata, headers } = current;
+  const may = (action: Parameters<typeof onObject>[0]): Promise<boolean> => asked.rights.allows(onObject(action, path));
+  const retention = { mode: headers[LOCK.MODE] ?? "", untilMs: retainedUntilMs(headers) };
+  return {
+    version,
+    sizeBytes,
+    modifiedAtMs,
+    contentType: contentTypeOf(path, current),
+    etag: etagOf(current),
+    metadata,
+    tags: (await may("GetObjectTagging")) ? [...tagsOf(headers[TAGGING] ?? "")] : null,
+    retention: (await may("GetObjectRetention")) ? retention : null,
+    hasLegalHold: (await may("GetObjectLegalHold")) ? headers[LOCK.HOLD] === "ON" : null,
+    media: mediaOf(path, current)?.kind ?? null,
+    isLostForGood: await isLostForGood(asked, path, current),
+    mayWrite: await may("PutObject"),
+    mayDelete: await may("DeleteObject"),
+  };
+}
+
+/** The newest versions of a file. With `below`, only those with a lower number. */
+export async function versions(client: Client, path: string, below?: number): Promise<readonly FileVersion[]> {
+  const found = await client.versions(path, { limit: VERSIONS_MAX, below });
+  return found.map(({ version, tombstone, sizeBytes, writtenAtMs, by, checksum }) => {
+    return { version, isDeletion: tombstone, sizeBytes, writtenAtMs, by, checksum };
+  });
 }
 
 /** What each replica of these files holds now. */
@@ -71,7 +120,7 @@ export async function copies(client: Client, paths: readonly string[]): Promise<
     throw new QdfsError("BAD_REQUEST", `the copies of at most ${ENTRIES_MAX} files are compared at a time`);
   const found = await Promise.all(
     paths.map(async (path) => {
-      const stat = await existing(client.stat(path));
+      const stat = await ifFound(client.stat(path));
       if (stat === undefined) return [];
       const health = await client.chunkHealth(stat);
       return [
@@ -82,16 +131,6 @@ export async function copies(client: Client, paths: readonly string[]): Promise<
   return Object.fromEntries(found.flat());
 }
 
-/** Resolves to undefined if the file does not exist, or was deleted meanwhile. */
-async function existing<Found>(asked: Promise<Found>): Promise<Found | undefined> {
-  try {
-    return await asked;
-  } catch (error) {
-    if (codeOf(error) === "NOT_FOUND") return undefined;
-    throw error;
-  }
-}
-
 function shownCopy({ node, state, version }: Stat["replicas"][number]): Copy {
   const words = {
     current: "holds the current version",
@@ -100,85 +139,4 @@ function shownCopy({ node, state, version }: Stat["replicas"][number]): Copy {
     unreachable: "does not answer",
   }[state];
   return { node, state, words };
-}
-
-export async function versions(client: Client, path: string): Promise<readonly FileVersion[]> {
-  const found = await client.versions(path, { limit: VERSIONS_MAX });
-  return found.map(({ version, tombstone, sizeBytes, writtenAtMs, by, checksum }) => {
-    return { version, isDeletion: tombstone, sizeBytes, writtenAtMs, by, checksum };
-  });
-}
-
-/**
- * Whether deleting or replacing a file would lose it permanently. That is so in a bucket without a trash, or with
- * `--keep-versions 0`, unless the bucket's versioning keeps it.
- */
-export async function atStake({ client, buckets }: Pick<ConsoleRequest, "client" | "buckets">, path: string): Promise<AtStake> {
-  const [, bucket] = /^\/([^/]+)\//.exec(path) ?? [];
-  const settings = bucket === undefined ? undefined : await buckets.readSettings(bucket);
-  if (!settings?.hasNoTrash && client.map.policy.keepVersions > 0) return { isLostForGood: false };
-  const stat = await existing(client.stat(path));
-  return { isLostForGood: stat !== undefined && !isKept(settings?.versioned ?? [], stat.version.writtenAtMs) };
-}
-
-/**
- * Deletes a file, and reports whether it is in the trash. `toTrash` means that the user was not warned, so a permanent deletion
- * is refused. @throws QdfsError WRONG_STATE
- */
-export async function remove(
-  asked: Pick<ConsoleRequest, "client" | "buckets" | "by">,
-  path: string,
-  toTrash: boolean,
-): Promise<Removed> {
-  const { client, by } = asked;
-  const { isLostForGood } = await atStake(asked, path);
-  if (toTrash && isLostForGood)
-    throw new QdfsError("WRONG_STATE", `${baseName(path)} was not deleted, because there is no trash here`);
-  const removed = await client.remove(path, { by });
-  // A DataNode that has not heard of a new setting yet keeps the content, but only for a moment.
-  if (isLostForGood) return { ...removed, isInTrash: false };
-  try {
-    const left = (await existing(client.versions(path, { limit: 2 }))) ?? [];
-    return { ...removed, isInTrash: left.some(({ tombstone }) => !tombstone) };
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return { ...removed, isInTrash: null };
-  }
-}
-
-/** Serves a file as a download. Browsers must never render it: a stored HTML page would get the web console's rights (XSS). */
-export async function download(client: Client, path: string, version: number): Promise<Response> {
-  const found = await client.get(path, { version });
-  const name = encodeURIComponent(baseName(path)).replace(/['()*]/g, (letter) => `%${letter.charCodeAt(0).toString(16)}`);
-  return contentAnswer(found.body, { "content-disposition": `attachment; filename*=UTF-8''${name}` });
-}
-
-/** Serves the first bytes of a file, which the web console renders as a preview. */
-export async function preview(client: Client, path: string, version: number, bytes: string): Promise<Response> {
-  const end = parseCount(bytes, "bytes", 1, PREVIEW_BYTES_MAX) - 1;
-  const { sizeBytes } = (await client.stat(path, { version })).version;
-  const { body } = await client.get(path, sizeBytes === 0 ? { version } : { version, range: { start: 0, end } });
-  return contentAnswer(body, { "content-disposition": "attachment" });
-}
-
-function contentAnswer(body: AsyncIterable<Uint8Array>, headers: Readonly<Record<string, string>>): Response {
-  const pieces = body[Symbol.asyncIterator]();
-  const stream = new ReadableStream<Uint8Array>({
-    pull: async (controller) => {
-      const { done, value } = await pieces.next();
-      if (done) controller.close();
-      else controller.enqueue(value);
-    },
-    cancel: async () => void (await pieces.return?.()),
-  });
-  return new Response(stream, {
-    headers: {
-      ...headers,
-      "content-type": "application/octet-stream",
-      "content-security-policy": "sandbox; default-src 'none'",
-      "cross-origin-resource-policy": "same-origin",
-      "x-content-type-options": "nosniff",
-      "cache-control": "no-store",
-    },
-  });
 }

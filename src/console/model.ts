@@ -3,7 +3,7 @@
  * 1970, sizes in bytes. Null means unknown: no SuperNode answers, or a DataNode does not report.
  */
 
-/** The size of the largest image that the web console previews. */
+/** The most bytes that `GET /api/preview` sends. */
 export const PREVIEW_BYTES_MAX = 16 * 2 ** 20;
 
 /** `critical`: files cannot be read or written. `warning`: something is not as it should be. `note`: nothing is wrong. */
@@ -143,6 +143,7 @@ export interface FileCopies {
 
 /** The answer to `GET /api/at-stake`. */
 export interface AtStake {
+  readonly exists: boolean;
   /** The file exists, and its content would be lost permanently if it were deleted or replaced. */
   readonly isLostForGood: boolean;
 }

@@ -9,13 +9,15 @@ export interface PageFile {
 /** The URL prefix of all static files except index.html. */
 export const PUBLIC_PATH = "/page/";
 
-/** The Content Security Policy. It allows no other origins, blob URLs for image previews, and no framing (clickjacking). */
+/** The Content Security Policy. It allows no other origins, and no framing of the console (clickjacking). */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
   "font-src 'self'",
-  "img-src 'self' data: blob:",
+  "img-src 'self' data:",
+  "media-src 'self'",
+  "frame-src 'self'",
   "connect-src 'self'",
   "base-uri 'none'",
   "form-action 'none'",

@@ -2,60 +2,69 @@
  * Uploads from the web console. A server accepts bodies of up to 64 MiB, and browsers report only afterwards how much of a body
  * was sent. So the console sends larger files as multipart uploads.
  */
-import { codeOf, QdfsError } from "../base/errors.ts";
+import { QdfsError } from "../base/errors.ts";
 import { parseCount } from "../base/units.ts";
-import type { Buckets } from "../buckets/buckets.ts";
+import type { MultipartUpload } from "../client/files/multipart.ts";
+import type { PutResult } from "../client/types.ts";
 import { PARTS_MAX } from "../limits.ts";
 import type { ConsoleRequest } from "./call.ts";
+import { confirmed, defaultLock, requireRoom } from "./keeping.ts";
 
-/** Stores a file that has arrived in one piece. */
-export async function put({ client, buckets, body, sizeBytes, by }: ConsoleRequest, path: string): Promise<object> {
-  await requireRoom(buckets, path, sizeBytes);
-  return await client.put(path, body, { by, sizeHintBytes: sizeBytes });
+/** Stores a file that has arrived in one piece. With `ifAbsent`, it does not replace a file. */
+export async function put(asked: ConsoleRequest, path: string): Promise<PutResult> {
+  const { client, query, body, sizeBytes, by } = asked;
+  await requireRoom(asked, path, sizeBytes);
+  const lock = await defaultLock(asked, path);
+  const locked = Object.keys(lock).length > 0 && { headers: () => lock };
+  const options = { ...typeIn(query), ...locked, ifAbsent: query.has("ifAbsent"), by, sizeHintBytes: sizeBytes };
+  return await confirmed(asked, await client.put(path, body, options));
 }
 
 /** Stores one part. A request without an `upload` id starts the upload, and the reply has the id for the later parts. */
-export async function putPart({ client, buckets, query, body, sizeBytes, by }: ConsoleRequest, path: string): Promise<object> {
-  const id = query.get("upload");
-  if (id === null) await requireRoom(buckets, path, parseCount(query.get("totalBytes") ?? "0", "totalBytes", 0));
-  const upload = id === null ? await client.uploads.begin(path, {}, by) : { path, id: checkedId(id) };
+export async function putPart(asked: ConsoleRequest, path: string): Promise<object> {
+  const { client, query, body, sizeBytes, by } = asked;
   const number = parseCount(query.get("number") ?? "", "number", 1, PARTS_MAX);
+  const isFirst = !query.has("upload");
+  if (isFirst) await requireRoom(asked, path, parseCount(query.get("totalBytes") ?? "0", "totalBytes", 0));
+  const upload = isFirst ? await client.uploads.begin(path, {}, by) : uploadIn(query, path);
   await client.uploads.put(upload, number, body, { sizeHintBytes: sizeBytes, headers: () => ({}) });
   return { upload: upload.id };
 }
 
-/** Makes the parts 1 … `parts` the new version of the file. */
-export async function completeUpload({ client, buckets, query, by }: ConsoleRequest, path: string): Promise<object> {
-  const upload = { path, id: checkedId(query.get("upload") ?? "") };
+/** Makes the parts 1 … `parts` the new version of the file. With `ifAbsent`, it does not replace a file. */
+export async function completeUpload(asked: ConsoleRequest, path: string): Promise<PutResult> {
+  const { client, query, by } = asked;
+  const upload = uploadIn(query, path);
   const count = parseCount(query.get("parts") ?? "", "parts", 1, PARTS_MAX);
   const numbers = Array.from({ length: count }, (_, index) => index + 1);
   const parts = (await client.uploads.parts(upload, numbers)).flatMap((part) => part ?? []);
   if (parts.length < count)
     throw new QdfsError("BAD_REQUEST", `${count - parts.length} parts of ${path} are missing; send it again`);
-  await requireRoom(
-    buckets,
-    path,
-    parts.reduce((sum, part) => sum + part.version.sizeBytes, 0),
+  const sizeBytes = parts.reduce((sum, part) => sum + part.version.sizeBytes, 0);
+  await requireRoom(asked, path, sizeBytes);
+  const attributes = { ...typeIn(query), headers: await defaultLock(asked, path) };
+  return await confirmed(
+    asked,
+    await client.uploads.complete(upload, parts, attributes, { ifAbsent: query.has("ifAbsent"), by }),
   );
-  return await client.uploads.complete(upload, parts, {}, { by });
 }
 
-/**
- * Enforces the bucket's quota. A token for only a part of a bucket cannot read the quota, and is not limited. @throws BucketError
- * QuotaExceeded
- */
-async function requireRoom(buckets: Buckets, path: string, sizeBytes: number): Promise<void> {
-  const [, bucket, key] = /^\/([^/]+)\/(.+)$/s.exec(path) ?? [];
-  if (bucket === undefined || key === undefined) return;
-  try {
-    if ((await buckets.settings(bucket))?.quotaBytes !== undefined) (await buckets.quotaCheck(bucket, key))?.(sizeBytes);
-  } catch (error) {
-    if (codeOf(error) !== "ACCESS_DENIED") throw error;
-  }
+/** Discards the parts of a cancelled upload. */
+export async function abortUpload({ client, query }: ConsoleRequest, path: string): Promise<object> {
+  await client.uploads.abort(uploadIn(query, path));
+  return {};
+}
+
+/** The content type that the browser has given the file. @throws QdfsError BAD_REQUEST */
+function typeIn(query: URLSearchParams): { readonly contentType?: string } {
+  const contentType = query.get("type") ?? "";
+  if (/^[ -~]{0,255}$/.test(contentType)) return contentType === "" ? {} : { contentType };
+  throw new QdfsError("BAD_REQUEST", "the content type is malformed");
 }
 
 /** @throws QdfsError BAD_REQUEST */
-function checkedId(id: string): string {
-  if (/^[0-9a-f]{16}$/.test(id)) return id;
+function uploadIn(query: URLSearchParams, path: string): MultipartUpload {
+  const id = query.get("upload") ?? "";
+  if (/^[0-9a-f]{16}$/.test(id)) return { path, id };
   throw new QdfsError("BAD_REQUEST", "the upload is malformed");
 }

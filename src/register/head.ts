@@ -234,7 +234,11 @@ function withSaveState(version: Version, replaced: number, isUnclosed: boolean):
  * time at which a version was replaced counts, too. A locked version stays in any case: clocks may disagree about when that was,
  * and somebody may have replaced the settings of the bucket.
  */
-export function mustStay(periods: Periods, { writtenAtMs, headers }: Version, replacedAtMs: number): boolean {
+export function mustStay(
+  periods: Periods,
+  { writtenAtMs, headers }: Pick<Version, "writtenAtMs" | "headers">,
+  replacedAtMs: number,
+): boolean {
   return isKept(periods, writtenAtMs) || isKept(periods, replacedAtMs) || isLocked(headers, replacedAtMs, false);
 }
 

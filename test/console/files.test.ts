@@ -1,7 +1,9 @@
 /** What the page says about files. */
 import { expect, test } from "bun:test";
 import { Buckets } from "../../src/buckets/buckets.ts";
-import { atStake, remove, versions } from "../../src/console/files.ts";
+import { remove } from "../../src/console/file-changes.ts";
+import { versions } from "../../src/console/files.ts";
+import { atStake } from "../../src/console/keeping.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 test("a version has the time when it was written, whatever the time of the file that was stored", async () => {
@@ -21,12 +23,12 @@ test.each([
 ])("in %s, the page knows before and after a deletion whether it is for good", async (_, keepVersions, hasNoTrash, isForGood) => {
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, keepVersions });
   const client = await cluster.client();
-  const asked = { client, buckets: new Buckets(client, cluster.runtime), by: "anna" };
+  const asked = { client, buckets: new Buckets(client, cluster.runtime), runtime: cluster.runtime, by: "anna" };
   await cluster.until(asked.buckets.create("cache", "anna"));
   await cluster.until(asked.buckets.changeEverywhere("cache", () => ({ hasNoTrash }), "anna"));
-  expect(await cluster.until(atStake(asked, "/cache/a"))).toEqual({ isLostForGood: false });
+  expect(await cluster.until(atStake(asked, "/cache/a"))).toEqual({ exists: false, isLostForGood: false });
   await cluster.until(client.put("/cache/a", Buffer.from("1")));
-  expect(await cluster.until(atStake(asked, "/cache/a"))).toEqual({ isLostForGood: isForGood });
+  expect(await cluster.until(atStake(asked, "/cache/a"))).toEqual({ exists: true, isLostForGood: isForGood });
   if (isForGood) await expect(cluster.until(remove(asked, "/cache/a", true))).rejects.toThrow("a was not deleted");
   expect(await cluster.until(remove(asked, "/cache/a", !isForGood))).toMatchObject({ isInTrash: !isForGood });
 });

@@ -1,6 +1,6 @@
 /**
  * The rights that each call of the web console needs, written down independently of its declaration. rights.test.ts runs them on:
- * * the bucket `photos`, with `a.txt` (versions 1 and 2), `dir/b.txt`, `spare-1` to `spare-3`, and `gone.txt` in the trash;
+ * * the bucket `photos`, with `a.txt` (versions 1 and 2), `dir/b.txt`, `c.png`, `spare-1` to `spare-3`, and `gone.txt` in the trash;
  * * the empty buckets `empty` and `settings`;
  * * the user `anna` in the group `staff`, her service account `key-of-anna`, and the policy `of-anna`.
  */
@@ -30,7 +30,19 @@ const FILE_CASES: Cases = {
   "GET trash": { needs: ["ListBucketVersions"], query: { path: "/photos" } },
   "GET copies": { needs: "operator", query: file },
   "GET versions": { needs: ["ListBucketVersions"], query: file },
-  "GET at-stake": { needs: ["GetObject"], query: file },
+  "GET tree": { needs: ["ListBucket"], query: folder },
+  "GET keeping": { needs: ["ListBucket"], query: folder },
+  "GET file": { needs: ["GetObject"], query: file },
+  "GET view": { needs: ["GetObject"], query: { path: "/photos/c.png", current: "1" } },
+  "POST zip": [
+    { needs: ["GetObject"], query: folder, body: ["b.txt"] },
+    { needs: ["ListBucket", "GetObject"], query: folder, body: [] },
+  ],
+  "GET zip": [
+    { needs: ["GetObject"], query: { ...folder, name: "b.txt" } },
+    { needs: ["ListBucket", "GetObject"], query: folder },
+  ],
+  "GET at-stake": { needs: ["PutObject"], query: file },
   "GET content": [
     { needs: ["GetObject"], query: file },
     { needs: ["GetObjectVersion"], query: { ...file, version: "1" } },
@@ -44,6 +56,15 @@ const FILE_CASES: Cases = {
   "POST upload": { needs: ["PutObject"], query: { ...upload, parts: "1" } },
   "POST restore": { needs: ["GetObjectVersion", "PutObject"], query: { ...file, version: "1" } },
   "POST remove": { needs: ["DeleteObject"], query: { path: "/photos/spare-1" } },
+  "POST abort-upload": { needs: ["AbortMultipartUpload"], query: upload },
+  "POST create-folder": { needs: ["PutObject"], query: { path: "/photos/new" } },
+  "POST remove-files": { needs: ["DeleteObject"], body: [{ path: "/photos/spare-2" }] },
+  "POST move-files": {
+    needs: ["GetObject", "PutObject", "DeleteObject"],
+    body: [{ path: "/photos/spare-3", to: "/photos/moved" }],
+  },
+  "POST restore-files": { needs: ["GetObjectVersion", "PutObject"], body: [{ path: "/photos/gone.txt" }] },
+  "POST purge-files": { needs: ["DeleteObjectVersion"], body: [{ path: "/photos/gone.txt", version: 1 }] },
   "GET sharing": { needs: "session" },
   "POST link": { needs: ["GetObject"], query: file, body: "endpoint=http://s3.example.com&ttl=1h" },
 };

@@ -43,7 +43,7 @@ beforeAll(async () => {
   served = await SharedConsole.start("secure");
   const { client } = served.s3;
   for (const bucket of ["photos", "empty", "settings"]) await served.buckets.create(bucket, "test");
-  for (const key of ["a.txt", "a.txt", "dir/b.txt", "gone.txt", "spare-1", "spare-2", "spare-3"])
+  for (const key of ["a.txt", "a.txt", "dir/b.txt", "c.png", "gone.txt", "spare-1", "spare-2", "spare-3"])
     await client.put(`/photos/${key}`, Buffer.from("content"));
   await client.remove("/photos/gone.txt");
   const keyOf = (user: string, accessKey: string, policy?: string) =>

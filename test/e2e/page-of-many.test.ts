@@ -17,7 +17,7 @@ const TIME_MS = 1_000;
 /** Other processes can make some attempts slow, but hardly all of them. */
 const ATTEMPTS = 4;
 const HEAP_BYTES_MAX = 25e6;
-const PAGES_TURNED = 10;
+const PAGES_LOADED = 10;
 
 /** Half of the files are in one directory. */
 function* paths(): Generator<string> {
@@ -78,11 +78,9 @@ describe.if(LONG && BROWSER !== undefined)(`the page of ${NODES} DataNodes and $
     const smallMs = await loadTimeMs("files/shoots/7", "1007.dng");
     expect(await loadTimeMs("files/camera", "IMG_100.jpg")).toBeLessThan(2 * smallMs);
     const page = await browser.open(cluster.supernode.ready.http, "files/camera");
-    for (let turned = 0; turned < PAGES_TURNED; turned++) {
-      const first = await page.locator(".name").first().innerText();
-      await page.getByRole("button", { name: "Next page" }).click();
-      await page.getByRole("link", { name: first, exact: true }).waitFor({ state: "detached" });
-      await page.locator(".name").first().waitFor();
+    for (let loaded = 0; loaded < PAGES_LOADED; loaded++) {
+      await page.getByText(`More than ${(500 + 5_000 * loaded).toLocaleString("en")} items`).waitFor();
+      await page.evaluate("scrollTo(0, document.body.scrollHeight)");
     }
     await page.getByRole("searchbox").fill("IMG_99999");
     await page.getByRole("link", { name: "IMG_999998.jpg" }).waitFor();

@@ -35,7 +35,10 @@ const LARGE_BYTES = 12 * 1024 * 1024 + 5;
 
 /** What the page gives people to save. */
 async function downloaded(page: Page): Promise<Buffer> {
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Download" }).click()]);
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("link", { name: "Download", exact: true }).click(),
+  ]);
   return readFileSync(await download.path());
 }
 
@@ -106,6 +109,9 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.getByRole("complementary", { name: "b" }).getByRole("button", { name: "Delete" }).waitFor();
     await tabTo(page, "Delete");
     await page.keyboard.press("Enter");
+    await page.getByText("You can restore it from the trash for 7 days.").waitFor();
+    await tabTo(page, "Move to trash");
+    await page.keyboard.press("Enter");
     await page.getByRole("status").getByText("b is in the trash").waitFor();
     await page.context().close();
     expect(browser.complaints).toEqual([]);
@@ -115,13 +121,12 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await cluster.ok(["bucket", "create", "scratch", "--trash", "off"]);
     await putText(cluster, "/scratch/a.txt", "first");
     const page = await browser.open(cluster.supernode.ready.http, "file/scratch/a.txt");
-    const asked = page.waitForEvent("dialog");
     const other = { name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("second") };
     await page.getByRole("complementary", { name: "a.txt" }).getByLabel("Replace").last().setInputFiles(other);
-    expect((await asked).message()).toContain("Replace a.txt permanently?");
-    await (await asked).dismiss();
-    await page.getByRole("button", { name: "Delete a.txt" }).click();
-    await page.getByText("cannot be restored").waitFor();
+    await page.getByText("Replacing it cannot be undone.").waitFor();
+    await page.getByRole("button", { name: "Cancel a.txt" }).click();
+    await page.getByRole("button", { name: "Delete" }).click();
+    await page.getByText("This cannot be undone.").waitFor();
     expect(await textOf(cluster, "/scratch/a.txt")).toBe("first");
     await page.getByRole("button", { name: "Delete permanently" }).click();
     await page.getByRole("status").getByText("a.txt is permanently deleted").waitFor();
@@ -146,23 +151,6 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
-  test.if(LONG)("shows a large directory page by page, and finds files in it by their first letters", async () => {
-    using dir = scratch();
-    for (let index = 100; index < 220; index++) await Bun.write(join(dir.path, `IMG_${index}`), "x");
-    await cluster.ok(["put", "-r", dir.path, "/camera"]);
-    const page = await browser.open(cluster.supernode.ready.http, "files/camera");
-    await page.getByRole("button", { name: "Next page" }).click();
-    await page.getByRole("link", { name: "IMG_219" }).waitFor();
-    expect(await page.locator(".name").count()).toBe(20);
-    await page.getByRole("searchbox").fill("IMG_10");
-    await page.getByRole("link", { name: "IMG_109" }).waitFor();
-    expect(await page.locator(".name").count()).toBe(10);
-    await page.getByRole("searchbox").fill("nothing");
-    await page.getByText("No name here begins with “nothing”.").waitFor();
-    await page.context().close();
-    expect(browser.complaints).toEqual([]);
-  });
-
   test("stores files of any size, and gives back the version that was restored", async () => {
     using dir = scratch();
     const [small, large] = [join(dir.path, "é.txt"), join(dir.path, "large")];
@@ -173,17 +161,20 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(await downloaded(page)).toEqual(bytesOf(LARGE_BYTES));
     expect((await cluster.ok(["cat", "/uploads/large"])).stdout).toEqual(bytesOf(LARGE_BYTES));
 
-    await page.getByRole("link", { name: "é.txt" }).click();
+    await page.getByRole("link", { name: "é.txt", exact: true }).click();
     await Bun.write(small, "second");
     await page.getByRole("complementary", { name: "é.txt" }).getByLabel("Replace").last().setInputFiles(small);
+    await page.getByRole("button", { name: "Replace é.txt" }).click();
     await page.getByText("2 versions").waitFor();
     expect(String(await downloaded(page))).toBe("second");
     await page.getByRole("button", { name: "Restore version 1" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Restore" }).click();
     await page.getByText("3 versions").waitFor();
     expect(String(await downloaded(page))).toBe("first");
     expect(await textOf(cluster, "/uploads/é.txt")).toBe("first");
 
     await page.getByRole("button", { name: "Delete" }).click();
+    await page.getByRole("button", { name: "Move to trash" }).click();
     await page.getByRole("status").getByText("é.txt is in the trash").waitFor();
     await page.getByRole("link", { name: "Trash" }).click();
     await page.getByRole("button", { name: "Restore /uploads/é.txt" }).click();
@@ -244,7 +235,9 @@ describe.if(BROWSER !== undefined)("the page", () => {
       const page = await own.open(host, "file/notes/a.txt", { search });
       await page.getByText("1 version", { exact: true }).waitFor();
       await page.getByRole("button", { name: "Delete" }).click();
+      await page.getByRole("button", { name: "Move to trash" }).click();
       await page.getByText("anna is a reader, and may not do this").waitFor();
+      await page.getByRole("button", { name: "Close", exact: true }).click();
       expect((await fetch(link)).status).toBe(401);
       await page.getByRole("button", { name: "Share" }).click();
       await page.getByLabel("Secret key").waitFor();

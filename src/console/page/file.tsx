@@ -1,129 +1,214 @@
-/** The details of one file: a preview, its copies, its versions, and its actions. */
-import { useEffect, useState } from "preact/hooks";
-import { formatCopies, formatMany, formatSize } from "../../base/units.ts";
+/** The details of one file: a preview, its properties, its copies, its versions, and its actions. */
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { formatCopies, formatCount, formatMany, formatSize } from "../../base/units.ts";
 import { formatSafety, formatShards } from "../../views/copies.ts";
-import { type AtStake, type CopiesByPath, type FileCopies, type FileVersion, PREVIEW_BYTES_MAX, type Removed } from "../model.ts";
-import { Confirmed } from "./form.tsx";
+import { type FileDetails, VERSIONS_MAX } from "../file-model.ts";
+import type { CopiesByPath, FileCopies, FileVersion } from "../model.ts";
+import { ConfirmButton } from "./dialog.tsx";
+import { DIALOGS } from "./file-dialogs.tsx";
+import { announce, startJob } from "./jobs.tsx";
 import { Mark } from "./parts.tsx";
-import { nameOf, routeOf } from "./routes.ts";
-import { addressOf, ask, reasonOf, useAnswer } from "./server.ts";
+import { Preview } from "./preview.tsx";
+import { directoryOf, nameOf, routeOf } from "./routes.ts";
+import { addressOf, ask, post, type QueryState, reasonOf, useAnswer } from "./server.ts";
 import { Share } from "./share.tsx";
+import { filesChanged } from "./signal.ts";
 import { when } from "./times.ts";
-import { Chooser, type Uploads } from "./uploads.tsx";
+import { enqueue } from "./upload-queue.ts";
+import { Chooser } from "./uploads.tsx";
 
-interface OneFileProps {
-  readonly path: string;
-  readonly need: number;
-  readonly onReplace: Uploads["start"];
-  /** Called after the file was changed, so that the listing can be reloaded. */
-  readonly onChange: () => void;
+/** Like `useAnswer`, but asks again when this browser has changed files. */
+function useCurrent<Answer>(key: string, question: () => Promise<Answer>): QueryState<Answer> {
+  const state = useAnswer(key, question);
+  useEffect(() => filesChanged.subscribe(state.again), []);
+  return state;
 }
 
-export function OneFile({ path, need, onReplace, onChange }: OneFileProps) {
-  const versions = useAnswer(path, () => ask<readonly FileVersion[]>("versions", { path }));
-  const copies = useAnswer(path, () => ask<CopiesByPath>("copies", { path }));
-  const atStake = useAnswer(path, () => ask<AtStake>("at-stake", { path }));
-  const [isGone, setGone] = useState(false);
-  const [said, say] = useState("");
-  const [isSharing, setSharing] = useState(false);
-  const [current] = versions.answer ?? [];
-  const changed = (words: string): void => {
-    say(words);
-    versions.again();
-    copies.again();
-    atStake.again();
-    onChange();
-  };
-  const restore = async (version: number, done: string): Promise<void> => {
-    try {
-      await ask("restore", { path, version }, { method: "POST" });
-      changed(done);
-    } catch (error) {
-      say(reasonOf(error));
-    }
-  };
-  const replace = async (files: readonly File[]): Promise<void> => {
-    await onReplace(files.map((file) => [path, file]));
-    changed("");
-  };
-  const name = nameOf(path);
-  const remove = async (how: { readonly toTrash?: string }): Promise<void> => {
-    const { isInTrash } = await ask<Removed>("remove", { path, ...how }, { method: "POST" });
-    setGone(isInTrash === false);
-    changed(`${name} ${isInTrash ? "is in the trash" : isInTrash === null ? "is deleted" : "is permanently deleted"}.`);
-  };
-  const moveToTrash = (): Promise<void> => remove({ toTrash: "" }).catch((error: unknown) => changed(reasonOf(error)));
-  const banner = said !== "" && (
-    <p class="banner" role="status">
-      {said}
-    </p>
-  );
-  if (isGone) return <aside class="detail">{banner}</aside>;
-  if (versions.failure !== undefined) return <aside class="detail">{versions.failure}</aside>;
-  if (current === undefined) return <aside class="detail" />;
+export function OneFile({ path, need }: { readonly path: string; readonly need: number }) {
+  const details = useCurrent(path, () => ask<FileDetails>("file", { path }));
+  const versions = useCurrent(path, () => ask<readonly FileVersion[]>("versions", { path }));
+  const copies = useCurrent(path, async () => (need === 0 ? {} : await ask<CopiesByPath>("copies", { path })));
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => {
+    heading.current?.focus({ preventScroll: true });
+    heading.current?.scrollIntoView({ block: "nearest" });
+  }, []);
+  const [name, folder] = [nameOf(path), routeOf("files", directoryOf(path))];
+  const file = details.failure === undefined ? details.answer : undefined;
+  const kept = versions.failure === undefined ? versions.answer : undefined;
+  const isDeleted = kept?.[0]?.isDeletion === true;
+  const isInTrash = isDeleted && kept.some(({ isDeletion }) => !isDeletion);
   const found = copies.answer?.[path];
+  const restore = (): void => startJob({ call: "restore-files", items: [{ path }], doing: "Restoring", done: () => "restored" });
   return (
-    <aside class="detail" aria-label={name}>
-      <header class="row apart">
-        <h2>{name}</h2>
-        {current.isDeletion ? (
-          <button type="button" onClick={() => restore(0, `${name} is restored.`)}>
-            Restore
-          </button>
-        ) : (
-          <div class="row">
-            <a class="button" href={addressOf("content", { path })} download={name}>
-              Download
-            </a>
-            <button type="button" class="bare" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
-              Share
-            </button>
-            <Chooser label="Replace" kind="bare" onChoose={replace} />
-            {atStake.answer?.isLostForGood ? (
-              <Confirmed
-                action="Delete"
-                subject={name}
-                warning="There is no trash here, so the file cannot be restored."
-                onConfirm={() => remove({})}
-              />
-            ) : (
-              <button type="button" class="bare" onClick={moveToTrash}>
-                Delete
-              </button>
-            )}
-          </div>
-        )}
+    <aside class="detail" aria-label={name} onKeyDown={({ key }) => key === "Escape" && location.assign(folder)}>
+      <header>
+        <h2 ref={heading} tabIndex={-1}>
+          {name}
+        </h2>
+        <a class="button" href={folder} aria-label={`Close ${name}`}>
+          Close
+        </a>
       </header>
-      {banner}
-      {!current.isDeletion && isSharing && <Share path={path} />}
-      {!current.isDeletion && <Preview path={path} version={current} key={current.version} />}
+      {file !== undefined && <Actions path={path} file={file} />}
+      {file !== undefined && <Preview path={path} file={file} key={file.version} />}
+      {file !== undefined && <Properties file={file} />}
+      {details.failure !== undefined && (
+        <div class="row apart">
+          <p>{isDeleted ? "This file is deleted." : details.failure}</p>
+          {isInTrash && (
+            <button type="button" onClick={restore}>
+              Restore
+            </button>
+          )}
+        </div>
+      )}
+      {kept !== undefined && <Versions path={path} newest={kept} file={file} key={kept[0]?.version} />}
+      {file !== undefined && versions.failure !== undefined && <p class="soft">The versions are not shown: {versions.failure}</p>}
       {found !== undefined && <CopyList found={found} need={need} path={path} />}
-      <section>
-        <h3>{formatMany(versions.answer?.length ?? 0, "version")}</h3>
-        <ol class="list">
-          {versions.answer?.map(({ version, isDeletion, sizeBytes, writtenAtMs, by }) => (
-            <li key={version}>
-              <span>
-                {version}, {when(writtenAtMs)}
-                <small>{[isDeletion ? "deleted" : formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
-              </span>
-              {version === current.version || isDeletion ? (
-                <small>{version === current.version ? "current" : ""}</small>
-              ) : (
-                <button
-                  type="button"
-                  class="bare"
-                  aria-label={`Restore version ${version}`}
-                  onClick={() => restore(version, `Version ${version} is restored as a new version.`)}
-                >
-                  Restore
-                </button>
-              )}
-            </li>
-          ))}
-        </ol>
-      </section>
     </aside>
+  );
+}
+
+function Actions({ path, file }: { readonly path: string; readonly file: FileDetails }) {
+  const { version, sizeBytes, modifiedAtMs, mayWrite, mayDelete } = file;
+  const [isSharing, setSharing] = useState(false);
+  const [open, setOpen] = useState<keyof typeof DIALOGS>();
+  const button = (action: keyof typeof DIALOGS) => (
+    <button type="button" class="bare" aria-haspopup="dialog" onClick={() => setOpen(action)}>
+      {action}
+    </button>
+  );
+  const follow = (moved: string): void =>
+    void (location.hash === routeOf("file", path) && location.replace(routeOf("file", moved)));
+  const entry = { path, isDirectory: false, sizeBytes, version, changedAtMs: modifiedAtMs, by: "" };
+  const Open = open && DIALOGS[open];
+  return (
+    <>
+      <div class="row actions">
+        <a class="button" href={addressOf("content", { path })} download={nameOf(path)}>
+          Download
+        </a>
+        <button type="button" class="bare" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
+          Share
+        </button>
+        {mayWrite && (
+          <Chooser label="Replace" kind="bare" takes="file" onChoose={(files) => enqueue(files.map(([, one]) => [path, one]))} />
+        )}
+        {mayDelete && button("Rename")}
+        {mayDelete && button("Move")}
+        {mayDelete && button("Delete")}
+      </div>
+      {Open && <Open directory={directoryOf(path)} entries={[entry]} onMoved={follow} onClose={() => setOpen(undefined)} />}
+      {isSharing && <Share path={path} />}
+    </>
+  );
+}
+
+function Properties({ file }: { readonly file: FileDetails }) {
+  const { sizeBytes, modifiedAtMs, contentType, etag, metadata, tags, retention, hasLegalHold } = file;
+  const rows: readonly (readonly [string, ComponentChildren])[] = [
+    ["Size", sizeBytes < 1_024 ? formatSize(sizeBytes) : `${formatSize(sizeBytes)} (${formatCount(sizeBytes)} bytes)`],
+    ["Modified", when(modifiedAtMs)],
+    ["Content type", contentType],
+    ["ETag", etag],
+    ["Metadata", pairsOf(Object.entries(metadata))],
+    ["Tags", tags && pairsOf(tags)],
+    ["Retention", retention && formatRetention(retention)],
+    ["Legal hold", hasLegalHold === null ? null : hasLegalHold ? "On" : "Off"],
+  ];
+  return (
+    <dl class="properties">
+      {rows.map(([label, value]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{value ?? <span class="soft">You may not read this</span>}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function pairsOf(pairs: readonly (readonly [string, string])[]): ComponentChildren {
+  return pairs.length === 0 ? "None" : pairs.map(([name, value]) => <div key={name}>{`${name}: ${value}`}</div>);
+}
+
+function formatRetention({ mode, untilMs }: NonNullable<FileDetails["retention"]>): string {
+  if (untilMs === 0) return "None";
+  return `${mode === "COMPLIANCE" ? "Compliance" : "Governance"} mode, ${untilMs > Date.now() ? "until" : "ended"} ${when(untilMs)}`;
+}
+
+interface VersionsProps {
+  readonly path: string;
+  /** The first page of versions. */
+  readonly newest: readonly FileVersion[];
+  /** Undefined if the file is deleted, or may not be read. */
+  readonly file: FileDetails | undefined;
+}
+
+function Versions({ path, newest, file }: VersionsProps) {
+  const [older, setOlder] = useState<readonly (readonly FileVersion[])[]>([]);
+  const [said, say] = useState("");
+  const all = [newest, ...older].flat();
+  const hasMore = (older.at(-1) ?? newest).length === VERSIONS_MAX;
+  const more = (): Promise<void> =>
+    ask<readonly FileVersion[]>("versions", { path, below: all.at(-1)?.version ?? 0 }).then(
+      (page) => setOlder([...older, page]),
+      (error: unknown) => say(reasonOf(error)),
+    );
+  const restore = async (version: number): Promise<void> => {
+    await post("restore", { path, version });
+    announce(`Version ${version} of ${nameOf(path)} is restored as a new version.`);
+    filesChanged.now();
+  };
+  const undo = newest[0]?.isDeletion ? "You can delete the file again." : "The current version is kept, so you can restore it.";
+  return (
+    <section>
+      <h3>{hasMore ? `The newest ${formatCount(all.length)} versions` : formatMany(all.length, "version")}</h3>
+      <ol class="list">
+        {all.map(({ version, isDeletion, sizeBytes, writtenAtMs, by }, index) => (
+          <li key={version}>
+            <span>
+              {version}, {when(writtenAtMs)}
+              <small>{[isDeletion ? "deleted" : formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
+            </span>
+            {index === 0 && <small>current</small>}
+            {index > 0 && !isDeletion && (
+              <div class="row actions">
+                <a
+                  class="button bare"
+                  href={addressOf("content", { path, version })}
+                  download={nameOf(path)}
+                  aria-label={`Download version ${version}`}
+                >
+                  Download
+                </a>
+                {file?.mayWrite !== false && (
+                  <ConfirmButton
+                    label="Restore"
+                    subject={`version ${version}`}
+                    kind="bare"
+                    title={`Restore version ${version} of ${nameOf(path)}?`}
+                    action="Restore"
+                    undo={file?.isLostForGood ? null : undo}
+                    onConfirm={() => restore(version)}
+                  >
+                    <p>A copy of this version becomes the current one.</p>
+                  </ConfirmButton>
+                )}
+              </div>
+            )}
+          </li>
+        ))}
+      </ol>
+      {hasMore && (
+        <button type="button" onClick={more}>
+          Show older versions
+        </button>
+      )}
+      {said !== "" && <p role="alert">{said}</p>}
+    </section>
   );
 }
 
@@ -159,49 +244,4 @@ function CopyList({ found, need, path }: CopyListProps) {
       </ul>
     </section>
   );
-}
-
-const TEXT_BYTES = 2_048;
-/** Image types that get a preview, by file extension. SVG is excluded, because it can contain scripts. */
-const PICTURES: Readonly<Record<string, string>> = {
-  png: "image/png",
-  jpg: "image/jpeg",
-  jpeg: "image/jpeg",
-  gif: "image/gif",
-  webp: "image/webp",
-  avif: "image/avif",
-};
-
-function Preview({ path, version: { version, sizeBytes } }: { readonly path: string; readonly version: FileVersion }) {
-  const type = PICTURES[path.slice(path.lastIndexOf(".") + 1).toLowerCase()];
-  const isPicture = type !== undefined && sizeBytes <= PREVIEW_BYTES_MAX;
-  const { answer } = useAnswer(`${path} ${version}`, async () => {
-    const response = await fetch(addressOf("preview", { path, version, bytes: isPicture ? PREVIEW_BYTES_MAX : TEXT_BYTES }));
-    return response.ok ? await response.arrayBuffer() : undefined;
-  });
-  if (answer === undefined) return null;
-  if (isPicture) return <Picture content={new Blob([answer], { type })} name={nameOf(path)} />;
-  const text = textIn(answer);
-  return text === undefined || text === "" ? null : (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard can scroll it only while it has the focus
-    <pre class="preview" tabIndex={0}>
-      {text}
-    </pre>
-  );
-}
-
-/** Decodes UTF-8, or returns undefined for binary content. The last character may be cut off. */
-function textIn(bytes: ArrayBuffer): string | undefined {
-  const text = new TextDecoder().decode(bytes, { stream: true });
-  return /[\0\ufffd]/.test(text) ? undefined : text;
-}
-
-function Picture({ content, name }: { readonly content: Blob; readonly name: string }) {
-  const [address, set] = useState("");
-  useEffect(() => {
-    const made = URL.createObjectURL(content);
-    set(made);
-    return () => URL.revokeObjectURL(made);
-  }, []);
-  return address === "" ? null : <img class="preview" src={address} alt={name} />;
 }

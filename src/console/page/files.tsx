@@ -1,107 +1,221 @@
-/** The file browser: a directory listing, and the details of the selected file beside it. */
+/** The file browser: a folder's listing, the actions on its entries, and the details of one file beside it. */
 
-import { useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { markerOf } from "../../base/register-name.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { formatSize } from "../../base/units.ts";
-import type { CopiesByPath, Entry, FileCopies, Folder } from "../model.ts";
+import { formatCount, formatFiles, formatMany } from "../../base/units.ts";
+import { LEFT_OUT_NAME, type PreparedZip } from "../file-model.ts";
+import type { Entry } from "../model.ts";
+import { Entries, type Order, sorted, storedName } from "./entries.tsx";
 import { OneFile } from "./file.tsx";
-import { Command, Copies, worstCopies } from "./parts.tsx";
+import { DIALOGS, NewFolderDialog } from "./file-dialogs.tsx";
+import { announce, Jobs } from "./jobs.tsx";
+import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, useListing } from "./listing.ts";
+import { Command } from "./parts.tsx";
 import { directoryOf, nameOf, routeOf } from "./routes.ts";
-import { ask, useAnswer } from "./server.ts";
-import { when } from "./times.ts";
-import { Chooser, UploadList, useDrop, useUploads } from "./uploads.tsx";
+import { addressOf, post, reasonOf } from "./server.ts";
+import { useSession } from "./session.ts";
+import { enqueue } from "./upload-queue.ts";
+import { Chooser, type Chosen, UploadQueue, useDrop } from "./uploads.tsx";
 
-const AGAIN_MS = 5_000;
+const NOTHING: ReadonlySet<string> = new Set();
 
 interface FilesProps {
   /** A directory, or with `isFile` a file in it. */
   readonly path: string;
   readonly isFile: boolean;
-  /** How many copies of a file a read or a write needs. */
+  /** How many copies of a file a read or a write needs. It is 0 for users, who see nothing of the cluster. */
   readonly need: number;
 }
 
 export function Files({ path, isFile, need }: FilesProps) {
   const directory = isFile ? directoryOf(path) : path;
-  const [wanted, want] = useState("");
-  /** The listing cursors of the current page and of all earlier pages. */
-  const [pages, turnTo] = useState<readonly string[]>([""]);
-  const after = pages.at(-1) ?? "";
-  const { answer, failure, again } = useAnswer(after, () => ask<Folder>("files", { path: directory, after }), AGAIN_MS);
-  const isLarge = pages.length > 1 || Boolean(answer?.next);
-  const begin = isLarge ? wanted : "";
-  const found = useAnswer(begin, async () => (begin === "" ? undefined : await ask<Folder>("names", { path: directory, begin })));
-  const { uploads, start } = useUploads(again);
-  const add = (files: readonly File[]): void => {
-    // Some systems store letters such as é decomposed (NFD), but users type them composed (NFC).
-    void start(files.map((file) => [`${directory === "/" ? "" : directory}/${file.name.normalize("NFC")}`, file]));
-  };
-  useDrop(add);
-  const hasWanted = ({ path }: Entry): boolean => nameOf(path).toLowerCase().includes(wanted.toLowerCase());
-  const entries = found.answer?.entries ?? answer?.entries.filter(hasWanted) ?? [];
-  const isSearched = answer !== undefined && (begin === "" || found.answer !== undefined);
+  const { isOperator } = useSession();
+  const [search, setSearch] = useState("");
+  const [order, setOrder] = useState<Order>({ by: "name", isDescending: false });
+  const [selected, select] = useState(NOTHING);
+  const [isSelectingAll, setSelectingAll] = useState(false);
+  const [reached, reach] = useState(0);
+  const [isCreating, setCreating] = useState(false);
+  // The server lists by name, so any other order needs all entries.
+  const needsAll = isSelectingAll || order.by !== "name" || order.isDescending;
+  const { listed, failure, isLarge, matches } = useFolder(directory, search, needsAll ? LISTED_MAX : reached + AHEAD);
+  const isLoading = listed !== undefined && needsAll && hasMore(listed);
+  const entries = useMemo(() => sorted(matches, order, isLarge), [matches, order, isLarge]);
+  const chosen = useMemo(
+    () => (selected.size === 0 ? [] : entries.filter((one) => selected.has(storedName(one)))),
+    [entries, selected],
+  );
+  useEffect(() => {
+    if (!isSelectingAll || listed === undefined || isLoading) return;
+    select(new Set(entries.map(storedName)));
+    setSelectingAll(false);
+  }, [isSelectingAll, isLoading, entries]);
+  // Some systems store letters such as é decomposed (NFD), but users type them composed (NFC).
+  const add = (files: readonly Chosen[]): void =>
+    enqueue(files.map(([name, file]) => [markerOf(directory) + name.normalize("NFC"), file]));
+  const mayAdd = directory !== "/" || isOperator;
+  const isOver = useDrop(
+    (files) =>
+      void files.then(mayAdd ? add : () => announce("Open a bucket first."), (error: unknown) => announce(reasonOf(error))),
+  );
   const hint = isLarge ? "Search by prefix" : "Search this folder";
+  const searched = (text: string): void => {
+    setSearch(text);
+    select(NOTHING);
+    setSelectingAll(false);
+  };
+  const isEmpty = listed?.entries.length === 0 && search === "" && !listed.incomplete;
   return (
-    <>
+    <div class={`files${isFile ? " with-file" : ""}${isOver && mayAdd ? " over" : ""}`}>
       <header>
-        {directory !== "/" && <Above directory={directory} />}
+        {directory !== "/" && <Above path={directory} />}
         <div class="row apart">
           <h1>{nameOf(directory) || "All files"}</h1>
-          <div class="row">
-            <a href="#/trash">Trash</a>
+          <div class="row tools">
             <input
               type="search"
               placeholder={hint}
               aria-label={hint}
-              value={wanted}
-              onInput={(event) => want(event.currentTarget.value)}
+              value={search}
+              onInput={(event) => searched(event.currentTarget.value)}
             />
-            <Chooser label="Upload" kind="main" isMultiple onChoose={add} />
+            <a href={routeOf("trash", directory)}>Trash</a>
+            {directory !== "/" && (
+              <button type="button" onClick={() => setCreating(true)}>
+                New folder
+              </button>
+            )}
+            {mayAdd && <Chooser label="Upload folder" takes="folder" onChoose={add} />}
+            {mayAdd && <Chooser label="Upload" kind="main" takes="files" onChoose={add} />}
           </div>
         </div>
       </header>
-      <UploadList uploads={uploads} />
+      {isCreating && <NewFolderDialog directory={directory} onClose={() => setCreating(false)} />}
       {failure !== undefined && <p class="banner warning">{failure}</p>}
-      {answer?.incomplete ? <p class="banner warning">This list may be incomplete: {answer.incomplete}.</p> : null}
-      {answer?.entries.length === 0 ? (
-        <Empty directory={directory} />
-      ) : (
-        <div class={isFile ? "browser" : ""}>
-          <div class="scroll">
-            <Entries entries={entries} chosen={isFile ? path : ""} need={need} />
-            {entries.some(({ isDirectory }) => !isDirectory) && (
-              <p class="copies-legend soft">
-                Each square is a copy or a shard: filled if current, half filled if outdated, empty if missing, and crossed out if
-                unreachable. The line below the squares marks a quorum.
-              </p>
-            )}
-            {isSearched && entries.length === 0 && (
-              <p class="soft">
-                {isLarge ? `No name here begins with “${wanted}”.` : `Nothing here has “${wanted}” in its name.`}
-              </p>
-            )}
-            {found.answer?.next ? <p class="soft">There are more matches. Type more of the name.</p> : null}
-            {isLarge && wanted === "" && (
-              <div class="row turn">
-                <button type="button" disabled={pages.length === 1} onClick={() => turnTo(pages.slice(0, -1))}>
-                  Previous page
-                </button>
-                <button type="button" disabled={!answer?.next} onClick={() => turnTo([...pages, answer?.next ?? ""])}>
-                  Next page
-                </button>
-              </div>
-            )}
-          </div>
-          {isFile && <OneFile path={path} need={need} onReplace={start} onChange={again} key={path} />}
+      {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}
+      <div class="browser">
+        <div class="listing">
+          {isEmpty && <Empty directory={directory} />}
+          {!isEmpty && listed !== undefined && (
+            <>
+              <Selection
+                directory={directory}
+                entries={chosen}
+                isWholeFolder={directory !== "/" && search === "" && listed.next === "" && chosen.length === entries.length}
+                count={isLoading ? `Loading the whole folder: ${countOf(listed, entries)} …` : countOf(listed, entries)}
+                onClear={() => select(NOTHING)}
+              />
+              <Entries
+                entries={entries}
+                isComplete={!hasMore(listed)}
+                opened={isFile ? path : ""}
+                need={need}
+                order={order}
+                onOrder={setOrder}
+                selected={selected}
+                onSelect={select}
+                onSelectAll={() => setSelectingAll(true)}
+                onReach={reach}
+              />
+              {entries.length === 0 && search !== "" && (
+                <p class="soft">
+                  {isLarge ? `No name here begins with “${search}”.` : `Nothing here has “${search}” in its name.`}
+                </p>
+              )}
+              {need > 0 && entries.some(({ isDirectory }) => !isDirectory) && (
+                <p class="copies-legend soft wide">
+                  Each square is a copy or a shard: filled if current, half filled if outdated, empty if missing, and crossed out
+                  if unreachable. The line below the squares marks a quorum.
+                </p>
+              )}
+            </>
+          )}
+        </div>
+        {isFile && <OneFile path={path} need={need} key={path} />}
+      </div>
+      <div class="tray">
+        <Jobs />
+        <UploadQueue />
+      </div>
+    </div>
+  );
+}
+
+/** A small folder is searched in the browser, for any part of a name. A large one is searched by the server, for a prefix. */
+function useFolder(path: string, search: string, wanted: number) {
+  const all = useListing({ call: "files", query: { path } }, search === "" ? wanted : 0);
+  const isLarge = all.listed !== undefined && (all.listed.next !== "" || all.listed.entries.length > FIRST_PAGE);
+  const isRemote = isLarge && search !== "";
+  const found = useListing(isRemote ? { call: "names", query: { path, begin: search } } : undefined, wanted);
+  const { listed, failure } = isRemote ? found : all;
+  const matches = useMemo(() => {
+    const entries = listed?.entries ?? [];
+    return isRemote || search === ""
+      ? entries
+      : entries.filter((one) => nameOf(one.path).toLowerCase().includes(search.toLowerCase()));
+  }, [listed, search]);
+  return { listed, failure, isLarge, matches };
+}
+
+function countOf(listed: Listed<Entry>, { length }: readonly Entry[]): string {
+  if (listed.next === "") return formatMany(length, "item");
+  return hasMore(listed)
+    ? `More than ${formatMany(length, "item")}`
+    : `The first ${formatMany(length, "item")}. Search for the others`;
+}
+
+interface SelectionProps {
+  readonly directory: string;
+  readonly entries: readonly Entry[];
+  readonly isWholeFolder: boolean;
+  /** What to show while nothing is selected. */
+  readonly count: string;
+  readonly onClear: () => void;
+}
+
+/** The bar above the table, with the actions on the selected entries. */
+function Selection({ directory, entries, isWholeFolder, count, onClear }: SelectionProps) {
+  const [open, setOpen] = useState<{ readonly action: keyof typeof DIALOGS; readonly entries: readonly Entry[] }>();
+  const download = async (): Promise<void> => {
+    announce("Preparing the zip archive …");
+    const names = isWholeFolder ? [] : entries.map((entry) => storedName(entry).slice(markerOf(directory).length));
+    const { query, files } = await post<PreparedZip>("zip", { path: directory }, names);
+    Object.assign(document.createElement("a"), { href: addressOf("zip", query), download: "" }).click();
+    announce(
+      `Your browser is downloading ${formatFiles(files)}. If any cannot be read, ${LEFT_OUT_NAME} in the archive lists them.`,
+    );
+  };
+  const hasBuckets = directory === "/" && entries.some(({ isDirectory }) => isDirectory);
+  const button = (action: keyof typeof DIALOGS) => (
+    <button type="button" aria-haspopup="dialog" onClick={() => setOpen({ action, entries })}>
+      {action}
+    </button>
+  );
+  const Open = open && DIALOGS[open.action];
+  return (
+    <section class={`selection${entries.length > 0 ? " active" : ""}`} aria-label="Selection">
+      <p class="soft" aria-live="polite">
+        {entries.length > 0 ? `${formatCount(entries.length)} selected` : count}
+      </p>
+      {entries.length > 0 && (
+        <div class="row">
+          <button type="button" onClick={() => download().catch((error: unknown) => announce(reasonOf(error)))}>
+            Download zip
+          </button>
+          {!hasBuckets && entries.length === 1 && button("Rename")}
+          {!hasBuckets && button("Move")}
+          {button("Delete")}
         </div>
       )}
-    </>
+      {Open && <Open directory={directory} entries={open.entries} onStart={onClear} onClose={() => setOpen(undefined)} />}
+    </section>
   );
 }
 
 /** Breadcrumb links to the parent directories. */
-function Above({ directory }: { readonly directory: string }) {
-  const parts = directory.split("/").slice(1, -1);
+export function Above({ path: inner }: { readonly path: string }) {
+  const parts = inner.split("/").slice(1, -1);
   return (
     <nav aria-label="Breadcrumb" class="row">
       <a href="#/files/">All files</a>
@@ -119,91 +233,13 @@ function Above({ directory }: { readonly directory: string }) {
 }
 
 function Empty({ directory }: { readonly directory: string }) {
+  const { isOperator } = useSession();
+  if (!isOperator && directory === "/") return <p class="empty">You have access to no bucket.</p>;
   return (
     <div class="empty">
       <h2>No files yet</h2>
-      <p class="soft">Drop files here, or upload a folder from a terminal:</p>
-      <Command>{shellCommand`qdfs put -r photos ${`${directory === "/" ? "" : directory}/photos`}`}</Command>
+      <p class="soft">Drop files or folders here{isOperator ? ", or upload a folder from a terminal:" : "."}</p>
+      {isOperator && <Command>{shellCommand`qdfs put -r photos ${`${markerOf(directory)}photos`}`}</Command>}
     </div>
   );
-}
-
-interface EntriesProps {
-  readonly entries: readonly Entry[];
-  /** The path of the selected file, or empty if none is selected. */
-  readonly chosen: string;
-  readonly need: number;
-}
-
-function Entries({ entries, chosen, need }: EntriesProps) {
-  const files = entries.filter(({ isDirectory }) => !isDirectory).map(({ path }) => ["path", path] as const);
-  const versions = entries.map(({ path, version }) => `${path} ${version}`).join("\n");
-  const { answer: copies } = useAnswer(versions, () => ask<CopiesByPath>("copies", files), AGAIN_MS);
-  return (
-    <table class="entries" onKeyDown={moveFocus}>
-      <thead>
-        <tr>
-          <th>Name</th>
-          <th class="number">Size</th>
-          <th class="wide">Modified</th>
-          <th>Copies</th>
-        </tr>
-      </thead>
-      <tbody>
-        {entries.map(({ path, isDirectory, sizeBytes, changedAtMs }) => (
-          <tr key={path}>
-            <td>
-              <a
-                class="name"
-                href={routeOf(isDirectory ? "files" : "file", path)}
-                aria-current={path === chosen ? "true" : undefined}
-              >
-                {isDirectory && <FolderIcon />}
-                {nameOf(path)}
-                {isDirectory ? "/" : ""}
-              </a>
-            </td>
-            <td class="number">{isDirectory ? "" : formatSize(sizeBytes)}</td>
-            <td class="soft wide">{changedAtMs > 0 ? when(changedAtMs) : ""}</td>
-            <td>
-              <CountedCopies found={copies?.[path]} need={need} />
-            </td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  );
-}
-
-function FolderIcon() {
-  return (
-    <svg class="folder" width="14" height="12" viewBox="0 0 14 12" aria-hidden="true">
-      <path d="M0 1h5l1.5 2H14v8H0Z" fill="currentColor" />
-    </svg>
-  );
-}
-
-function CountedCopies({ found, need: copiesNeeded }: { readonly found: FileCopies | undefined; readonly need: number }) {
-  if (found === undefined) return null;
-  const copies = worstCopies(found);
-  const { shards } = found;
-  const need = shards !== null && shards.fewest < shards.k + shards.m ? shards.k : copiesNeeded;
-  const current = copies.filter(({ state }) => state === "current").length;
-  return (
-    <span class="state">
-      <Copies copies={copies} need={need} />
-      <small class={current < need ? "warning" : "soft"}>
-        {current} of {copies.length}
-      </small>
-    </span>
-  );
-}
-
-/** Moves the focus to the next or previous row when an arrow key is pressed. */
-function moveFocus(event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void {
-  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-  if (step === undefined) return;
-  event.preventDefault();
-  const names = [...event.currentTarget.querySelectorAll<HTMLElement>(".name")];
-  names[names.findIndex((name) => name.matches(":focus")) + step]?.focus();
 }

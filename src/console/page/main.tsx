@@ -78,7 +78,7 @@ function View({ status, view, about }: { readonly status: Status | undefined; re
   const need = status === undefined ? 0 : Math.max(status.quorum.w, status.quorum.r);
   if (view === "files" || view === "file")
     return <Files path={path} isFile={view === "file"} need={need} key={`/${view === "file" ? directoryOf(path) : path}`} />;
-  if (view === "trash") return <Trash />;
+  if (view === "trash") return <Trash path={path} key={path} />;
   if (view === "buckets") return about === "" ? <Buckets /> : <OneBucket name={about} key={about} />;
   if (status === undefined) return <h1>Only the root key may see this.</h1>;
   if (view === "explain") return <Explain path={path} key={path} />;
@@ -94,9 +94,14 @@ function useRoute(): readonly string[] {
   const parts = (): readonly string[] => location.hash.slice(2).split("/").map(decodeURIComponent);
   const [route, go] = useState(parts);
   useEffect(() => {
+    // Opening or closing a file keeps the place in its folder.
+    const placeOf = ([view, ...rest]: readonly string[]): string =>
+      (view === "file" ? ["files", ...rest.slice(0, -1)] : [view, ...rest]).join("/").replace(/\/$/, "");
+    let place = placeOf(parts());
     const changed = (): void => {
       go(parts());
-      scrollTo(0, 0);
+      if (place !== placeOf(parts())) scrollTo(0, 0);
+      place = placeOf(parts());
     };
     addEventListener("hashchange", changed);
     return () => removeEventListener("hashchange", changed);

@@ -1,53 +1,157 @@
+/** The deleted files below a folder, which can be restored or deleted permanently. */
 import { useState } from "preact/hooks";
-import { formatSize } from "../../base/units.ts";
-import type { Folder } from "../model.ts";
+import { markerOf, unmarked } from "../../base/register-name.ts";
+import { formatCount, formatSize } from "../../base/units.ts";
+import type { TrashEntry } from "../file-model.ts";
+import { Confirmation, ConfirmButton } from "./dialog.tsx";
+import { formatTotal, Notice, useClosing, wholeListing } from "./file-dialogs.tsx";
+import { Above } from "./files.tsx";
+import { announce, formatItems, Jobs, startJob } from "./jobs.tsx";
+import { hasMore, LISTED_MAX, useListing } from "./listing.ts";
 import { routeOf } from "./routes.ts";
-import { ask, reasonOf, useAnswer } from "./server.ts";
+import { useAnswer } from "./server.ts";
 import { when } from "./times.ts";
 
-/** Deleted files that can be restored. */
-export function Trash() {
-  const { answer, failure, again } = useAnswer("trash", () => ask<Folder>("trash", { path: "/" }));
-  const [said, say] = useState("");
-  const restore = async (path: string): Promise<void> => {
-    try {
-      await ask("restore", { path, version: 0 }, { method: "POST" });
-      say(`${path} is restored.`);
-      again();
-    } catch (error) {
-      say(reasonOf(error));
-    }
-  };
+const SHOWN_STEP = 100;
+
+function restore(entries: readonly TrashEntry[]): void {
+  startJob({ call: "restore-files", items: entries.map(({ path }) => ({ path })), doing: "Restoring", done: () => "restored" });
+}
+
+function purge(entries: readonly TrashEntry[]): void {
+  const items = entries.map(({ path, version }) => ({ path, version }));
+  startJob({ call: "purge-files", items, doing: "Deleting", done: () => "permanently deleted" });
+}
+
+export function Trash({ path }: { readonly path: string }) {
+  const [shown, show] = useState(SHOWN_STEP);
+  const [open, setOpen] = useState<"restore" | "purge">();
+  const { listed, failure } = useListing<TrashEntry>({ call: "trash", query: { path } }, shown);
+  const entries = listed?.entries ?? [];
   return (
-    <>
+    <div class="files">
       <header>
-        <nav aria-label="Breadcrumb">
-          <a href="#/files/">All files</a>
-        </nav>
-        <h1>Trash</h1>
-        <p class="soft">Deleted files stay here until their retention time ends, unless their bucket has no trash.</p>
-      </header>
-      {(said || failure) && (
-        <p class="banner" role="status">
-          {said || failure}
+        <Above path={markerOf(path)} />
+        <div class="row apart">
+          <h1>Trash</h1>
+          {entries.length > 0 && (
+            <div class="row">
+              <button type="button" aria-haspopup="dialog" onClick={() => setOpen("restore")}>
+                Restore all
+              </button>
+              <button type="button" aria-haspopup="dialog" onClick={() => setOpen("purge")}>
+                Empty trash
+              </button>
+            </div>
+          )}
+        </div>
+        <p class="soft">
+          Deleted files{path === "/" ? "" : ` of ${path} and its subfolders`}, and the old names of moved files.{" "}
+          {path !== "/" && <a href="#/trash">Show all deleted files</a>}
         </p>
-      )}
-      {answer?.incomplete ? <p class="banner warning">This list may be incomplete: {answer.incomplete}.</p> : null}
-      {answer?.entries.length === 0 && !answer.incomplete && <p>The trash is empty.</p>}
-      <ul class="list">
-        {answer?.entries.map(({ path, sizeBytes, changedAtMs, by }) => (
-          <li key={path}>
-            <span>
-              <a href={routeOf("file", path)}>{path}</a>
-              <small>{[`deleted ${when(changedAtMs)}`, formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
-            </span>
-            <button type="button" aria-label={`Restore ${path}`} onClick={() => restore(path)}>
-              Restore
-            </button>
-          </li>
+      </header>
+      {open !== undefined && <WholeTrash path={path} action={open} onClose={() => setOpen(undefined)} />}
+      {failure !== undefined && <p class="banner warning">{failure}</p>}
+      {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}
+      {listed?.entries.length === 0 && !listed.incomplete && <p>The trash is empty.</p>}
+      <ul class="list deleted">
+        {entries.slice(0, shown).map((entry) => (
+          <Deleted entry={entry} key={entry.path} />
         ))}
       </ul>
-      {answer?.next ? <p class="soft">The trash has more files. To list them all, run qdfs trash.</p> : null}
-    </>
+      {listed !== undefined && (entries.length > shown || hasMore(listed)) && (
+        <div>
+          <button type="button" onClick={() => show(shown + SHOWN_STEP)}>
+            Show more
+          </button>
+        </div>
+      )}
+      <div class="tray">
+        <Jobs />
+      </div>
+    </div>
+  );
+}
+
+function Deleted({ entry }: { readonly entry: TrashEntry }) {
+  const { path, sizeBytes, changedAtMs, expiresAtMs, by } = entry;
+  const expiry =
+    expiresAtMs === null
+      ? "Kept by versioning"
+      : expiresAtMs > Date.now()
+        ? `Expires ${when(expiresAtMs)}`
+        : "Expires at any moment";
+  return (
+    <li>
+      <span>
+        {unmarked(path) === path ? <a href={routeOf("file", path)}>{path}</a> : path}
+        <small>
+          {formatSize(sizeBytes)}, deleted {when(changedAtMs)}
+          {by && ` by ${by}`}. {expiry}.
+        </small>
+      </span>
+      <div class="row">
+        <button type="button" aria-label={`Restore ${path}`} onClick={() => restore([entry])}>
+          Restore
+        </button>
+        <ConfirmButton
+          label="Delete"
+          subject={path}
+          title={`Delete ${path} permanently?`}
+          action="Delete permanently"
+          undo={null}
+          onConfirm={() => purge([entry])}
+        >
+          <p>This deletes all its versions, except for those that object lock protects.</p>
+        </ConfirmButton>
+      </div>
+    </li>
+  );
+}
+
+interface WholeTrashProps {
+  readonly path: string;
+  readonly action: "restore" | "purge";
+  readonly onClose: () => void;
+}
+
+/** Restores or purges exactly the files that it has counted for the question. */
+function WholeTrash({ path, action, onClose }: WholeTrashProps) {
+  const signal = useClosing();
+  const { answer, failure } = useAnswer(path, () => wholeListing<TrashEntry>({ call: "trash", query: { path } }, signal));
+  const [withVersioned, setWithVersioned] = useState(false);
+  const title = `${action === "purge" ? "Empty" : "Restore everything in"} the trash${path === "/" ? "" : ` of ${path}`}?`;
+  if (answer === undefined) return <Notice title={title} text={failure ?? "Counting the files …"} onClose={onClose} />;
+  const { entries, next, incomplete } = answer;
+  const rest = (next !== "" || incomplete !== "") && (
+    <p>The trash may have more files, because {incomplete || `only the first ${formatCount(LISTED_MAX)} are counted`}.</p>
+  );
+  if (action === "restore")
+    return (
+      <Confirmation
+        title={title}
+        action="Restore all"
+        undo="You can delete the files again."
+        onConfirm={() => restore(entries)}
+        onClose={onClose}
+      >
+        <p>This restores {formatTotal(entries)}.</p>
+        {rest}
+      </Confirmation>
+    );
+  const versioned = entries.filter(({ expiresAtMs }) => expiresAtMs === null);
+  const chosen = withVersioned ? entries : entries.filter(({ expiresAtMs }) => expiresAtMs !== null);
+  const confirm = (): void => (chosen.length > 0 ? purge(chosen) : announce("Nothing was deleted."));
+  return (
+    <Confirmation title={title} action="Delete permanently" undo={null} onConfirm={confirm} onClose={onClose}>
+      <p>This deletes {formatTotal(chosen)} with all earlier versions, except for those that object lock protects.</p>
+      {versioned.length > 0 && (
+        <label class="check">
+          <input type="checkbox" checked={withVersioned} onChange={() => setWithVersioned(!withVersioned)} />
+          Also delete the {formatItems(versioned)} that versioning keeps
+        </label>
+      )}
+      {rest}
+    </Confirmation>
   );
 }

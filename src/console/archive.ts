@@ -1,0 +1,145 @@
+/** The download of several files or folders as one zip archive. */
+
+import * as v from "valibot";
+import { BoundedCache } from "../base/bounded-cache.ts";
+import { codeOf, QdfsError } from "../base/errors.ts";
+import { baseName } from "../base/path.ts";
+import { isMarker, markerOf, unmarked } from "../base/register-name.ts";
+import { directoryBytesOf, type ZipEntry, zipStream } from "../base/zip-writer.ts";
+import { LIST_PAGE_MAX, MIB } from "../limits.ts";
+import { jsonIn } from "./batch.ts";
+import type { UncheckedRequest } from "./call.ts";
+import { attachment, contentAnswer } from "./content.ts";
+import { asConsoleError } from "./failures.ts";
+import { LEFT_OUT_NAME, type PreparedZip } from "./file-model.ts";
+import { tree } from "./files.ts";
+import { onObject } from "./needs.ts";
+
+/** The memory for the directory of one archive. It holds 250,000 files whose names have 50 bytes. */
+const DIRECTORY_BYTES_MAX = 32 * MIB;
+/** Reverse proxies refuse URLs of more than about 8 KiB. */
+const QUERY_LENGTH_MAX = 4_000;
+const LEFT_OUT_LISTED_MAX = 1_000;
+
+/**
+ * Selections that are too long for a URL, as JSON, by a random ID. A browser downloads with GET, so it posts them first. An ID
+ * grants no rights.
+ */
+const selections = new BoundedCache<string, { readonly json: string }>(16 * MIB, ({ json }) => json.length);
+
+const Names = v.array(v.pipe(v.string(), v.minLength(1)));
+
+interface Selected {
+  readonly path: string;
+  /** Undefined for a file that was selected by its name, and so was not listed. */
+  readonly listed?: { readonly changedAtMs: number };
+}
+
+/**
+ * Checks a selection before its download, because a browser does not show why a download has failed. The body has the selected
+ * names in `folder`; those of folders end with "/". No names mean the whole folder. @throws QdfsError BAD_REQUEST, ACCESS_DENIED
+ */
+export async function prepareZip(asked: UncheckedRequest, folder: string): Promise<PreparedZip> {
+  const names = await jsonIn(asked.body, Names);
+  let [files, directoryBytes] = [0, 0];
+  for await (const { path } of selectedIn(asked, folder, names)) {
+    if (!isMarker(path)) files += 1;
+    directoryBytes += directoryBytesOf(nameInZip(folder, path));
+    if (directoryBytes > DIRECTORY_BYTES_MAX - MIB)
+      throw new QdfsError("BAD_REQUEST", "there are too many files for one zip archive. Select fewer, or use an S3 client");
+  }
+  await requireReadable(asked, folder, names);
+  const query = names.map((name): [string, string] => ["name", name]);
+  if (String(new URLSearchParams(query)).length <= QUERY_LENGTH_MAX) return { query: [["path", folder], ...query], files };
+  const id = asked.runtime.random.hex(32);
+  selections.set(id, { json: JSON.stringify(names) });
+  return { query: Object.entries({ path: folder, selection: id }), files };
+}
+
+/** Streams the archive. @throws QdfsError NOT_FOUND, ACCESS_DENIED */
+export async function downloadZip(asked: UncheckedRequest, folder: string): Promise<Response> {
+  const id = asked.query.get("selection");
+  const json = id === null ? undefined : selections.get(id)?.json;
+  if (id !== null && json === undefined) throw new QdfsError("NOT_FOUND", "the selection has expired. Download it again");
+  const names = json === undefined ? asked.query.getAll("name") : v.parse(Names, JSON.parse(json));
+  await requireReadable(asked, folder, names);
+  const [only = ""] = names.length === 1 ? names : [];
+  const title = baseName(unmarked(markerOf(folder) + only)).replace("/", "") || "files";
+  const archive = zipStream(entriesOf(asked, folder, names), DIRECTORY_BYTES_MAX);
+  return contentAnswer(archive, { ...attachment(`${title}.zip`), "content-type": "application/zip" });
+}
+
+/** Refuses a selection that has files, but none that the caller may read. @throws QdfsError ACCESS_DENIED */
+async function requireReadable(asked: UncheckedRequest, folder: string, names: readonly string[]): Promise<void> {
+  let first: string | undefined;
+  for await (const { path } of selectedIn(asked, folder, names)) {
+    if (isMarker(path)) continue;
+    if (await asked.rights.allows(onObject("GetObject", path))) return;
+    first ??= path;
+  }
+  if (first !== undefined) await asked.permit(onObject("GetObject", first));
+}
+
+async function* selectedIn(
+  asked: UncheckedRequest,
+  folder: string,
+  names: readonly string[],
+): AsyncGenerator<Selected, undefined> {
+  const marker = markerOf(folder);
+  for (const path of names.length === 0 ? [marker] : names.map((name) => marker + name)) {
+    if (!isMarker(path)) {
+      yield { path };
+      continue;
+    }
+    let after = "";
+    do {
+      const { entries, next } = await tree(asked, path, { after, limit: LIST_PAGE_MAX });
+      for (const listed of entries) if (listed.path !== marker) yield { path: listed.path, listed };
+      after = next;
+    } while (after !== "");
+  }
+}
+
+/** Files that may not be read, or have been deleted meanwhile, are listed in a last entry. Any other failure ends the download. */
+async function* entriesOf(
+  asked: UncheckedRequest,
+  folder: string,
+  names: readonly string[],
+): AsyncGenerator<ZipEntry, undefined> {
+  const lines: string[] = [];
+  let missing = 0;
+  for await (const { path, listed } of selectedIn(asked, folder, names)) {
+    const name = nameInZip(folder, path);
+    const found = isMarker(path)
+      ? { name, sizeBytes: 0, modifiedAtMs: listed?.changedAtMs ?? 0, content: [] }
+      : await read(asked, path, name);
+    if (typeof found !== "string") yield found;
+    else if (++missing <= LEFT_OUT_LISTED_MAX) lines.push(`${JSON.stringify(name)}: ${found}\n`);
+  }
+  if (missing === 0) return;
+  const text = Buffer.from(`Files that are missing from this archive: ${missing}\n${lines.join("")}`);
+  yield { name: LEFT_OUT_NAME, sizeBytes: text.length, modifiedAtMs: asked.runtime.clock.wallMs(), content: [text] };
+}
+
+/** The entry for a file, or the reason why it is left out. */
+async function read(asked: UncheckedRequest, path: string, name: string): Promise<ZipEntry | string> {
+  try {
+    const { client, requireJudged } = await asked.permit(onObject("GetObject", path));
+    const { version, body } = await client.get(path);
+    requireJudged(path, version);
+    return { name, sizeBytes: version.sizeBytes, modifiedAtMs: version.modifiedAtMs, content: body };
+  } catch (thrown) {
+    const error = asConsoleError(thrown);
+    if (codeOf(error) === "ACCESS_DENIED") return "you may not read it";
+    if (codeOf(error) === "NOT_FOUND") return "it does not exist any more";
+    throw error;
+  }
+}
+
+/** S3 keys may have segments such as "..", which would be unpacked outside the target folder. Those are percent-encoded. */
+function nameInZip(folder: string, path: string): string {
+  const name = path.slice(markerOf(folder).length);
+  return name
+    .replace(/\\|(?<=^|\/)\/|(?<=^[a-z]):/gi, encodeURIComponent)
+    .replace(/(?<=^|\/)\.{1,2}(?=\/|$)/g, (dots) => "%2E".repeat(dots.length));
+}

@@ -1,0 +1,131 @@
+/** The web console's API calls that create a folder, or delete, move or restore one file. */
+
+import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
+import { ifFound } from "../base/if-found.ts";
+import { baseName } from "../base/path.ts";
+import { checkedName, isMarker, markerOf, unmarked } from "../base/register-name.ts";
+import { storedId, storedVersions } from "../buckets/versions.ts";
+import type { VersionId } from "../client/objects.ts";
+import type { ChangeResult, FileVersion, RestoreResult } from "../client/types.ts";
+import { PUBLIC_ACL, TAGGING } from "../s3/attributes.ts";
+import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
+import { bucketOf, confirmed, defaultLock, isLostForGood, requireRoom, settingsOf } from "./keeping.ts";
+import type { Removed } from "./model.ts";
+import { onCopyTo, onObject } from "./needs.ts";
+
+/** With `mayExist`, an existing folder is no error. @throws QdfsError ALREADY_EXISTS, BAD_USAGE */
+export async function createFolder(asked: ConsoleRequest, path: string): Promise<object> {
+  const marker = markerOf(path);
+  requireNoBucket(marker, "created");
+  const { client, query, by } = asked;
+  const exists = (what: string) =>
+    new QdfsError("ALREADY_EXISTS", `there is already a ${what} called ${baseName(unmarked(path))}`);
+  if ((await client.head(unmarked(path))) !== undefined) throw exists("file");
+  try {
+    await confirmed(asked, await client.makeDirectory(path, { by }));
+  } catch (error) {
+    if (codeOf(error) !== "ALREADY_EXISTS") throw error;
+    if (!query.has("mayExist")) throw exists("folder");
+  }
+  return {};
+}
+
+/** A bucket has settings beside its folder, so the calls for files leave its marker alone. @throws QdfsError BAD_USAGE */
+function requireNoBucket(name: string, done: string): void {
+  if (/^\/[^/]*\/$/.test(name))
+    throw new QdfsError("BAD_USAGE", `a top-level folder is a bucket, and cannot be ${done} in the file browser`);
+}
+
+/**
+ * Deletes a file, and reports whether it is in the trash. `toTrash` means that the user was not warned, so a permanent deletion
+ * is refused. @throws QdfsError WRONG_STATE, NOT_FOUND
+ */
+export async function remove(
+  asked: Pick<ConsoleRequest, "client" | "buckets" | "runtime" | "by">,
+  path: string,
+  toTrash: boolean,
+): Promise<ChangeResult & Removed> {
+  requireNoBucket(path, "deleted");
+  const { client, by } = asked;
+  const current = await client.head(path);
+  const isLost = current !== undefined && (await isLostForGood(asked, path, current));
+  if (toTrash && isLost) throw new QdfsError("WRONG_STATE", `${baseName(path)} was not deleted, because there is no trash here`);
+  const removed = await client.remove(path, { by });
+  // A DataNode that has not heard of a new setting yet keeps the content, but only for a moment.
+  if (isLost) return { ...removed, isInTrash: false };
+  try {
+    const left = (await ifFound(client.versions(path, { limit: 2 }))) ?? [];
+    return { ...removed, isInTrash: left.some(({ tombstone }) => !tombstone) };
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return { ...removed, isInTrash: null };
+  }
+}
+
+/**
+ * Gives a file or a marker another name. It never replaces a file. A marker whose target exists is only removed, so that an
+ * interrupted move of a folder can be repeated. @throws QdfsError ACCESS_DENIED, NOT_FOUND, ALREADY_EXISTS; BucketError
+ */
+export async function move(unchecked: UncheckedRequest, from: string, to: string): Promise<void> {
+  const asked = await unchecked.permit(onObject("GetObject", from), onObject("DeleteObject", from), onObject("PutObject", to));
+  const { client, by } = asked;
+  for (const name of [from, checkedName(to)]) requireNoBucket(name, "moved");
+  if (from === to || isMarker(from) !== isMarker(to)) throw new QdfsError("BAD_USAGE", `${from} cannot be moved to ${to}`);
+  const source = await client.head(from);
+  if (source === undefined) throw new QdfsError("NOT_FOUND", `${from} does not exist`, { path: from });
+  asked.requireJudged(from, source);
+  await permitInherited(asked, source, { path: from, version: 0 }, to);
+  // Within a bucket, a move takes no more room, unless versioning keeps the old name.
+  const isFree = bucketOf(from) === bucketOf(to) && !(await settingsOf(asked, to))?.versioned.length;
+  if (!isFree) await requireRoom(asked, to, source.sizeBytes);
+  try {
+    await applyDefaultLock(asked, to, await client.move(from, to, { by, source, ifAbsent: true }));
+  } catch (error) {
+    if (codeOf(error) !== "ALREADY_EXISTS") throw error;
+    if (!isMarker(from) || source.sizeBytes > 0) throw new QdfsError("ALREADY_EXISTS", `${to} exists, and was not replaced`);
+    await client.remove(from, { by, ifVersion: storedId(source) });
+  }
+}
+
+/** Makes an old version current again. Version 0 is the last one of a deleted file. @throws QdfsError ACCESS_DENIED, NOT_FOUND */
+export async function restore(unchecked: UncheckedRequest, path: string, version: number): Promise<RestoreResult> {
+  const writer = await unchecked.permit(onObject("PutObject", path));
+  const source = version === 0 ? await lastContent(writer, path) : await writer.client.head(path, { version });
+  const asked = await unchecked.permit(onObject("GetObjectVersion", path, source?.version ?? version));
+  if (source === undefined) throw new QdfsError("NOT_FOUND", `this version of ${path} is not kept`, { path });
+  await permitInherited(asked, source, { path, version: source.version }, path);
+  await requireRoom(asked, path, source.sizeBytes);
+  const restored = await asked.client.restore(path, version, { by: asked.by });
+  await applyDefaultLock(asked, path, restored);
+  return restored;
+}
+
+async function lastContent(asked: ConsoleRequest, path: string): Promise<FileVersion | undefined> {
+  for await (const version of storedVersions(asked, path)) if (!version.tombstone) return version;
+  return undefined;
+}
+
+/** A moved or restored version keeps its tags and its public ACL, so the caller needs the rights to set them. */
+async function permitInherited(
+  asked: ConsoleRequest,
+  source: FileVersion,
+  from: { readonly path: string; readonly version: number },
+  to: string,
+): Promise<void> {
+  if (source.headers[TAGGING]) await asked.permit(onObject("GetObjectTagging", from.path, from.version));
+  if (source.headers[TAGGING] || source.headers[PUBLIC_ACL]) await asked.permit(onCopyTo(to, source));
+}
+
+/** A moved or restored version has no lock, so it gets the default retention of its bucket afterwards. */
+async function applyDefaultLock(asked: ConsoleRequest, path: string, { version, random }: VersionId): Promise<void> {
+  try {
+    const lock = await defaultLock(asked, path);
+    if (Object.keys(lock).length > 0) await asked.client.amend(path, { version, random }, lock);
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    throw new QdfsError(
+      "WRONG_STATE",
+      `${path} was written, but may lack the default retention of its bucket: ${messageOf(error)}`,
+    );
+  }
+}

@@ -1,0 +1,74 @@
+/** The JSON types of the web console's calls for files, beside those in model.ts. Server and browser both use them. */
+import type { Entry, Folder } from "./model.ts";
+
+/** The most files that one request deletes, moves, restores or purges. */
+export const BATCH_MAX = 100;
+
+/** The page size of `GET /api/versions`. */
+export const VERSIONS_MAX = 100;
+
+/** The file in a zip archive that lists what was left out. */
+export const LEFT_OUT_NAME = "qdfs-missing-files.txt";
+
+/** The answer to `GET /api/trash`. */
+export interface TrashPage extends Folder {
+  readonly entries: readonly TrashEntry[];
+}
+
+export interface TrashEntry extends Entry {
+  /** When the file leaves the trash at the earliest. Null if the bucket's versioning keeps it. */
+  readonly expiresAtMs: number | null;
+}
+
+/** The answer to `GET /api/keeping`: what becomes of the files that are deleted in a folder. */
+export interface Keeping {
+  /** `versions`: versioning keeps them. `nothing`: they may be lost at once. */
+  readonly keeps: "versions" | "trash" | "nothing";
+  readonly trashMs: number;
+}
+
+/** The answer to `GET /api/file`. A part that the caller may not read is null. */
+export interface FileDetails {
+  readonly version: number;
+  readonly sizeBytes: number;
+  readonly modifiedAtMs: number;
+  readonly contentType: string;
+  readonly etag: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly tags: readonly (readonly [name: string, value: string])[] | null;
+  /** `untilMs` is 0 if the version has no retention. */
+  readonly retention: { readonly mode: string; readonly untilMs: number } | null;
+  readonly hasLegalHold: boolean | null;
+  /** How `GET /api/view` shows the file. Null if it does not. */
+  readonly media: "image" | "video" | "audio" | "pdf" | null;
+  /** See AtStake. */
+  readonly isLostForGood: boolean;
+  readonly mayWrite: boolean;
+  readonly mayDelete: boolean;
+}
+
+/** An item of the body of `POST /api/remove-files`, `move-files`, `restore-files` and `purge-files`. */
+export interface BatchItem {
+  /** The exact name of a file, or of a folder's marker, which ends with "/". */
+  readonly path: string;
+  /** For a move, the new name. */
+  readonly to?: string;
+  /** For a purge, the version that the trash has listed. */
+  readonly version?: number;
+}
+
+/** An item of the answer to those calls, in the order of the request. */
+export interface Outcome {
+  readonly path: string;
+  /** Why the change failed, or succeeded only in part. Undefined if it succeeded. */
+  readonly failure?: string;
+  /** For a deletion, as in Removed. */
+  readonly isInTrash?: boolean | null;
+}
+
+/** The answer to `POST /api/zip`. */
+export interface PreparedZip {
+  /** The query for `GET /api/zip`. */
+  readonly query: readonly (readonly [name: string, value: string])[];
+  readonly files: number;
+}

@@ -1,0 +1,80 @@
+/** The settings of a bucket that concern a change of one of its files: what is kept, the quota, and the default retention. */
+
+import { codeOf } from "../base/errors.ts";
+import { markerOf } from "../base/register-name.ts";
+import { type BucketSettings, defaultRetention } from "../buckets/settings.ts";
+import { statusOf } from "../buckets/versions.ts";
+import type { PutResult } from "../client/types.ts";
+import { tombstoneGraceMs } from "../cluster/retention.ts";
+import { mustStay } from "../register/head.ts";
+import type { Version } from "../wire/messages.ts";
+import type { ConsoleRequest } from "./call.ts";
+import type { Keeping } from "./file-model.ts";
+import type { AtStake } from "./model.ts";
+
+type Store = Pick<ConsoleRequest, "client" | "buckets" | "runtime">;
+
+/** The bucket of a file or a marker. Undefined for a file in the root folder. */
+export function bucketOf(path: string): string | undefined {
+  return /^\/([^/]+)\//.exec(path)?.[1];
+}
+
+/** Reads past the cache, because the answer decides whether the user is warned. */
+async function currentSettings({ buckets }: Store, path: string): Promise<BucketSettings | undefined> {
+  const bucket = bucketOf(path);
+  return bucket === undefined ? undefined : await buckets.readSettings(bucket);
+}
+
+/** The cached settings of a file's bucket. A token for only a part of a bucket cannot read them, and gets undefined. */
+export async function settingsOf({ buckets }: Store, path: string): Promise<BucketSettings | undefined> {
+  const bucket = bucketOf(path);
+  try {
+    return bucket === undefined ? undefined : await buckets.settings(bucket);
+  } catch (error) {
+    if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    return undefined;
+  }
+}
+
+function hasTrash({ client }: Store, settings: BucketSettings | undefined): boolean {
+  return !settings?.hasNoTrash && client.map.policy.keepVersions > 0;
+}
+
+export async function keeping(store: Store, folder: string): Promise<Keeping> {
+  const settings = await currentSettings(store, markerOf(folder));
+  const isVersioned = statusOf(settings?.versioned ?? []) === "Enabled";
+  const keeps = isVersioned ? "versions" : hasTrash(store, settings) ? "trash" : "nothing";
+  return { keeps, trashMs: tombstoneGraceMs(store.client.map.policy) };
+}
+
+/**
+ * Whether deleting or replacing the current version would lose it permanently. That is so in a bucket without a trash, or with
+ * `--keep-versions 0`, unless the bucket's versioning keeps it.
+ */
+export async function isLostForGood(store: Store, path: string, current: Version): Promise<boolean> {
+  const settings = await currentSettings(store, path);
+  return !hasTrash(store, settings) && !mustStay(settings?.versioned ?? [], current, store.runtime.clock.wallMs());
+}
+
+export async function atStake(store: Store, path: string): Promise<AtStake> {
+  const current = await store.client.head(path);
+  return { exists: current !== undefined, isLostForGood: current !== undefined && (await isLostForGood(store, path, current)) };
+}
+
+/** Enforces the bucket's quota. @throws BucketError QuotaExceeded */
+export async function requireRoom(store: Store, path: string, sizeBytes: number): Promise<void> {
+  const bucket = bucketOf(path);
+  if (bucket === undefined || (await settingsOf(store, path))?.quotaBytes === undefined) return;
+  (await store.buckets.quotaCheck(bucket, path.slice(`/${bucket}/`.length)))?.(sizeBytes);
+}
+
+/** The headers that give a new version the default retention of its bucket. Empty if there is none. */
+export async function defaultLock(store: Store, path: string): Promise<Readonly<Record<string, string>>> {
+  return defaultRetention((await settingsOf(store, path))?.objectLock ?? {}, store.runtime.clock.wallMs());
+}
+
+/** Undoes a user's write if its bucket has just been deleted. An operator may write anywhere. @throws BucketError NoSuchBucket */
+export async function confirmed({ buckets, rights }: ConsoleRequest, written: PutResult): Promise<PutResult> {
+  if (!rights.isOperator) await buckets.confirmWrite(bucketOf(written.path) ?? "", written.path, written);
+  return written;
+}

@@ -1,0 +1,268 @@
+/** The dialogs that create a folder, and delete, rename or move files and folders. */
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { isMarker, markerOf } from "../../base/register-name.ts";
+import { hasControls } from "../../base/text.ts";
+import { formatCount, formatDuration, formatMany, formatSize } from "../../base/units.ts";
+import type { Keeping, Outcome } from "../file-model.ts";
+import type { Entry, Folder } from "../model.ts";
+import { Confirmation, Dialog } from "./dialog.tsx";
+import { FolderIcon, storedName } from "./entries.tsx";
+import { type Fields, Form } from "./form.tsx";
+import { formatItems, startJob } from "./jobs.tsx";
+import { extended, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, type Source } from "./listing.ts";
+import { directoryOf, nameOf } from "./routes.ts";
+import { ask, post, Refusal, useAnswer } from "./server.ts";
+import { filesChanged } from "./signal.ts";
+
+const DAY_MS = 24 * 3_600_000;
+
+export interface ActionProps {
+  /** The folder that contains the entries. */
+  readonly directory: string;
+  readonly entries: readonly Entry[];
+  readonly onClose: () => void;
+  /** Called when the user has confirmed. */
+  readonly onStart?: () => void;
+}
+
+/** Loads a whole listing, up to LISTED_MAX entries. @throws Refusal */
+export async function wholeListing<Item extends Entry>(source: Source, signal: AbortSignal): Promise<Listed<Item>> {
+  let listed = await extended<Item>(source, undefined, undefined, signal);
+  while (hasMore(listed)) listed = await extended(source, listed, undefined, signal);
+  return listed;
+}
+
+/** A signal that aborts when the dialog closes. */
+export function useClosing(): AbortSignal {
+  const { current } = useRef(new AbortController());
+  useEffect(() => () => current.abort(), []);
+  return current.signal;
+}
+
+/** The selected files, and all names below the selected folders. The markers of buckets are left out. @throws Refusal */
+async function expanded(entries: readonly Entry[], signal: AbortSignal): Promise<readonly Entry[]> {
+  let all = entries.filter(({ isDirectory }) => !isDirectory);
+  for (const { path } of entries.filter(({ isDirectory }) => isDirectory)) {
+    const below = await wholeListing({ call: "tree", query: { path } }, signal);
+    all = all.concat(below.entries.filter((entry) => !/^\/[^/]*\/$/.test(entry.path)));
+    if (below.next !== "" || all.length > LISTED_MAX)
+      throw new Refusal(`The selection has more than ${formatCount(LISTED_MAX)} files. Select fewer, or use an S3 client.`);
+  }
+  return all;
+}
+
+function subjectOf(entries: readonly Entry[]): string {
+  const [only] = entries.length === 1 ? entries : [];
+  if (only === undefined) return formatMany(entries.length, "item");
+  return only.isDirectory ? `the folder ${nameOf(only.path)}` : nameOf(only.path);
+}
+
+export function formatTotal(entries: readonly Entry[]): string {
+  return `${formatItems(entries)} (${formatSize(entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))})`;
+}
+
+/** A dialog without an action: it waits for a listing, or says why nothing can be done. */
+export function Notice({
+  title,
+  text,
+  onClose,
+}: {
+  readonly title: string;
+  readonly text: string;
+  readonly onClose: () => void;
+}) {
+  return (
+    <Dialog title={title} onClose={onClose}>
+      <p role="status">{text}</p>
+      <div class="row buttons">
+        <button type="button" onClick={onClose}>
+          Cancel
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+function fateOf({ isInTrash }: Outcome): string {
+  return isInTrash ? "in the trash" : isInTrash === null ? "deleted" : "permanently deleted";
+}
+
+function undoOf(keepings: readonly Keeping[]): string | null {
+  if (keepings.some(({ keeps }) => keeps === "nothing")) return null;
+  const trashMs = keepings.find(({ keeps }) => keeps === "trash")?.trashMs;
+  if (trashMs === undefined) return "You can restore it from the trash. Versioning keeps it until somebody deletes its versions.";
+  return `You can restore it from the trash for ${trashMs % DAY_MS === 0 ? formatMany(trashMs / DAY_MS, "day") : formatDuration(trashMs)}.`;
+}
+
+/** Deletes exactly the files that it has counted for the question. */
+function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
+  const signal = useClosing();
+  // Each folder in the root folder is a bucket with its own settings.
+  const folders = new Set(entries.map(({ path, isDirectory }) => (directory === "/" && isDirectory ? path : directory)));
+  const { answer, failure } = useAnswer("plan", async () => {
+    const keepings: Keeping[] = [];
+    for (const path of folders) keepings.push(await ask<Keeping>("keeping", { path }, { signal }));
+    return { undo: undoOf(keepings), all: await expanded(entries, signal) };
+  });
+  const title = `Delete ${subjectOf(entries)}?`;
+  if (answer === undefined) return <Notice title={title} text={failure ?? "Counting the files …"} onClose={onClose} />;
+  const { undo, all } = answer;
+  const hasBuckets = directory === "/" && entries.some(({ isDirectory }) => isDirectory);
+  const aboutBuckets = hasBuckets ? " A bucket is only emptied here, and keeps its settings." : "";
+  if (all.length === 0) return <Notice title={title} text={`There are no files to delete.${aboutBuckets}`} onClose={onClose} />;
+  const confirm = (): void => {
+    const items = all.map(({ path }) => ({ path }));
+    startJob({ call: "remove-files", query: undo === null ? {} : { toTrash: "" }, items, doing: "Deleting", done: fateOf });
+    onStart?.();
+  };
+  return (
+    <Confirmation
+      title={title}
+      action={undo === null ? "Delete permanently" : "Move to trash"}
+      undo={undo}
+      onConfirm={confirm}
+      onClose={onClose}
+    >
+      <p>
+        This deletes {formatTotal(all)}.{aboutBuckets}
+        {undo === null && (folders.size > 1 ? " Some of the buckets have no trash." : " There is no trash here.")}
+      </p>
+    </Confirmation>
+  );
+}
+
+/** @throws Refusal */
+function checkedSegment(typed: string): string {
+  if (typed === "" || typed === "." || typed === ".." || typed.includes("/") || hasControls(typed))
+    throw new Refusal("A name cannot be empty, “.” or “..”, and cannot contain “/” or control characters.");
+  return typed.normalize("NFC");
+}
+
+interface FormDialogProps extends Pick<ActionProps, "onClose"> {
+  readonly title: string;
+  readonly action: string;
+  readonly onSubmit: (fields: Fields) => Promise<void>;
+  readonly children: ComponentChildren;
+}
+
+function FormDialog({ title, action, onSubmit, onClose, children }: FormDialogProps) {
+  return (
+    <Dialog title={title} onClose={onClose}>
+      <Form action={action} onSubmit={(fields) => onSubmit(fields).then(onClose)} onCancel={onClose}>
+        {children}
+      </Form>
+    </Dialog>
+  );
+}
+
+export function NewFolderDialog({ directory, onClose }: Pick<ActionProps, "directory" | "onClose">) {
+  const create = async ({ name = "" }: Fields): Promise<void> => {
+    await post("create-folder", { path: markerOf(directory) + checkedSegment(name.trim()) });
+    filesChanged.now();
+  };
+  return (
+    <FormDialog title="New folder" action="Create" onSubmit={create} onClose={onClose}>
+      <label>
+        Name
+        <input name="name" autocomplete="off" autocapitalize="off" required />
+      </label>
+    </FormDialog>
+  );
+}
+
+const ABOUT_MOVES =
+  "No file is replaced, and a folder is merged with one of the same name. You can move the files back, but their earlier versions stay with the old name, in the trash.";
+
+interface MoveProps extends ActionProps {
+  /** Called with the new path of the first entry, if all have been moved. */
+  readonly onMoved?: (path: string) => void;
+}
+
+/** `newName` gives the new stored name of a selected entry. @throws Refusal */
+async function startMove(props: MoveProps, signal: AbortSignal, done: string, newName: (entry: Entry) => string): Promise<void> {
+  const { directory, entries, onStart, onMoved } = props;
+  const targets = new Map(entries.map((entry) => [storedName(entry), newName(entry)]));
+  for (const [from, to] of targets) {
+    if (from === to) throw new Refusal("The new name is the same as the old one.");
+    if (isMarker(from) && to.startsWith(from)) throw new Refusal("A folder cannot be moved into itself.");
+    if (isMarker(to) && to.indexOf("/", 1) === to.length - 1) throw new Refusal("A folder must stay inside a bucket.");
+  }
+  const items = (await expanded(entries, signal)).map(({ path }) => {
+    const selected = path.slice(0, path.indexOf("/", markerOf(directory).length) + 1 || undefined);
+    return { path, to: targets.get(selected) + path.slice(selected.length) };
+  });
+  if (items.length === 0) throw new Refusal("The selection does not exist any more.");
+  const [first = ""] = targets.values();
+  startJob({ call: "move-files", items, doing: "Moving", done: () => done, onSuccess: () => onMoved?.(first) });
+  onStart?.();
+}
+
+function RenameDialog(props: MoveProps) {
+  const { directory, entries, onClose } = props;
+  const signal = useClosing();
+  const rename = async ({ name = "" }: Fields): Promise<void> => {
+    const path = markerOf(directory) + checkedSegment(name.trim());
+    const done = entries[0]?.isDirectory ? `moved to ${path}` : `renamed to ${nameOf(path)}`;
+    await startMove(props, signal, done, (entry) => storedName({ ...entry, path }));
+  };
+  return (
+    <FormDialog title={`Rename ${subjectOf(entries)}`} action="Rename" onSubmit={rename} onClose={onClose}>
+      <label>
+        New name
+        <input name="name" defaultValue={nameOf(entries[0]?.path ?? "")} autocomplete="off" autocapitalize="off" required />
+      </label>
+      <p class="banner">{ABOUT_MOVES}</p>
+    </FormDialog>
+  );
+}
+
+function MoveDialog(props: MoveProps) {
+  const { directory, entries, onClose } = props;
+  const signal = useClosing();
+  const [typed, type] = useState(directory);
+  const [browsed, browse] = useState(directory);
+  const field = useRef<HTMLInputElement>(null);
+  const { answer } = useAnswer(browsed, () => ask<Folder>("files", { path: browsed, limit: FIRST_PAGE }));
+  const open = (path: string): void => {
+    type(path);
+    browse(path);
+    field.current?.focus();
+  };
+  const move = async (): Promise<void> => {
+    const segments = typed.trim().split("/").filter(Boolean);
+    const target = typed === browsed ? browsed : `/${segments.map((one) => checkedSegment(one)).join("/")}`;
+    const newName = (entry: Entry): string => markerOf(target) + storedName(entry).slice(markerOf(directory).length);
+    await startMove(props, signal, `moved to ${target}`, newName);
+  };
+  const folders = answer?.entries.filter(({ isDirectory }) => isDirectory) ?? [];
+  return (
+    <FormDialog title={`Move ${subjectOf(entries)}`} action="Move" onSubmit={move} onClose={onClose}>
+      <label>
+        Destination folder
+        <input ref={field} value={typed} onInput={(event) => type(event.currentTarget.value)} autocapitalize="off" required />
+      </label>
+      <ul class="folders" aria-label={`Folders in ${browsed}`}>
+        {browsed !== "/" && (
+          <li>
+            <button type="button" class="bare" onClick={() => open(directoryOf(browsed))}>
+              Parent folder
+            </button>
+          </li>
+        )}
+        {folders.map(({ path }) => (
+          <li key={path}>
+            <button type="button" class="bare" onClick={() => open(path)}>
+              <FolderIcon />
+              {nameOf(path)}/
+            </button>
+          </li>
+        ))}
+      </ul>
+      <p class="banner">{ABOUT_MOVES}</p>
+    </FormDialog>
+  );
+}
+
+/** The dialogs for selected entries, by the label of their button. */
+export const DIALOGS = { Rename: RenameDialog, Move: MoveDialog, Delete: DeleteDialog };

@@ -1,0 +1,96 @@
+/** The web console's API calls that list and empty the trash. */
+
+import { QdfsError } from "../base/errors.ts";
+import { ifFound } from "../base/if-found.ts";
+import { several } from "../base/parallel.ts";
+import { ROOT } from "../base/path.ts";
+import { formatMany } from "../base/units.ts";
+import { hasBegun, keptVersions, storedId, storedVersions } from "../buckets/versions.ts";
+import { isLocked } from "../cluster/locks.ts";
+import { tombstoneGraceMs } from "../cluster/retention.ts";
+import { isKept } from "../cluster/versioning.ts";
+import { FILES_IN_FLIGHT } from "../limits.ts";
+import { mustStay } from "../register/head.ts";
+import type { ListEntry } from "../wire/messages.ts";
+import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
+import type { TrashEntry, TrashPage } from "./file-model.ts";
+import { type Page, shownEntry } from "./files.ts";
+import { settingsOf } from "./keeping.ts";
+import { onFolder, onObject } from "./needs.ts";
+
+/** The deleted files below a folder. For a user, those of the root folder are those of the buckets whose versions they may list. */
+export async function trash(asked: UncheckedRequest, path: string, page: Page): Promise<TrashPage> {
+  if (path !== ROOT || asked.rights.isOperator) return await trashBelow(await asked.permit(listing(path)), path, page);
+  const entries: TrashEntry[] = [];
+  let incomplete = "";
+  for (const marker of (await asked.rights.visibleBuckets()).map(({ name }) => `/${name}/`).sort()) {
+    const isBegun = page.after.startsWith(marker);
+    if ((marker < page.after && !isBegun) || !(await asked.rights.allows(listing(marker)))) continue;
+    const rest = { after: isBegun ? page.after : "", limit: page.limit - entries.length };
+    const found = await trashBelow(await asked.permit(listing(marker)), marker, rest);
+    entries.push(...found.entries);
+    incomplete ||= found.incomplete;
+    if (entries.length === page.limit) return { entries, next: entries.at(-1)?.path ?? "", incomplete };
+  }
+  return { entries, next: "", incomplete };
+}
+
+function listing(path: string): ReturnType<typeof onFolder> {
+  return onFolder("ListBucketVersions", path, { isRecursive: true });
+}
+
+async function trashBelow(asked: ConsoleRequest, path: string, { after, limit }: Page): Promise<TrashPage> {
+  const listed = asked.client.trash(path, { after, limit: limit + 1 });
+  const found = await Array.fromAsync(listed);
+  const graceMs = tombstoneGraceMs(asked.client.map.policy);
+  const entries: TrashEntry[] = [];
+  await several(found.slice(0, limit).entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
+    const expiresAtMs = (await isKeptByVersioning(asked, entry)) ? null : entry.writtenAtMs + graceMs;
+    entries[index] = { ...shownEntry(entry), changedAtMs: entry.writtenAtMs, expiresAtMs };
+  });
+  return { entries, next: found.length > limit ? (entries.at(-1)?.path ?? "") : "", incomplete: listed.incomplete };
+}
+
+/** A deleted file does not expire while versioning keeps any of its versions. */
+async function isKeptByVersioning(asked: ConsoleRequest, { path, writtenAtMs }: ListEntry): Promise<boolean> {
+  const { versioned = [] } = (await settingsOf(asked, path)) ?? {};
+  if (!hasBegun(versioned, writtenAtMs)) return false;
+  let replacedAtMs = writtenAtMs;
+  if (isKept(versioned, replacedAtMs)) return true;
+  for await (const version of storedVersions(asked, path)) {
+    if (mustStay(versioned, version, replacedAtMs)) return true;
+    replacedAtMs = version.writtenAtMs;
+  }
+  return false;
+}
+
+/**
+ * Permanently deletes the versions of a deleted file, except for locked ones. `listed` is the version that the trash has shown,
+ * which precedes the deletion. So a file that has been restored or written since is left alone.
+ * @throws QdfsError ACCESS_DENIED, VERSION_DIFFERS; NOT_ALLOWED: some versions stay
+ */
+export async function purge(unchecked: UncheckedRequest, path: string, listed: number): Promise<void> {
+  const asked = await unchecked.permit(onObject("DeleteObjectVersion", path, listed + 1));
+  const [deletion] = await keptVersions(asked, path, { limit: 1 });
+  if (deletion === undefined) return;
+  if (!deletion.tombstone || deletion.version !== listed + 1)
+    throw new QdfsError("VERSION_DIFFERS", "it has been restored or written meanwhile, and was left alone", { path });
+  let [deleted, locked] = [0, 0];
+  const erase = async (version: typeof deletion): Promise<void> => {
+    const { client, by } = await unchecked.permit(onObject("DeleteObjectVersion", path, version.version));
+    await ifFound(client.removeVersion(path, storedId(version), { by }));
+  };
+  try {
+    for await (const version of storedVersions(asked, path, deletion.version)) {
+      if (isLocked(version.headers, asked.runtime.clock.wallMs(), false)) locked += 1;
+      else deleted += await erase(version).then(() => 1);
+    }
+  } catch (error) {
+    if (deleted === 0 || !(error instanceof QdfsError)) throw error;
+    throw new QdfsError("NOT_ALLOWED", `only ${formatMany(deleted, "version")} could be deleted: ${error.message}`);
+  }
+  if (locked > 0)
+    throw new QdfsError("NOT_ALLOWED", `object lock protects ${formatMany(locked, "version")}; ${deleted} deleted`, { path });
+  // Versioning would keep the delete marker forever. Any other deletion expires, and until then tells mirrors and sync about itself.
+  if (isKept((await settingsOf(asked, path))?.versioned ?? [], deletion.writtenAtMs)) await erase(deletion);
+}
