@@ -41,38 +41,38 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   async add(name: string, options: Api.NewUserOptions = {}): Promise<Api.UserCredentials> {
     const { secretKey = changes.drawSecret(this.#runtime.random), policies = [], groups = [] } = options;
     const joins = groups.map((group) => changes.addToGroup(group, [name]));
-    await this.#change(changes.addUser(name, secretKey), changes.attachPolicies({ user: name }, policies), ...joins);
+    await this.change(changes.addUser(name, secretKey), changes.attachPolicies({ user: name }, policies), ...joins);
     return { accessKey: name, secretKey };
   }
 
   async remove(accessKey: string): Promise<void> {
-    await this.#change(byKind(accessKey, changes.removeUser(accessKey), changes.removeServiceAccount(accessKey)));
+    await this.change(byKind(accessKey, changes.removeUser(accessKey), changes.removeServiceAccount(accessKey)));
   }
 
   async setEnabled(accessKey: string, isEnabled: boolean): Promise<void> {
     const ofUser = changes.setUserEnabled(accessKey, isEnabled);
-    await this.#change(byKind(accessKey, ofUser, changes.updateServiceAccount(accessKey, { isEnabled })));
+    await this.change(byKind(accessKey, ofUser, changes.updateServiceAccount(accessKey, { isEnabled })));
   }
 
   async setSecret(accessKey: string, secretKey = changes.drawSecret(this.#runtime.random)): Promise<Api.UserCredentials> {
     const ofUser = changes.setUserSecret(accessKey, secretKey);
-    await this.#change(byKind(accessKey, ofUser, changes.updateServiceAccount(accessKey, { secretKey })));
+    await this.change(byKind(accessKey, ofUser, changes.updateServiceAccount(accessKey, { secretKey })));
     return { accessKey, secretKey };
   }
 
   async addServiceAccount(user: string, options: Api.NewServiceAccountOptions = {}): Promise<Api.UserCredentials> {
     const drawn = drawKey(this.#runtime.random);
     const { accessKey = drawn.accessKey, secretKey = drawn.secretKey } = options;
-    await this.#change(changes.addServiceAccount(user, accessKey, { ...options, secretKey }));
+    await this.change(changes.addServiceAccount(user, accessKey, { ...options, secretKey }));
     return { accessKey, secretKey };
   }
 
   async updateServiceAccount(accessKey: string, options: Api.ServiceAccountOptions): Promise<void> {
-    await this.#change(changes.updateServiceAccount(accessKey, options));
+    await this.change(changes.updateServiceAccount(accessKey, options));
   }
 
   async changeGroup(name: string, { add, remove = [], isEnabled }: Api.GroupChanges): Promise<void> {
-    await this.#change(
+    await this.change(
       ...(add === undefined ? [] : [changes.addToGroup(name, add)]),
       changes.removeFromGroup(name, remove),
       ...(isEnabled === undefined ? [] : [changes.setGroupEnabled(name, isEnabled)]),
@@ -80,23 +80,23 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   }
 
   async removeGroup(name: string): Promise<void> {
-    await this.#change(changes.removeGroup(name));
+    await this.change(changes.removeGroup(name));
   }
 
   async putPolicy(name: string, text: string): Promise<void> {
-    await this.#change(changes.putPolicy(name, text));
+    await this.change(changes.putPolicy(name, text));
   }
 
   async removePolicy(name: string): Promise<void> {
-    await this.#change(changes.removePolicy(name));
+    await this.change(changes.removePolicy(name));
   }
 
   async attach(holder: Api.PolicyHolder, policies: readonly string[]): Promise<void> {
-    await this.#change(changes.attachPolicies(holder, policies));
+    await this.change(changes.attachPolicies(holder, policies));
   }
 
   async detach(holder: Api.PolicyHolder, policies: readonly string[]): Promise<void> {
-    await this.#change(changes.detachPolicies(holder, policies));
+    await this.change(changes.detachPolicies(holder, policies));
   }
 
   async export(): Promise<Uint8Array> {
@@ -113,7 +113,7 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
     };
     let { result } = plan(await readUsers(this.#client, this.#runtime), await this.#context());
     if (dryRun) return result;
-    await this.#change((before, context) => {
+    await this.change((before, context) => {
       const planned = plan(before, context);
       result = planned.result;
       return planned.users;
@@ -201,7 +201,8 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
     return result;
   }
 
-  async #change(...steps: readonly changes.Change[]): Promise<void> {
+  /** Stores the steps as one atomic change. */
+  async change(...steps: readonly changes.Change[]): Promise<void> {
     const { isS3Key } = await this.#context();
     await (await this.#register()).change(changes.inOrder(...steps), {
       isS3Key,

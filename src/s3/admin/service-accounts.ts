@@ -18,6 +18,7 @@ import {
 } from "../../buckets/users/changes.ts";
 import { groupsOf, NO_USERS, type ServiceAccount, serviceAccountsOf, type Users } from "../../buckets/users/model.ts";
 import { policyNamed } from "../../buckets/users/named-policies.ts";
+import { UsersError } from "../../buckets/users/users-error.ts";
 import { type AdminCall, bodyOf, isEnabledIn, notManager, parameter, parameters, type Routes, timeOf } from "./admin-call.ts";
 import { AdminError, invalidArgument } from "./admin-error.ts";
 import { documentOf } from "./policies.ts";
@@ -25,7 +26,7 @@ import { listedUsers } from "./users.ts";
 
 /** All users share one register. These limits keep a user that is not a manager from filling it. */
 export const OWN_SERVICE_ACCOUNTS_MAX = 50;
-const OWN_POLICY_BYTES_MAX = 4_096;
+export const OWN_POLICY_BYTES_MAX = 4_096;
 /** No valid policy is this deep, and JSON.stringify takes quadratic time for deep values. */
 const POLICY_DEPTH_MAX = 10;
 
@@ -84,14 +85,20 @@ async function add(call: AdminCall): Promise<object> {
     expiresAtMs: expiryIn(body.expiration),
     policy: policyIn(call, body.policy),
   };
-  const checkRoom: Change = (before) => {
-    if (call.isManager || serviceAccountsOf(before, user).length < OWN_SERVICE_ACCOUNTS_MAX) return before;
-    throw invalidArgument(`A user can create up to ${OWN_SERVICE_ACCOUNTS_MAX} service accounts. A manager can add more.`);
-  };
+  const checkRoom = call.isManager ? inOrder() : requireRoomForOwn(user);
   await call.change(
     inOrder(user === ROOT_USER ? ensureRootUser() : inOrder(), checkRoom, addServiceAccount(user, accessKey, settings)),
   );
   return { credentials: { accessKey, secretKey, expiration: timeOf(settings.expiresAtMs ?? 0) } };
+}
+
+/** Precedes the addition of a service account by a user that is not a manager. */
+export function requireRoomForOwn(user: string): Change {
+  return (before) => {
+    if (serviceAccountsOf(before, user).length < OWN_SERVICE_ACCOUNTS_MAX) return before;
+    const message = `A user can create up to ${OWN_SERVICE_ACCOUNTS_MAX} service accounts. A manager can add more.`;
+    throw new UsersError("LimitExceeded", message);
+  };
 }
 
 async function update(call: AdminCall): Promise<void> {

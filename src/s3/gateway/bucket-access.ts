@@ -5,13 +5,16 @@ import { LISTINGS, OBJECT_READS } from "../../buckets/policy/actions.ts";
 import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, parsePolicy } from "../../buckets/policy/parse.ts";
 import { type SentPolicy, type StoredPolicy, shownPolicy } from "../../buckets/policy/policies.ts";
 import { type BucketSettings, OWNERSHIPS } from "../../buckets/settings.ts";
+import type { Users } from "../../buckets/users/model.ts";
 import { gathered } from "../piece-reader.ts";
 import { S3Error } from "../s3-error.ts";
 import { noSuchKey } from "../secrets.ts";
 import { isTrue, oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
+import type { CallerContext } from "./condition-values.ts";
 import { grantsOf, limitedUser, requireMayGrant, requireMayRemove } from "./no-widening.ts";
+import type { Signer } from "./sessions.ts";
 
 /** @throws S3Error NoSuchBucketPolicy */
 async function policyInForce({ buckets, policies, owners, request: { bucket } }: Call) {
@@ -30,24 +33,33 @@ export async function getPolicyStatus(call: Call): Promise<S3Response> {
 }
 
 export async function putBucketPolicy(call: Call): Promise<S3Response> {
-  const { owners, callers, authorizer, payload } = call;
-  const { bucket } = call.request;
+  const { owners, callers, payload } = call;
   const bytes = await gathered(payload().body, POLICY_BYTES_MAX);
   // A user may have held back the body until it lost its rights.
   if (call.signer?.caller.kind === "user") await (await call.currentAuthorizer()).permit();
   if (!isUtf8(bytes)) throw new S3Error("MalformedPolicy", "The policy is not UTF-8.");
-  const text = new TextDecoder().decode(bytes);
+  const known = { hasKeyNamed: (name: string) => owners.hasKeyNamed(name), users: async () => (await callers.users()).users };
+  return await replacePolicy(call, await checkedPolicy(new TextDecoder().decode(bytes), call.request.bucket, known));
+}
+
+/** The names that a policy may use as principals. */
+interface KnownPrincipals {
+  hasKeyNamed(name: string): boolean;
+  users(): Promise<Users>;
+}
+
+/** Parses a policy that is about to be stored. @throws BucketError, S3Error: MalformedPolicy */
+export async function checkedPolicy(text: string, bucket: string, known: KnownPrincipals): Promise<SentPolicy> {
   const policy = parsePolicy(text, bucket);
   // A mistyped name in a Deny would deny nothing.
   const principals = policy.statements.flatMap((statement) => [...statement.principals]);
-  const others = principals.filter((name) => name !== EVERYBODY && name !== EVERY_KEY && !owners.hasKeyNamed(name));
-  const users = others.length === 0 ? undefined : (await callers.users()).users.users;
+  const others = principals.filter((name) => name !== EVERYBODY && name !== EVERY_KEY && !known.hasKeyNamed(name));
+  const users = others.length === 0 ? undefined : (await known.users()).users;
   const unknown = others.find((name) => !users?.has(name));
   if (unknown !== undefined)
     throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}, and no user of that name.`);
-  requireMayGrant(authorizer.context, grantsOf(bucket, policy));
   const newestUserMs = Math.max(0, ...others.map((name) => users?.get(name)?.createdAtMs ?? 0));
-  return await replacePolicy(call, { ...policy, text, newestUserMs });
+  return { ...policy, text, newestUserMs };
 }
 
 export function deleteBucketPolicy(call: Call): Promise<S3Response> {
@@ -57,14 +69,25 @@ export function deleteBucketPolicy(call: Call): Promise<S3Response> {
 async function replacePolicy(call: Call, policy: SentPolicy | undefined): Promise<S3Response> {
   const { policies, owners, signer, authorizer, request, by } = call;
   assert(signer !== undefined, "only a signed request may change a policy");
-  const { caller } = signer;
-  if (caller.kind !== "user") await policies.replace(request.bucket, policy, caller.aliasOf ?? caller);
-  else if (owners.usersAccount === undefined) throw noSuchKey(caller.name);
-  else {
-    const check = (replaced: StoredPolicy | undefined) => requireMayRemove(authorizer.context, replaced);
-    await policies.replace(request.bucket, policy, owners.usersAccount, { id: caller.user.id, by, check });
-  }
+  await storePolicy({ policies, owners, caller: signer.caller, context: authorizer.context, by }, request.bucket, policy);
   return { status: 204 };
+}
+
+interface PolicyChange extends Pick<Call, "policies" | "owners" | "by"> {
+  readonly caller: Signer["caller"];
+  /** May be undefined if the caller is a key. */
+  readonly context: CallerContext | undefined;
+}
+
+/** Stores a policy in the name of the caller. Undefined removes it. @throws S3Error AccessDenied: it would widen a user's rights */
+export async function storePolicy(change: PolicyChange, bucket: string, policy: SentPolicy | undefined): Promise<void> {
+  const { policies, owners, caller, context, by } = change;
+  if (caller.kind !== "user") return await policies.replace(bucket, policy, caller.aliasOf ?? caller);
+  assert(context !== undefined, "the rights of a user are known");
+  requireMayGrant(context, grantsOf(bucket, policy));
+  if (owners.usersAccount === undefined) throw noSuchKey(caller.name);
+  const check = (replaced: StoredPolicy | undefined) => requireMayRemove(context, replaced);
+  await policies.replace(bucket, policy, owners.usersAccount, { id: caller.user.id, by, check });
 }
 
 /**

@@ -102,10 +102,15 @@ function ruleIn(node: XmlNode): CorsRule {
   throw new S3Error("MalformedXML", "A CORS rule needs an origin and a method: GET, PUT, HEAD, POST or DELETE.");
 }
 
+/** @throws S3Error MalformedXML, InvalidRequest */
+export function corsRulesIn(sent: XmlNode): readonly CorsRule[] {
+  const cors = sent.all("CORSRule").map(ruleIn);
+  if (cors.length > 0 && cors.length <= RULES_MAX) return cors;
+  throw new S3Error("MalformedXML", `A CORS configuration needs 1 to ${RULES_MAX} rules.`);
+}
+
 export async function putCors({ buckets, request, by, document }: Call): Promise<S3Response> {
-  const cors = (await document()).all("CORSRule").map(ruleIn);
-  if (cors.length === 0 || cors.length > RULES_MAX)
-    throw new S3Error("MalformedXML", `A CORS configuration needs 1 to ${RULES_MAX} rules.`);
+  const cors = corsRulesIn(await document());
   await buckets.change(request.bucket, () => ({ cors }), by);
   return {};
 }
@@ -113,6 +118,10 @@ export async function putCors({ buckets, request, by, document }: Call): Promise
 export async function getCors({ buckets, request }: Call): Promise<S3Response> {
   const { cors } = await buckets.requireCurrent(request.bucket);
   if (cors.length === 0) throw new S3Error("NoSuchCORSConfiguration", "The bucket has no CORS rules.");
+  return { body: corsXmlOf(cors) };
+}
+
+export function corsXmlOf(cors: readonly CorsRule[]): string {
   const rules = cors.map(({ id, origins, methods, headers, exposed, maxAgeSec }) => ({
     ID: id,
     AllowedOrigin: origins,
@@ -121,7 +130,7 @@ export async function getCors({ buckets, request }: Call): Promise<S3Response> {
     ExposeHeader: exposed,
     MaxAgeSeconds: maxAgeSec,
   }));
-  return { body: xml("CORSConfiguration", { CORSRule: rules }) };
+  return xml("CORSConfiguration", { CORSRule: rules });
 }
 
 export async function deleteCors({ buckets, request, by }: Call): Promise<S3Response> {

@@ -15,14 +15,24 @@ import type { RequiredPermission } from "./needs.ts";
 import { Owners } from "./owners.ts";
 import { UserDirectory } from "./user-directory.ts";
 
+/** One field of the question is not valid. */
+export class QuestionError extends QdfsError {
+  readonly field: keyof AccessQuestion;
+
+  constructor(field: keyof AccessQuestion, message: string, code: "BAD_USAGE" | "NOT_FOUND" = "BAD_USAGE") {
+    super(code, message);
+    this.field = field;
+  }
+}
+
 /** @throws QdfsError BAD_USAGE, NOT_FOUND; ACCESS_DENIED: the client is not an admin */
 export async function explainAccess(client: Client, runtime: Runtime, question: AccessQuestion): Promise<AccessDecision> {
   const { accessKey, sourceIp = "0.0.0.0", tls = false } = question;
-  if (isIP(sourceIp) === 0) throw new QdfsError("BAD_USAGE", `${JSON.stringify(sourceIp)} is not an IP address`);
+  if (isIP(sourceIp) === 0) throw new QuestionError("sourceIp", `${JSON.stringify(sourceIp)} is not an IP address`);
   const { need, prefix } = permissionOf(question);
   const users = await readUsers(client, runtime);
   if (!users.users.has(accessKey) && !users.serviceAccounts.has(accessKey))
-    throw new QdfsError("NOT_FOUND", `there is no user or service account called ${JSON.stringify(accessKey)}`);
+    throw new QuestionError("accessKey", `there is no user or service account called ${JSON.stringify(accessKey)}`, "NOT_FOUND");
   const nowMs = runtime.clock.wallMs();
   const caller = new UserDirectory(users).get(accessKey, nowMs);
   if (caller === undefined) return { isAllowed: false, reason: `${accessKey} or its user is disabled, or it has expired.` };
@@ -42,14 +52,14 @@ export async function explainAccess(client: Client, runtime: Runtime, question: 
 /** For a listing, what follows the bucket is the prefix. */
 function permissionOf({ action: spelled, resource = "" }: AccessQuestion): { need: RequiredPermission; prefix: string } {
   const action = ACTIONS.find((one) => one.toLowerCase() === spelled.toLowerCase().replace(/^s3:/, ""));
-  if (action === undefined) throw usage(`${JSON.stringify(spelled)} is not an S3 action such as GetObject or ListBucket`);
+  if (action === undefined) throw new QuestionError("action", `${JSON.stringify(spelled)} is not an S3 action such as GetObject or ListBucket`);
   const [, bucket = "", rest = ""] = /^\/?([^/]*)\/?(.*)$/s.exec(resource) ?? [];
   if (action === "ListAllMyBuckets") {
-    if (resource !== "") throw usage(`${action} applies to no bucket`);
+    if (resource !== "") throw new QuestionError("resource", `${action} applies to no bucket`);
   } else if (bucket === "" || (isOfObjects(action) && rest === ""))
-    throw usage(`${action} needs ${isOfObjects(action) ? "BUCKET/KEY" : "a BUCKET"}`);
+    throw new QuestionError("resource", `${action} needs ${isOfObjects(action) ? "BUCKET/KEY" : "a BUCKET"}`);
   if (isOfObjects(action)) return { need: { action, bucket, key: rest }, prefix: "" };
-  if (rest !== "" && !action.startsWith("ListBucket")) throw usage(`${action} applies to a bucket, not to an object`);
+  if (rest !== "" && !action.startsWith("ListBucket")) throw new QuestionError("resource", `${action} applies to a bucket, not to an object`);
   return { need: { action, bucket, key: "" }, prefix: rest };
 }
 
@@ -62,8 +72,4 @@ async function keysOf(client: Client, runtime: Runtime): Promise<AccessKeys> {
     : [...listed.map(({ accessKey }) => ({ name: accessKey, accessKey })), OPEN_USERS_AUTHOR];
   const keys = new Map(all.map((key) => [key.accessKey, { ...key, secret: new Map() }]));
   return new AccessKeys(async () => keys, keys, runtime.clock);
-}
-
-function usage(message: string): QdfsError {
-  return new QdfsError("BAD_USAGE", message);
 }
