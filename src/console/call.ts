@@ -10,6 +10,7 @@ import type { Change } from "../buckets/users/changes.ts";
 import type { FileVersion } from "../client/types.ts";
 import type { Runtime } from "../ports.ts";
 import type { Authorizer } from "../s3/gateway/authorize.ts";
+import type { GatewayAuthority } from "../s3/gateway/gateway.ts";
 import type { ClusterAccess } from "../s3/gateway/owners.ts";
 import type { Need, Needs } from "./needs.ts";
 
@@ -62,7 +63,10 @@ export interface UncheckedRequest {
 }
 
 /** A request that has passed a check. Its client can do more than was checked, so a handler must keep to that. */
-export interface ConsoleRequest extends UncheckedRequest, PermittedAccess {}
+export interface ConsoleRequest extends UncheckedRequest, PermittedAccess {
+  /** The gateway beside the console, for storing a bucket policy in the caller's name. */
+  readonly authority?: GatewayAuthority | undefined;
+}
 
 export interface PermittedAccess extends ClusterAccess {
   /**

@@ -41,6 +41,9 @@ export interface Status {
   /** The erasure code, as in `4+2`, and the progress of encoding. Null if there is no code and no shard. */
   readonly storage: { readonly severity: Severity; readonly code: string; readonly words: string } | null;
   readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
+  readonly capacity: Capacity | null;
+  /** The mirrors that copy buckets into this cluster. */
+  readonly mirrors: readonly Mirror[] | null;
   /** When the SuperNode's state was last backed up; 0: never. */
   readonly backedUpAtMs: number | null;
   readonly findings: readonly ShownFinding[];
@@ -49,6 +52,27 @@ export interface Status {
   readonly addition: Command;
   /** The progress of rebalancing, or null if every partition is where it belongs. */
   readonly moves: Moves | null;
+}
+
+/** The disk space of the DataNodes that are up. */
+export interface Capacity {
+  readonly nodes: number;
+  readonly usedBytes: number;
+  readonly capacityBytes: number;
+  /** How many bytes of files still fit, given the number of copies or the erasure code. */
+  readonly roomBytes: number;
+  /** Some DataNodes run on the same machine. If they share a disk, its free space is counted for each of them. */
+  readonly mayShareDisks: boolean;
+}
+
+export interface Mirror {
+  readonly bucket: string;
+  readonly source: string;
+  readonly severity: Severity;
+  /** As in `running`, `behind` or `stopped`. */
+  readonly state: string;
+  /** The copy has every write that is older than this. Null if the copy has never been complete. */
+  readonly behindMs: number | null;
 }
 
 export interface Quorum {
@@ -224,16 +248,16 @@ export interface QuorumTimes {
   readonly writeMs: readonly (readonly (number | null)[])[];
 }
 
-/** An item of the answer to `GET /api/buckets`. */
+/** An item of the answer to `GET /api/buckets`. The settings that a user may not read are left out. */
 export interface Bucket {
   readonly name: string;
   readonly createdAtMs: number;
   /** `custom`: a policy or an ACL grants something to everybody. */
-  readonly public: "read" | "custom" | "none";
-  readonly versions: "on" | "off";
+  readonly public?: "read" | "custom" | "none";
+  readonly versions?: "on" | "off";
   readonly trash: "on" | "off";
   /** The bucket's quota, or null if it has none. */
-  readonly quotaBytes: number | null;
+  readonly quotaBytes?: number | null;
 }
 
 /** The answer to `GET /api/bucket`. */

@@ -5,12 +5,14 @@
 import { QdfsError } from "../base/errors.ts";
 import type { Client } from "../client/client.ts";
 import type { Caller, Runtime } from "../ports.ts";
+import type { GatewayAuthority } from "../s3/gateway/gateway.ts";
 import { clusterAccessOf } from "../s3/gateway/owners.ts";
 import { checkHost, checkOrigin, methodOf } from "./access.ts";
 import { type ConsoleRequest, type OwnGateway, operatorCall, type PermittedAccess, type UncheckedRequest } from "./call.ts";
 import { CALLS } from "./calls.ts";
 import { asConsoleError, rethrow, withoutClusterDetails } from "./failures.ts";
 import { OwnKeyWatch } from "./keys.ts";
+import { MirrorWatch } from "./mirror-watch.ts";
 import type { Status } from "./model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
 import { operator, type Principal } from "./principal.ts";
@@ -44,8 +46,8 @@ export interface PageServerOptions {
   /** The author to record for changes. Default: `browser@` and the caller's address. */
   readonly by?: string;
   readonly gateway?: OwnGateway;
-  /** Makes that gateway forget the settings and policies of buckets that it has cached. */
-  readonly settingsChanged?: () => Promise<void>;
+  /** The gateway beside the console. */
+  readonly authority?: GatewayAuthority;
   /** Authenticates browsers. If undefined, no sign-in is required. */
   readonly signIn?: Entrance;
   /** The allowed Host names, besides `localhost` and IP addresses. "any" is safe with a sign-in, because cookies are per host. */
@@ -56,6 +58,7 @@ export class PageServer {
   readonly #options: PageServerOptions;
   readonly #names: ReadonlySet<string> | undefined;
   readonly #ownKey: OwnKeyWatch | undefined;
+  readonly #mirrors: MirrorWatch;
   readonly #statusCall = operatorCall(async ({ gateway }) => ({ ...(await this.#status()), user: gateway?.accessKey }));
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
@@ -65,6 +68,7 @@ export class PageServer {
   constructor(options: PageServerOptions) {
     this.#options = options;
     this.#ownKey = options.gateway && new OwnKeyWatch(options.gateway.accessKey, options.runtime);
+    this.#mirrors = new MirrorWatch(options.runtime);
     this.#names = options.names === "any" ? undefined : new Set(options.names);
   }
 
@@ -76,7 +80,7 @@ export class PageServer {
   }
 
   async #answerCall(request: Request, caller: Caller): Promise<Response | undefined> {
-    const { runtime, gateway, receive, signIn, settingsChanged, by = `browser@${caller.address}` } = this.#options;
+    const { runtime, gateway, receive, signIn, authority, by = `browser@${caller.address}` } = this.#options;
     const { pathname, searchParams: query } = new URL(request.url);
     if (this.#names) checkHost(request, this.#names);
     checkOrigin(request);
@@ -86,7 +90,7 @@ export class PageServer {
     const call = name === "GET status" ? this.#statusCall : CALLS.get(name);
     if (call === undefined) return undefined;
     const principal = user ?? operator(() => this.#ownAccess(), by, gateway);
-    const own = async (): Promise<ConsoleRequest> => ({ ...asked, ...(await this.#ownAccess()) });
+    const own = async (): Promise<ConsoleRequest> => ({ ...asked, authority, ...(await this.#ownAccess()) });
     const asked: UncheckedRequest = {
       runtime,
       gateway: principal.gateway,
@@ -99,7 +103,7 @@ export class PageServer {
       sizeBytes: Number(request.headers.get("content-length")),
       permit: async (...needs) => {
         try {
-          return { ...asked, ...(await principal.accessFor(needs)) };
+          return { ...asked, authority, ...(await principal.accessFor(needs)) };
         } catch (thrown) {
           throw asConsoleError(thrown);
         }
@@ -111,7 +115,7 @@ export class PageServer {
       settingsChanged: async () => {
         this.#access?.buckets.forgetAll();
         this.#access?.policies.forgetAll();
-        await settingsChanged?.();
+        await authority?.settingsChanged();
       },
     };
     const answer = await call.run(asked, own).catch((thrown: unknown) => {
@@ -162,7 +166,10 @@ export class PageServer {
     const { clock } = this.#options.runtime;
     if (this.#look === undefined || clock.monotonicMs() >= this.#look.untilMs) {
       const beganMs = clock.monotonicMs();
-      const status = this.#connected().then(async (client) => statusOf(await client.examine(0, 1)));
+      const status = this.#connected().then(async (client) => {
+        const mirrors = this.#mirrors.latest(client);
+        return statusOf({ ...(await client.examine(0, 1)), mirrors });
+      });
       const look = { status, untilMs: Number.POSITIVE_INFINITY };
       this.#look = look;
       await status.finally(() => {

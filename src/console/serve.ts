@@ -27,7 +27,7 @@ interface PageOptions {
   readonly by?: string;
   readonly signIn?: Entrance;
   readonly gateway?: OwnGateway;
-  readonly settingsChanged?: PageServerOptions["settingsChanged"];
+  readonly authority?: PageServerOptions["authority"];
 }
 
 export function openPageServer({ runtime, addresses, names = [], ...options }: PageOptions): PageServer {
@@ -71,8 +71,7 @@ interface SharedPageOptions extends Pick<PageOptions, "runtime" | "addresses"> {
 export function serveSharedPage({ runtime, addresses, host, port, gateway, tls }: SharedPageOptions): ServedConsole {
   const authority = gateway.authority();
   const signIn = new KeySignIn(gateway, authority, runtime);
-  const { settingsChanged } = authority;
-  const page = openPageServer({ runtime, addresses, names: "any", by: gateway.accessKey, signIn, gateway, settingsChanged });
+  const page = openPageServer({ runtime, addresses, names: "any", by: gateway.accessKey, signIn, gateway, authority });
   const answer = async (request: Request, address: string): Promise<Response> => {
     if (!URL.canParse(request.url)) throw new QdfsError("BAD_REQUEST", "the Host header of the request is malformed");
     const caller = { address, node: 0 };

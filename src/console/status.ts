@@ -6,6 +6,7 @@ import { VERSION } from "../base/version.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import { lacksReplicas } from "../cluster/health.ts";
 import { isReplica } from "../cluster/map.ts";
+import type { MirrorStatus } from "../cluster/mirror-status.ts";
 import { formatCode, formatStorageWork, thinStripes } from "../cluster/storage.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
 import { byCause } from "../doctor/causes.ts";
@@ -14,12 +15,14 @@ import { type Exposure, exposures, shortOf, stoppedBy } from "../doctor/exposure
 import { addition, type DoctorFinding } from "../doctor/finding.ts";
 import { type Headline, headline } from "../doctor/headline.ts";
 import { answering, type Observations } from "../doctor/observations.ts";
+import { mirrorFindings } from "../doctor/mirrors.ts";
 import { canHoldBytes } from "../doctor/storage.ts";
 import { spareOf } from "../register/redundancy.ts";
 import { nodeRow } from "../views/cluster.ts";
 import { formatLeader, formatMayFail } from "../views/supernodes.ts";
+import { NodeState } from "../wire/messages.ts";
 import { capital } from "./capital.ts";
-import type { Command, Copy, Node, ShownFinding, Status } from "./model.ts";
+import type { Command, Copy, Mirror, Node, ShownFinding, Status } from "./model.ts";
 
 export function statusOf(observations: Observations): Status {
   const { map, status } = observations;
@@ -38,11 +41,38 @@ export function statusOf(observations: Observations): Status {
     partitions: { all: map.partitions.length, short: new Set([...shortOf(map, live), ...incomplete]).size },
     storage: shownStorage(observations),
     stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
+    capacity: capacityOf(observations),
+    mirrors: observations.mirrors?.map((mirror) => shownMirror(observations, mirror)) ?? null,
     backedUpAtMs: status?.backedUpAtMs ?? null,
     findings: findings.map(shownFinding),
     nodes: map.nodes.map(({ number }) => shownNode(observations, number, died.get(number))),
     addition: shownCommand(addition(map)),
     moves: status?.rebalance ?? null,
+  };
+}
+
+/** Counts the DataNodes that are not down, as `df` on a mount does. */
+function capacityOf({ map, status }: Observations): Status["capacity"] {
+  const up = status?.nodes.filter(({ node, version }) => node.state !== NodeState.DOWN && version !== "") ?? [];
+  if (up.length === 0) return null;
+  const { k = 0, m = 0 } = map.storage ?? {};
+  const usedBytes = up.reduce((sum, node) => sum + node.usedBytes, 0);
+  const capacityBytes = up.reduce((sum, node) => sum + canHoldBytes(node), 0);
+  const roomBytes = Math.floor((capacityBytes - usedBytes) / (k > 0 ? (k + m) / k : map.policy.n));
+  const hosts = up.flatMap(({ node }) => node.hostId || []);
+  return { usedBytes, capacityBytes, roomBytes, nodes: up.length, mayShareDisks: new Set(hosts).size < hosts.length };
+}
+
+function shownMirror(observations: Observations, mirror: MirrorStatus): Mirror {
+  const { bucket, source, state, completeAtMs, ageMs, failedCount } = mirror;
+  const [problem] = mirrorFindings({ ...observations, mirrors: [mirror] });
+  const trouble = failedCount > 0 ? `cannot copy ${formatMany(failedCount, "object")}` : "behind";
+  return {
+    bucket,
+    source,
+    severity: problem?.severity ?? "note",
+    state: state === "running" && problem !== undefined ? trouble : state,
+    behindMs: completeAtMs === 0 ? null : ageMs,
   };
 }
 

@@ -57,3 +57,35 @@ test("names of machines are not changed", () => {
   const [finding] = statusOf(observationsOf({ nodes: 4, hosts: ["alpha", "alpha", "beta", "beta"] })).findings;
   expect(finding?.details[0]).toStartWith("alpha (dn-1 and dn-2): ");
 });
+
+const GIB = 2 ** 30;
+
+test("the capacity is that of the DataNodes that are up, and the room for files allows for their copies", () => {
+  const disk = { usedBytes: GIB, capacityBytes: 10 * GIB, freeBytes: 100 * GIB };
+  const statuses = { 1: disk, 2: disk, 3: disk, 4: disk };
+  expect(statusOf(observationsOf({ statuses, dead: [2] })).capacity).toEqual({
+    nodes: 3,
+    usedBytes: 3 * GIB,
+    capacityBytes: 30 * GIB,
+    roomBytes: 9 * GIB,
+    mayShareDisks: false,
+  });
+  expect(statusOf(observationsOf({ hosts: ["a", "a", "b", "c"] })).capacity?.mayShareDisks).toBe(true);
+  expect(statusOf(observationsOf({ headless: true })).capacity).toBeNull();
+});
+
+test("a mirror that is behind or does not run is a problem of the cluster", () => {
+  const healthy = {
+    ...{ bucket: "copy", source: "https://s3.example.com/photos", state: "running", problem: undefined, everyMs: undefined },
+    ...{ completeAtMs: 1, ageMs: 4_000, ageMsMax: 9_000, comparedAtMs: 1, hasVersions: true, failedCount: 0, failed: [] },
+  } as const;
+  const seen = (change: object) => {
+    const { headline, mirrors } = statusOf({ ...observationsOf(), mirrors: [{ ...healthy, ...change }] });
+    return [headline.short, mirrors?.[0]?.state, mirrors?.[0]?.behindMs];
+  };
+  expect(seen({})).toEqual(["All well", "running", 4_000]);
+  expect(seen({ ageMs: 10_000 })).toEqual(["1 problem", "behind", 10_000]);
+  expect(seen({ failedCount: 2 })).toEqual(["1 problem", "cannot copy 2 objects", 4_000]);
+  expect(seen({ state: "not running", completeAtMs: 0 })).toEqual(["1 problem", "not running", null]);
+  expect(statusOf(observationsOf()).mirrors).toBeNull();
+});

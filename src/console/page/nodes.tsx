@@ -1,7 +1,7 @@
 import { shellCommand } from "../../base/shell.ts";
 import { formatCount, formatDuration, formatMany } from "../../base/units.ts";
 import type { Node, ResponseTimes, Status } from "../model.ts";
-import { formatBehind } from "./overview.tsx";
+import { formatBehind, isSingleNode } from "./overview.tsx";
 import { Command, Disk, State } from "./parts.tsx";
 import { Plots } from "./plots.tsx";
 import { ask, useAnswer } from "./server.ts";
@@ -17,7 +17,9 @@ function milliseconds(ms: number | null | undefined): string {
   return ms ? formatDuration(ms) : "unknown";
 }
 
-export function Nodes({ status: { nodes, addition } }: { readonly status: Status }) {
+export function Nodes({ status }: { readonly status: Status }) {
+  const { nodes, addition } = status;
+  const hasPeers = !isSingleNode(status);
   const times = new Map(useResponseTimes().map((one) => [one.node, one]));
   return (
     <>
@@ -32,8 +34,8 @@ export function Nodes({ status: { nodes, addition } }: { readonly status: Status
               <th>State</th>
               <th class="wide">Zone</th>
               <th class="number wide">Operations/s</th>
-              <th class="number">Write latency</th>
-              <th class="number wide">Replication lag</th>
+              {hasPeers && <th class="number">Write latency</th>}
+              {hasPeers && <th class="number wide">Replication lag</th>}
               <th class="wide">Disk</th>
               <th>Impact if it fails</th>
             </tr>
@@ -49,8 +51,8 @@ export function Nodes({ status: { nodes, addition } }: { readonly status: Status
                 </td>
                 <td class="wide">{node.zone}</td>
                 <td class="number wide">{node.opsPerSec === null ? "" : formatCount(Math.round(node.opsPerSec))}</td>
-                <td class="number">{milliseconds(times.get(node.id)?.storeMs)}</td>
-                <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>
+                {hasPeers && <td class="number">{milliseconds(times.get(node.id)?.storeMs)}</td>}
+                {hasPeers && <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>}
                 <td class="wide">
                   <Disk {...node} />
                 </td>
@@ -80,6 +82,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
       </header>
     );
   const { partitions, leads, behind, ifItDied, severity, state, address, version } = node;
+  const hasPeers = !isSingleNode(status);
   return (
     <>
       <header>
@@ -97,33 +100,33 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
           <dt>Impact if it fails</dt>
           <dd>
             {ifItDied ?? "it is already down"}
-            <small>in addition to current failures</small>
+            {hasPeers && <small>in addition to current failures</small>}
           </dd>
         </div>
-        <div>
+        {hasPeers && (<div>
           <dt>Replica of</dt>
           <dd>
             {formatMany(partitions, "partition")}
             {leads !== null && <small>coordinates writes for {formatCount(leads)} of them</small>}
           </dd>
-        </div>
+        </div>)}
         <div>
           <dt>Disk</dt>
           <dd>
             <Disk {...node} />
           </dd>
         </div>
-        <div>
+        {hasPeers && (<div>
           <dt>Replication lag</dt>
           <dd>
             {formatBehind(behind)}
             <small>compared with its peers</small>
           </dd>
-        </div>
+        </div>)}
       </dl>
       <Plots node={id} key={id} />
       <Peers node={id} key={`peers ${id}`} />
-      <Leaving node={node} />
+      {hasPeers && <Leaving node={node} />}
     </>
   );
 }

@@ -1,7 +1,8 @@
-import { formatCount, formatFiles, formatMany, formatSize } from "../../base/units.ts";
-import type { Node, ShownFinding, Status } from "../model.ts";
+import { formatCount, formatDuration, formatFiles, formatMany, formatSize } from "../../base/units.ts";
+import type { Capacity, Mirror, Node, ShownFinding, Status } from "../model.ts";
 import { Command, Copies, Disk, Mark, State } from "./parts.tsx";
 import { Plots } from "./plots.tsx";
+import { routeOf } from "./routes.ts";
 import { when } from "./times.ts";
 
 /** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
@@ -21,8 +22,9 @@ export function Overview({ status }: { readonly status: Status }) {
       </header>
       <Summary status={status} />
       {wrong.length > 0 && <Findings findings={wrong} label="What to do" />}
+      {status.mirrors?.length ? <Mirrors mirrors={status.mirrors} /> : null}
       {partitions.all > 0 && <Plots />}
-      <section hidden={status.nodes.length === 0}>
+      <section hidden={status.nodes.length === 0 || isSingleNode(status)}>
         <h2>Nodes</h2>
         {isLarge && (
           <p>
@@ -53,19 +55,26 @@ export function Overview({ status }: { readonly status: Status }) {
   );
 }
 
+/** With one DataNode and one copy, partitions and quorums explain nothing, so the views leave them out. */
+export function isSingleNode({ nodes, quorum }: Status): boolean {
+  return nodes.length === 1 && quorum.n === 1;
+}
+
 function Summary({ status }: { readonly status: Status }) {
   const { partitions, quorum, superNodes, storage, stored, backedUpAtMs } = status;
   const { n } = quorum;
   return (
     <dl class="facts">
       {partitions.all > 0 && <FaultTolerance status={status} />}
-      <div>
-        <dt>Copies</dt>
-        <dd>
-          {formatCount(n)} of each {storage === null ? "file" : "small file"}
-          <small>{formatShortPartitions(partitions)}</small>
-        </dd>
-      </div>
+      {!isSingleNode(status) && (
+        <div>
+          <dt>Copies</dt>
+          <dd>
+            {formatCount(n)} of each {storage === null ? "file" : "small file"}
+            <small>{formatShortPartitions(partitions)}</small>
+          </dd>
+        </div>
+      )}
       {storage !== null && (
         <div>
           <dt>Large files</dt>
@@ -91,6 +100,7 @@ function Summary({ status }: { readonly status: Status }) {
           <small>{stored === null ? "no SuperNode answers" : formatFiles(stored.files)}</small>
         </dd>
       </div>
+      <TotalCapacity capacity={status.capacity} all={status.nodes.length} />
       <div>
         <dt>Last backup</dt>
         <dd>
@@ -99,6 +109,46 @@ function Summary({ status }: { readonly status: Status }) {
         </dd>
       </div>
     </dl>
+  );
+}
+
+function TotalCapacity({ capacity, all }: { readonly capacity: Capacity | null; readonly all: number }) {
+  return (
+    <div>
+      <dt>Capacity</dt>
+      {capacity === null ? (
+        <dd>unknown</dd>
+      ) : (
+        <dd>
+          <Disk {...capacity} />
+          <small>
+            room for {capacity.mayShareDisks ? "at most" : "about"} {formatSize(capacity.roomBytes)} of files
+            {capacity.nodes < all && `, on the ${formatMany(capacity.nodes, "node")} that can be reached`}
+            {capacity.mayShareDisks && "; nodes that share a disk each count its free space"}
+          </small>
+        </dd>
+      )}
+    </div>
+  );
+}
+
+function Mirrors({ mirrors }: { readonly mirrors: readonly Mirror[] }) {
+  return (
+    <section>
+      <h2>Mirrors</h2>
+      <ul class="list">
+        {mirrors.map(({ bucket, source, severity, state, behindMs }) => (
+          <li key={bucket}>
+            <span>
+              <a href={routeOf("buckets", `/${bucket}`)}>{bucket}</a>
+              <small>A copy of {source}</small>
+              <small>{behindMs === null ? "Not complete yet" : `Complete as of ${formatDuration(Math.round(behindMs))} ago`}</small>
+            </span>
+            <State severity={severity}>{state}</State>
+          </li>
+        ))}
+      </ul>
+    </section>
   );
 }
 
