@@ -1,42 +1,102 @@
-/** The web console's API calls for buckets. */
-import { QdfsError } from "../base/errors.ts";
+/** The web console's API calls that list, create, change and delete buckets. */
+import { ignoreFailure, QdfsError } from "../base/errors.ts";
+import { several } from "../base/parallel.ts";
 import { applyOptions, optionsOf, parseOptions } from "../buckets/bucket-options.ts";
 import type { Bucket as StoredBucket } from "../buckets/buckets.ts";
-import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
+import type { Client } from "../client/client.ts";
+import { requireMayGrant, requireMayRemove } from "../s3/gateway/no-widening.ts";
+import type { BucketSize } from "./admin-model.ts";
+import { type ConsoleRequest, notManager, type Rights, type UncheckedRequest } from "./call.ts";
+import { atField, parseField } from "./fields.ts";
 import type { Bucket, MeasuredBucket } from "./model.ts";
+import { type Need, onBucket, onFolder } from "./needs.ts";
+
+/** Counting a bucket involves all servers. */
+const COUNTED_AT_ONCE = 4;
 
 export async function listBuckets({ rights }: UncheckedRequest): Promise<readonly Bucket[]> {
-  return (await rights.visibleBuckets()).map(shownBucket);
+  return await Promise.all((await rights.visibleBuckets()).map((bucket) => shownBucket(rights, bucket)));
 }
 
-export async function oneBucket({ buckets }: ConsoleRequest, name: string): Promise<MeasuredBucket> {
-  const settings = (await buckets.readSettings(name)) ?? (await buckets.require(name));
-  return { ...shownBucket({ ...settings, name }), usedBytes: (await buckets.usedBytes(name)) ?? null };
+/** A caller that may list all of a bucket could add up its sizes itself. */
+function toCount(name: string): Need {
+  return onFolder("ListBucket", `/${name}`, { isRecursive: true });
+}
+
+export async function bucketSizes({ rights, permit, signal }: UncheckedRequest): Promise<readonly BucketSize[]> {
+  const sizes: BucketSize[] = [];
+  await several(await rights.visibleBuckets(), COUNTED_AT_ONCE, async ({ name }) => {
+    if (signal.aborted || !(await rights.allows(toCount(name)))) return;
+    // The bucket may have been deleted since the listing.
+    const permitted = await permit(toCount(name)).catch(ignoreFailure);
+    sizes.push({ name, count: permitted === undefined ? null : await countOf(permitted.client, name) });
+  });
+  return sizes;
+}
+
+async function countOf(client: Client, name: string): Promise<BucketSize["count"]> {
+  const usage = await client.usage(`/${name}`).catch(ignoreFailure);
+  return usage?.incomplete === "" ? { objects: usage.files, sizeBytes: usage.sizeBytes } : null;
+}
+
+export async function oneBucket({ buckets, rights }: ConsoleRequest, name: string): Promise<MeasuredBucket> {
+  const settings = await buckets.requireCurrent(name);
+  return { ...(await shownBucket(rights, { ...settings, name })), usedBytes: (await buckets.usedBytes(name)) ?? null };
 }
 
 export async function createBucket({ buckets, by }: ConsoleRequest, name: string): Promise<object> {
-  await buckets.create(name, by);
+  await atField("name", buckets.create(name, by));
   return {};
 }
 
-/** Settings that the request does not name stay as they are. */
-export async function changeBucket({ buckets, query, by }: ConsoleRequest, name: string): Promise<object> {
-  const { public: access, versions, quota } = Object.fromEntries(query);
-  await applyOptions(buckets, name, parseOptions({ public: access, versions, quota }), by);
+/** Settings that the request does not name stay as they are. All rights and values are checked before the first change. */
+export async function changeBucket(asked: UncheckedRequest, name: string): Promise<object> {
+  const { query, rights } = asked;
+  const toPublish = onBucket("PutBucketPolicy", name);
+  const needs = { versions: onBucket("PutBucketVersioning", name), public: toPublish, quota: undefined };
+  const named = Object.entries(needs).filter(([field]) => query.has(field));
+  if (query.has("quota") && !rights.isManager) throw notManager();
+  const [first = onBucket("GetBucketLocation", name), ...others] = named.flatMap(([, need]) => need ?? []);
+  const { buckets, by } = await asked.permit(first, ...others);
+  const context = rights.authorizerFor(toPublish)?.context;
+  if (context && query.get("public") === "read") requireMayGrant(context, [{ action: "GetObject", bucket: name }]);
+  const changes = named.map(([field]) => [field, parseField(field, () => parseOptions({ [field]: query.get(field) ?? "" }))] as const);
+  try {
+    for (const [field, options] of changes) await atField(field, applyOptions(buckets, name, options, by));
+  } finally {
+    await asked.settingsChanged();
+  }
   return {};
 }
 
-export async function removeBucket({ buckets, by }: ConsoleRequest, name: string): Promise<object> {
-  await buckets.remove(name, by);
+/** As in S3, deleting a bucket that has a policy requires the right to remove that policy. */
+export async function removeBucket(asked: ConsoleRequest, name: string): Promise<object> {
+  const authorizer = asked.rights.authorizerFor(onBucket("DeleteBucket", name));
+  const policy = authorizer && (await asked.policies.of(name));
+  if (authorizer && policy) {
+    await authorizer.requirePolicyRight(name);
+    requireMayRemove(authorizer.context, policy);
+  }
+  await asked.buckets.remove(name, asked.by);
+  await asked.settingsChanged();
   return {};
 }
 
 /** @throws QdfsError BAD_USAGE */
 export function validateBucket(name: string): string {
   if (name !== "" && !name.includes("/")) return name;
-  throw new QdfsError("BAD_USAGE", `${JSON.stringify(name)} is not the name of a bucket, such as photos`);
+  throw new QdfsError("BAD_USAGE", `${JSON.stringify(name)} is not the name of a bucket, such as photos`, { field: "name" });
 }
 
-function shownBucket(bucket: StoredBucket): Bucket {
-  return { name: bucket.name, createdAtMs: bucket.createdAtMs, ...optionsOf(bucket) };
+async function shownBucket(rights: Rights, bucket: StoredBucket): Promise<Bucket> {
+  const { name, createdAtMs } = bucket;
+  const { public: access, versions, trash, quotaBytes } = optionsOf(bucket);
+  return {
+    name,
+    createdAtMs,
+    trash,
+    ...((await rights.allows(onBucket("GetBucketPolicy", name))) && { public: access }),
+    ...((await rights.allows(onBucket("GetBucketVersioning", name))) && { versions }),
+    ...(rights.isManager && { quotaBytes }),
+  };
 }

@@ -2,14 +2,14 @@
 
 import { parseCount } from "../base/units.ts";
 import { REPLICAS_MAX } from "../limits.ts";
-import { changeBucket, createBucket, listBuckets, oneBucket, removeBucket } from "./buckets.ts";
-import { type Call, managerCall, operatorCall, perKeyCall, s3Call } from "./call.ts";
+import { ADMIN_CALLS } from "./admin-calls.ts";
+import { type Call, operatorCall, perKeyCall, s3Call } from "./call.ts";
 import { FILE_CALLS } from "./file-calls.ts";
 import { events, explain, planQuorum, quorumTimes, responseTimesOf, scrubs } from "./insight.ts";
 import { createKey, createLink, listKeys, revokeKey, sharing } from "./keys.ts";
 import type { Session } from "./model.ts";
-import { onBucket, onObject } from "./needs.ts";
-import { bucket, count, path, text } from "./query.ts";
+import { onObject } from "./needs.ts";
+import { count, path, text } from "./query.ts";
 
 type Row = readonly [name: string, call: Call];
 
@@ -20,26 +20,6 @@ const SHARING_CALLS: readonly Row[] = [
     s3Call(
       (query) => [onObject("GetObject", path(query))],
       (asked) => createLink(asked, path(asked.query)),
-    ),
-  ],
-];
-
-const BUCKET_CALLS: readonly Row[] = [
-  ["GET buckets", perKeyCall(listBuckets)],
-  ["GET bucket", managerCall((asked) => oneBucket(asked, bucket(asked.query)))],
-  [
-    "POST create-bucket",
-    s3Call(
-      (query) => [onBucket("CreateBucket", bucket(query))],
-      (asked) => createBucket(asked, bucket(asked.query)),
-    ),
-  ],
-  ["POST change-bucket", operatorCall((asked) => changeBucket(asked, bucket(asked.query)))],
-  [
-    "POST remove-bucket",
-    s3Call(
-      (query) => [onBucket("DeleteBucket", bucket(query))],
-      (asked) => removeBucket(asked, bucket(asked.query)),
     ),
   ],
 ];
@@ -77,6 +57,6 @@ export const CALLS: ReadonlyMap<string, Call> = new Map([
   ["GET session", session],
   ...FILE_CALLS,
   ...SHARING_CALLS,
-  ...BUCKET_CALLS,
+  ...ADMIN_CALLS,
   ...CLUSTER_CALLS,
 ]);

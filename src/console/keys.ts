@@ -11,6 +11,7 @@ import { isOpen } from "../cluster/accounts.ts";
 import type { Runtime } from "../ports.ts";
 import { validateBucket } from "./buckets.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
+import { atField } from "./fields.ts";
 import type { Keys, Link, NewKey, Sharing } from "./model.ts";
 
 /** The size limit of a form: enough for an access key and its secret with every character percent-encoded. */
@@ -37,7 +38,7 @@ export async function createKey(asked: ConsoleRequest, name: string, role: strin
   const prefixes = [bucket ? `/${validateBucket(bucket)}` : "/"];
   const untilMs = ttl ? runtime.clock.wallMs() + parseDuration(ttl) : 0;
   await managedKeys(asked);
-  const { accessKey, secretKey } = await createS3Key(asked.client, runtime, { name, role, prefixes, untilMs });
+  const { accessKey, secretKey } = await atField("name", createS3Key(asked.client, runtime, { name, role, prefixes, untilMs }));
   return { name, accessKey, secretKey };
 }
 

@@ -69,12 +69,56 @@ const FILE_CASES: Cases = {
   "POST link": { needs: ["GetObject"], query: file, body: "endpoint=http://s3.example.com&ttl=1h" },
 };
 
+const settings = { name: "settings" };
+const unknownRule = { ...settings, seen: "0" };
+const denial = { Effect: "Deny", Principal: "*", Action: "s3:GetObjectAcl", Resource: "arn:aws:s3:::settings/never" };
+
 const BUCKET_CASES: Cases = {
   "GET buckets": { needs: ["ListAllMyBuckets"] },
-  "GET bucket": { needs: "manager", query: { name: "photos" } },
+  "GET bucket-sizes": { needs: ["ListAllMyBuckets"] },
+  "GET bucket": { needs: ["ListBucket"], query: { name: "photos" } },
   "POST create-bucket": { needs: ["CreateBucket"], query: { name: "fresh" } },
-  "POST change-bucket": { needs: "operator", query: { name: "settings", quota: "1G" } },
+  "POST change-bucket": [
+    { needs: "manager", query: { ...settings, quota: "1G" } },
+    { needs: ["PutBucketVersioning"], query: { ...settings, versions: "on" } },
+    { needs: ["PutBucketPolicy"], query: { ...settings, public: "none" } },
+    { needs: ["PutBucketPolicy", "GetObject"], query: { ...settings, public: "read" } },
+  ],
   "POST remove-bucket": { needs: ["DeleteBucket"], query: { name: "empty" } },
+  "GET lifecycle": { needs: ["GetLifecycleConfiguration"], query: settings },
+  "POST lifecycle-rule": { needs: ["PutLifecycleConfiguration"], query: settings, body: { id: "old", expireDays: "9" } },
+  "POST remove-lifecycle-rule": { needs: ["PutLifecycleConfiguration"], query: unknownRule },
+  "GET cors": { needs: ["GetBucketCORS"], query: settings },
+  "POST cors-rule": { needs: ["PutBucketCORS"], query: settings, body: { origins: "*", methods: "GET" } },
+  "POST remove-cors-rule": { needs: ["PutBucketCORS"], query: unknownRule },
+  "GET retention": { needs: ["GetBucketObjectLockConfiguration"], query: settings },
+  "POST retention": { needs: ["PutBucketObjectLockConfiguration"], query: settings, body: { mode: "GOVERNANCE", period: "1" } },
+  "GET bucket-policy": { needs: ["GetBucketPolicy"], query: settings },
+  "POST bucket-policy": { needs: ["PutBucketPolicy"], query: settings, body: { text: JSON.stringify({ Statement: denial }) } },
+  "POST remove-bucket-policy": { needs: ["DeleteBucketPolicy"], query: { name: "photos" } },
+};
+
+const anna = { name: "anna" };
+const keyOfAnna = { accessKey: "key-of-anna" };
+const readOnly = { text: JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::*" } }) };
+
+const USER_CASES: Cases = {
+  "GET users": { needs: "manager" },
+  "GET can": { needs: "manager", query: { accessKey: "anna", action: "GetObject", resource: "photos/a.txt" } },
+  "POST create-user": { needs: "manager", query: { name: "bert" } },
+  "POST change-user": { needs: "manager", query: anna, body: { "add-policy": "readonly" } },
+  "POST user-secret": { needs: "manager", query: anna },
+  "POST remove-user": { needs: "manager", query: anna },
+  "POST create-group": { needs: "manager", query: { name: "guests" } },
+  "POST change-group": { needs: "manager", query: { name: "staff" }, body: { status: "off" } },
+  "POST remove-group": { needs: "manager", query: { name: "staff" } },
+  "POST create-policy": { needs: "manager", query: { name: "fresh" }, body: readOnly },
+  "POST change-policy": { needs: "manager", query: { name: "writeonly", seen: "0" }, body: readOnly },
+  "POST remove-policy": { needs: "manager", query: { name: "of-anna" } },
+  "GET service-accounts": { needs: "service accounts", query: { user: "anna" } },
+  "POST create-service-account": { needs: "service accounts", query: { user: "anna" } },
+  "POST change-service-account": { needs: "service accounts", query: keyOfAnna, body: { status: "off" } },
+  "POST remove-service-account": { needs: "service accounts", query: keyOfAnna },
 };
 
 const CLUSTER_CASES: Cases = {
@@ -92,4 +136,4 @@ const CLUSTER_CASES: Cases = {
   "POST revoke-key": { needs: "operator", query: { name: "unknown" } },
 };
 
-export const RIGHTS_CASES: Cases = { ...FILE_CASES, ...BUCKET_CASES, ...CLUSTER_CASES };
+export const RIGHTS_CASES: Cases = { ...FILE_CASES, ...BUCKET_CASES, ...USER_CASES, ...CLUSTER_CASES };

@@ -1,0 +1,61 @@
+/** The web console's API calls for buckets and users, with the rights that each needs. calls.ts lists all calls. */
+import type { Action } from "../buckets/policy/actions.ts";
+import { bucketPolicy, putBucketPolicy, removeBucketPolicy } from "./bucket-policy.ts";
+import * as settings from "./bucket-settings.ts";
+import { bucketSizes, changeBucket, createBucket, listBuckets, oneBucket, removeBucket } from "./buckets.ts";
+import { type Call, type ConsoleRequest, managerCall, perKeyCall, s3Call, serviceAccountCall } from "./call.ts";
+import { onBucket } from "./needs.ts";
+import { bucket, text } from "./query.ts";
+import { changeServiceAccount, createServiceAccount, listServiceAccounts, removeServiceAccount } from "./service-accounts.ts";
+import * as users from "./users.ts";
+
+/** `name` is the query parameter that names the bucket, user, group or policy. */
+type Handler = (asked: ConsoleRequest, name: string) => Promise<object>;
+
+function bucketCall(action: Action, handler: Handler): Call {
+  return s3Call(
+    (query) => [onBucket(action, bucket(query))],
+    (asked) => handler(asked, bucket(asked.query)),
+  );
+}
+
+function entryCall(handler: Handler): Call {
+  return managerCall((asked) => handler(asked, text(asked.query, "name")));
+}
+
+export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
+  ["GET buckets", perKeyCall(listBuckets)],
+  ["GET bucket-sizes", perKeyCall(bucketSizes)],
+  ["GET bucket", bucketCall("ListBucket", oneBucket)],
+  ["POST create-bucket", bucketCall("CreateBucket", createBucket)],
+  ["POST change-bucket", perKeyCall((asked) => changeBucket(asked, bucket(asked.query)))],
+  ["POST remove-bucket", bucketCall("DeleteBucket", removeBucket)],
+  ["GET lifecycle", bucketCall("GetLifecycleConfiguration", settings.lifecycleRules)],
+  ["POST lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.putLifecycleRule)],
+  ["POST remove-lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.removeLifecycleRule)],
+  ["GET cors", bucketCall("GetBucketCORS", settings.corsRules)],
+  ["POST cors-rule", bucketCall("PutBucketCORS", settings.putCorsRule)],
+  ["POST remove-cors-rule", bucketCall("PutBucketCORS", settings.removeCorsRule)],
+  ["GET retention", bucketCall("GetBucketObjectLockConfiguration", settings.retention)],
+  ["POST retention", bucketCall("PutBucketObjectLockConfiguration", settings.putRetention)],
+  ["GET bucket-policy", bucketCall("GetBucketPolicy", bucketPolicy)],
+  ["POST bucket-policy", bucketCall("PutBucketPolicy", putBucketPolicy)],
+  ["POST remove-bucket-policy", bucketCall("DeleteBucketPolicy", removeBucketPolicy)],
+
+  ["GET users", managerCall(users.listUsers)],
+  ["GET can", managerCall(users.can)],
+  ["POST create-user", entryCall(users.createUser)],
+  ["POST change-user", entryCall(users.changeUser)],
+  ["POST user-secret", entryCall(users.replaceSecret)],
+  ["POST remove-user", entryCall(users.removeUser)],
+  ["POST create-group", entryCall(users.createGroup)],
+  ["POST change-group", entryCall(users.changeGroup)],
+  ["POST remove-group", entryCall(users.removeGroup)],
+  ["POST create-policy", entryCall(users.createPolicy)],
+  ["POST change-policy", entryCall(users.changePolicy)],
+  ["POST remove-policy", entryCall(users.removePolicy)],
+  ["GET service-accounts", serviceAccountCall(listServiceAccounts)],
+  ["POST create-service-account", serviceAccountCall(createServiceAccount)],
+  ["POST change-service-account", serviceAccountCall(changeServiceAccount)],
+  ["POST remove-service-account", serviceAccountCall(removeServiceAccount)],
+];

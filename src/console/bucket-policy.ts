@@ -1,0 +1,83 @@
+/**
+ * The web console's API calls for a bucket's policy. A policy grants with the rights of the S3 key or user that stored it. So
+ * beside a gateway it is stored exactly as the gateway would, in the name of whoever has signed in.
+ */
+import { QdfsError } from "../base/errors.ts";
+import { shellCommand } from "../base/shell.ts";
+import { lapsedPolicies } from "../buckets/policy/authors.ts";
+import { POLICY_BYTES_MAX } from "../buckets/policy/parse.ts";
+import { type SentPolicy, type StoredPolicy, shownPolicy } from "../buckets/policy/policies.ts";
+import { S3Keys } from "../buckets/s3-keys.ts";
+import { readUsers } from "../buckets/users/administration.ts";
+import { checkedPolicy, storePolicy } from "../s3/gateway/bucket-access.ts";
+import type { BucketPolicy } from "./admin-model.ts";
+import type { ConsoleRequest } from "./call.ts";
+import { atField, changedMeanwhile, fieldError, fieldsIn, fingerprintOf } from "./fields.ts";
+import { onBucket } from "./needs.ts";
+
+
+/** Managers also see the Allow statements of a policy whose author is gone, so that saving the form does not drop them. */
+export async function bucketPolicy(asked: ConsoleRequest, name: string): Promise<BucketPolicy> {
+  const { buckets, policies, rights } = asked;
+  policies.forgetAll();
+  const [settings, policy] = await Promise.all([buckets.requireCurrent(name), policies.of(name)]);
+  const lacksAuthor = policy !== undefined && policy.statements.length > policy.denies.length && !(await hasAuthor(asked, name, policy));
+  const text = shownPolicy(name, settings, policy, !lacksAuthor || rights.isManager)?.text ?? "";
+  return { text, seen: fingerprintOf(text), hasLapsed: lacksAuthor && rights.isManager };
+}
+
+async function hasAuthor({ authority, client, runtime }: ConsoleRequest, name: string, policy: StoredPolicy): Promise<boolean> {
+  if (authority !== undefined) return authority.owners.authorOf(policy) !== undefined;
+  return !(await lapsedPolicies(client, runtime))?.some(({ bucket }) => bucket === name);
+}
+
+export async function putBucketPolicy(first: ConsoleRequest, name: string): Promise<object> {
+  const { text = "" } = await fieldsIn(first, ["text"]);
+  // A user may have held back the body until it lost its rights.
+  const asked = await first.permit(onBucket("PutBucketPolicy", name));
+  if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw fieldError("text", `A policy has at most ${POLICY_BYTES_MAX} bytes.`);
+  const { authority, client, runtime } = asked;
+  const keys = authority === undefined ? await new S3Keys(client, runtime).list() : [];
+  const known = {
+    hasKeyNamed: (one: string) => authority?.owners.hasKeyNamed(one) ?? keys.some((key) => key.accessKey === one),
+    users: async () => (authority === undefined ? await readUsers(client, runtime) : (await authority.callers.users()).users),
+  };
+  if (authority === undefined && (await new S3Keys(client, runtime).canLimit())) throw needsKey(name);
+  return await replace(asked, name, await atField("text", checkedPolicy(text, name, known)));
+}
+
+export async function removeBucketPolicy(asked: ConsoleRequest, name: string): Promise<object> {
+  return await replace(asked, name, undefined);
+}
+
+async function replace(asked: ConsoleRequest, name: string, policy: SentPolicy | undefined): Promise<object> {
+  const { authority, gateway, rights, by } = asked;
+  // Without `seen`, the caller replaces whatever is there, as in S3. It need not have the right to read it.
+  if (asked.query.has("seen") && asked.query.get("seen") !== (await bucketPolicy(asked, name)).seen)
+    throw changedMeanwhile("the policy");
+  if (authority === undefined || gateway === undefined) {
+    const accessKey = policy === undefined ? by : await keyOfGateway(asked, name);
+    await asked.policies.replace(name, policy, { name: accessKey, accessKey });
+  } else {
+    const { owners, callers } = authority;
+    const { caller } = await callers.identify(gateway.accessKey);
+    const { policies } = caller.kind === "user" ? asked : owners.storeFor(caller);
+    const context = rights.authorizerFor(onBucket("PutBucketPolicy", name))?.context;
+    await storePolicy({ policies, owners, caller, context, by }, name, policy);
+  }
+  await asked.settingsChanged();
+  return {};
+}
+
+/** In an open cluster, everybody may act as any key. That of a gateway cannot be revoked, so the policy stays in force. */
+async function keyOfGateway({ client, runtime }: ConsoleRequest, name: string): Promise<string> {
+  const key = (await new S3Keys(client, runtime).list()).findLast(({ isOfGateway }) => isOfGateway);
+  if (key !== undefined) return key.accessKey;
+  throw new QdfsError("WRONG_STATE", `The policy of ${name} needs an S3 key as its author, and no gateway has run yet.`);
+}
+
+function needsKey(name: string): QdfsError {
+  const command = shellCommand`aws s3api put-bucket-policy --bucket ${name} --policy file://policy.json`;
+  const why = "In a secure cluster, only an S3 key or a user can store a policy, and this console uses a token.";
+  return new QdfsError("WRONG_STATE", `${why} Use the console that asks for an access key, or run: ${command}`);
+}

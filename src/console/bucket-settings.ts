@@ -1,0 +1,75 @@
+/** The web console's API calls for a bucket's lifecycle rules, CORS rules and default retention. */
+import type { BucketSettings } from "../buckets/settings.ts";
+import { objectLockIn } from "../s3/gateway/object-lock.ts";
+import { parseXml } from "../s3/parse-xml.ts";
+import { xml } from "../s3/xml.ts";
+import type { Retention, ShownRule } from "./admin-model.ts";
+import type { ConsoleRequest } from "./call.ts";
+import { CORS_FORM } from "./cors-form.ts";
+import { atField, fieldError, fieldsIn, parseField } from "./fields.ts";
+import { LIFECYCLE_FORM } from "./lifecycle-form.ts";
+import { text } from "./query.ts";
+import { shownRules, withoutRule, withRule } from "./rule-form.ts";
+
+export async function lifecycleRules({ buckets }: ConsoleRequest, name: string): Promise<readonly ShownRule[]> {
+  return shownRules(LIFECYCLE_FORM, (await buckets.requireCurrent(name)).lifecycle);
+}
+
+export async function putLifecycleRule(asked: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(asked, LIFECYCLE_FORM.names);
+  return await changeLifecycle(asked, name, (rules) => withRule(LIFECYCLE_FORM, rules, asked.query.get("seen"), sent));
+}
+
+export async function removeLifecycleRule(asked: ConsoleRequest, name: string): Promise<object> {
+  return await changeLifecycle(asked, name, (rules) => withoutRule(rules, text(asked.query, "seen")));
+}
+
+type Edit<Setting extends keyof BucketSettings> = (before: BucketSettings[Setting]) => BucketSettings[Setting];
+
+async function changeLifecycle(asked: ConsoleRequest, name: string, edit: Edit<"lifecycle">): Promise<object> {
+  await asked.buckets.changeEverywhere(name, ({ lifecycle }) => ({ lifecycle: edit(lifecycle) }), asked.by);
+  return {};
+}
+
+export async function corsRules({ buckets }: ConsoleRequest, name: string): Promise<readonly ShownRule[]> {
+  return shownRules(CORS_FORM, (await buckets.requireCurrent(name)).cors);
+}
+
+export async function putCorsRule(asked: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(asked, CORS_FORM.names);
+  return await changeCors(asked, name, (rules) => withRule(CORS_FORM, rules, asked.query.get("seen"), sent));
+}
+
+export async function removeCorsRule(asked: ConsoleRequest, name: string): Promise<object> {
+  return await changeCors(asked, name, (rules) => withoutRule(rules, text(asked.query, "seen")));
+}
+
+async function changeCors(asked: ConsoleRequest, name: string, edit: Edit<"cors">): Promise<object> {
+  await asked.buckets.change(name, ({ cors }) => ({ cors: edit(cors) }), asked.by);
+  await asked.settingsChanged();
+  return {};
+}
+
+export async function retention({ buckets }: ConsoleRequest, name: string): Promise<Retention> {
+  const { objectLock } = await buckets.requireCurrent(name);
+  const { mode = "", days, years } = objectLock ?? {};
+  const fields = { mode, period: String(days ?? years ?? ""), unit: years === undefined ? "days" : "years" };
+  return { hasObjectLock: objectLock !== undefined, fields };
+}
+
+/** A mode turns object lock on. Without a mode, a bucket that has no object lock stays without it, because that is permanent. */
+export async function putRetention(asked: ConsoleRequest, name: string): Promise<object> {
+  const { buckets, by } = asked;
+  const { mode = "", period = "", unit = "days" } = await fieldsIn(asked, ["mode", "period", "unit"]);
+  if (unit !== "days" && unit !== "years") throw fieldError("unit", "The unit must be days or years.");
+  const parse = (count: string) => {
+    const Rule = mode === "" ? undefined : { DefaultRetention: { Mode: mode, [unit === "days" ? "Days" : "Years"]: count } };
+    return objectLockIn(parseXml(xml("ObjectLockConfiguration", { ObjectLockEnabled: "Enabled", Rule })));
+  };
+  parseField("mode", () => parse("1"));
+  const objectLock = parseField("period", () => parse(period));
+  if (mode !== "" || (await buckets.requireCurrent(name)).objectLock !== undefined)
+    await atField("mode", buckets.setObjectLock(name, () => objectLock, by));
+  else if (period.trim() !== "") throw fieldError("mode", "A period has no effect without a mode.");
+  return {};
+}

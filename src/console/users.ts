@@ -1,0 +1,146 @@
+/** The web console's API calls for users, groups and named policies. Only managers make them. */
+import { QdfsError } from "../base/errors.ts";
+import { readUsers, UserAdministration } from "../buckets/users/administration.ts";
+import * as changes from "../buckets/users/changes.ts";
+import { listingOf } from "../buckets/users/listing.ts";
+import { policyNamed } from "../buckets/users/named-policies.ts";
+import { explainAccess, QuestionError } from "../s3/gateway/explain.ts";
+import type { AccessDecision, UserCredentials, UserListing } from "./admin-model.ts";
+import type { ConsoleRequest } from "./call.ts";
+import { atFields, changedMeanwhile, type FieldsByRefusal, fieldError, fieldsIn, isOn, markedError } from "./fields.ts";
+import { text } from "./query.ts";
+
+/** Stores the steps as one change, if the caller still has its rights. Resolves when all gateways apply it. */
+export async function changeUsers(
+  { client, runtime, rights, by }: ConsoleRequest,
+  fields: FieldsByRefusal,
+  ...steps: readonly (changes.Change | false)[]
+): Promise<object> {
+  const change = rights.guarded(changes.inOrder(...steps.filter((step) => step !== false)));
+  await atFields(fields, new UserAdministration(client, runtime, by).change(change));
+  return {};
+}
+
+export async function listUsers({ client, runtime }: ConsoleRequest): Promise<UserListing> {
+  return listingOf(await readUsers(client, runtime));
+}
+
+export async function createUser(asked: ConsoleRequest, name: string): Promise<UserCredentials> {
+  const sent = await fieldsIn(asked, ["secretKey", "policy", "group"]);
+  const { policy = "", group = "" } = sent;
+  const secretKey = sent.secretKey || changes.drawSecret(asked.runtime.random);
+  await changeUsers(
+    asked,
+    { InvalidAccessKey: "name", NameInUse: "name", InvalidSecretKey: "secretKey", NoSuchPolicy: "policy", NoSuchGroup: "group" },
+    changes.addUser(name, secretKey),
+    policy !== "" && changes.attachPolicies({ user: name }, [policy]),
+    group !== "" && joining(group, name),
+  );
+  return { accessKey: name, secretKey };
+}
+
+export async function changeUser(asked: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(asked, ["status", "add-policy", "remove-policy", "add-group", "remove-group"]);
+  const { status, "add-group": joined, "remove-group": left } = sent;
+  if (status !== undefined) requireOther(asked, name, "change your own status");
+  return await changeUsers(
+    asked,
+    { NoSuchPolicy: "add-policy", LimitExceeded: "add-policy", NoSuchGroup: "add-group" },
+    status !== undefined && changes.setUserEnabled(name, isOn("status", status)),
+    ...policyChanges({ user: name }, sent["add-policy"], sent["remove-policy"]),
+    joined !== undefined && joining(joined, name),
+    left !== undefined && changes.removeFromGroup(left, [name]),
+  );
+}
+
+export async function replaceSecret(asked: ConsoleRequest, name: string): Promise<UserCredentials> {
+  const sent = await fieldsIn(asked, ["secretKey"]);
+  // The change ends the caller's session, and with it the view that would show a generated secret.
+  if (!sent.secretKey && name === asked.rights.user)
+    throw fieldError("secretKey", "Enter your new secret key yourself, because you need it to sign in again at once.");
+  const secretKey = sent.secretKey || changes.drawSecret(asked.runtime.random);
+  await changeUsers(asked, { InvalidSecretKey: "secretKey" }, changes.setUserSecret(name, secretKey));
+  return { accessKey: name, secretKey };
+}
+
+export async function removeUser(asked: ConsoleRequest, name: string): Promise<object> {
+  requireOther(asked, name, "delete yourself");
+  return await changeUsers(asked, {}, changes.removeUser(name));
+}
+
+export async function createGroup(asked: ConsoleRequest, name: string): Promise<object> {
+  const { policy = "" } = await fieldsIn(asked, ["policy"]);
+  const create: changes.Change = (before, context) => {
+    if (before.groups.has(name)) throw fieldError("name", `There is already a group called ${name}.`);
+    return changes.addToGroup(name, [])(before, context);
+  };
+  const attach = policy !== "" && changes.attachPolicies({ group: name }, [policy]);
+  return await changeUsers(asked, { InvalidArgument: "name", NoSuchPolicy: "policy" }, create, attach);
+}
+
+export async function changeGroup(asked: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(asked, ["status", "add-policy", "remove-policy", "add-user", "remove-user"]);
+  const { status, "add-user": added, "remove-user": removed } = sent;
+  return await changeUsers(
+    asked,
+    { NoSuchPolicy: "add-policy", LimitExceeded: "add-policy", NoSuchUser: "add-user" },
+    status !== undefined && changes.setGroupEnabled(name, isOn("status", status)),
+    ...policyChanges({ group: name }, sent["add-policy"], sent["remove-policy"]),
+    added !== undefined && joining(name, added),
+    removed !== undefined && changes.removeFromGroup(name, [removed]),
+  );
+}
+
+export async function removeGroup(asked: ConsoleRequest, name: string): Promise<object> {
+  return await changeUsers(asked, {}, changes.removeGroup(name));
+}
+
+export async function createPolicy(asked: ConsoleRequest, name: string): Promise<object> {
+  return await putPolicy(asked, name, (before) => {
+    if (policyNamed(before, name) !== undefined) throw fieldError("name", `There is already a policy called ${name}.`);
+    return before;
+  });
+}
+
+/** `seen` is the time of the last change that the form has shown. */
+export async function changePolicy(asked: ConsoleRequest, name: string): Promise<object> {
+  return await putPolicy(asked, name, (before) => {
+    if (policyNamed(before, name)?.updatedAtMs !== Number(text(asked.query, "seen"))) throw changedMeanwhile("the policy");
+    return before;
+  });
+}
+
+async function putPolicy(asked: ConsoleRequest, name: string, check: changes.Change): Promise<object> {
+  const { text: document = "" } = await fieldsIn(asked, ["text"]);
+  return await changeUsers(asked, { InvalidArgument: "name", MalformedPolicy: "text" }, check, changes.putPolicy(name, document));
+}
+
+export async function removePolicy(asked: ConsoleRequest, name: string): Promise<object> {
+  return await changeUsers(asked, {}, changes.removePolicy(name));
+}
+
+export async function can({ client, runtime, query }: ConsoleRequest): Promise<AccessDecision> {
+  const [accessKey, action] = [text(query, "accessKey"), text(query, "action")];
+  const conditions = { sourceIp: query.get("sourceIp") || undefined, tls: isOn("tls", query.get("tls") ?? "off") };
+  try {
+    return await explainAccess(client, runtime, { accessKey, action, resource: query.get("resource") ?? "", ...conditions });
+  } catch (error) {
+    throw error instanceof QuestionError ? markedError(error, error.field) : error;
+  }
+}
+
+/** `addToGroup` would create the group, and so turn a mistyped name into a group without policies. */
+function joining(group: string, user: string): changes.Change {
+  return (before, context) => changes.addToGroup(changes.requireGroup(before, group).name, [user])(before, context);
+}
+
+function policyChanges(holder: changes.Holder, added: string | undefined, removed: string | undefined) {
+  return [
+    added !== undefined && changes.attachPolicies(holder, [added]),
+    removed !== undefined && changes.detachPolicies(holder, [removed]),
+  ];
+}
+
+function requireOther({ rights }: ConsoleRequest, name: string, action: string): void {
+  if (name === rights.user) throw new QdfsError("WRONG_STATE", `You cannot ${action}. Another administrator can do that.`);
+}
