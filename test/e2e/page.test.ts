@@ -25,6 +25,8 @@ const VIEWS = [
   "buckets",
   "buckets/notes",
   "keys",
+  "users",
+  "connect",
   "nodes",
   "nodes/dn-1",
   "activity",
@@ -245,8 +247,8 @@ describe.if(BROWSER !== undefined)("the page", () => {
       await page.getByText("anna is not an admin").waitFor();
       await page.getByRole("link", { name: "Buckets" }).click();
       await page.getByRole("link", { name: "notes" }).click();
-      await page.getByLabel("Access").selectOption("read");
-      await page.getByRole("button", { name: "Save" }).click();
+      await page.getByLabel("Access", { exact: true }).selectOption("read");
+      await page.getByRole("button", { name: "Save", exact: true }).click();
       await page.getByText("anna is a reader, and may not do this").waitFor();
       await secure.ok(["token", "revoke", "anna"]);
       await page.getByText("this cluster does not know the key").first().waitFor();
@@ -320,7 +322,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await press("Save");
       await page.getByRole("alert").getByText("is not a size").waitFor();
       await page.getByLabel("Quota").fill("1234567");
-      await page.getByLabel("Access").selectOption("read");
+      await page.getByLabel("Access", { exact: true }).selectOption("read");
       await save();
       await expectUsable();
       const name = "<img src=x> (1)+é.txt";
@@ -329,7 +331,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       const anonymous = async () => (await fetch(s3.gateway.endpoint + target)).status;
       await until(async () => (await anonymous()) === 200, "the bucket is public");
 
-      await page.getByLabel("Access").selectOption("none");
+      await page.getByLabel("Access", { exact: true }).selectOption("none");
       await page.getByLabel("Versioning").selectOption("on");
       await save();
       await until(async () => (await anonymous()) === 403, "the bucket is private");
@@ -339,6 +341,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await press("Delete photos");
       await press("Delete permanently");
       await page.getByRole("alert").getByText("still has objects").waitFor();
+      await press("Cancel");
 
       await page.getByRole("link", { name: "Browse files" }).click();
       const files = [2_000_000, LARGE_BYTES].map((size) => ({
@@ -362,7 +365,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
 
       await s3.send("PUT", "/empty");
       await page.getByRole("link", { name: "Buckets" }).click();
-      await page.getByRole("row", { name: /^photos Private on .* 1\.2 MiB$/ }).waitFor();
+      await page.getByRole("row", { name: /^photos 1 4 B 1\.2 MiB Private on / }).waitFor();
       await page.getByRole("link", { name: "empty" }).click();
       await press("Delete empty");
       await press("Delete permanently");

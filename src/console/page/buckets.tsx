@@ -1,18 +1,28 @@
 /** All buckets, and the settings of one. */
-import { useState } from "preact/hooks";
-import { formatRoundSize, formatSize } from "../../base/units.ts";
+import { formatCount, formatRoundSize, formatSize } from "../../base/units.ts";
+import type { BucketSize } from "../admin-model.ts";
 import type { Bucket, MeasuredBucket } from "../model.ts";
-import { Choice, Confirmed, type Fields, Form } from "./form.tsx";
+import { PolicySection, RetentionSection } from "./bucket-protection.tsx";
+import { CorsSection, LifecycleSection } from "./bucket-rules.tsx";
+import { ConfirmButton } from "./dialog.tsx";
+import { Choice, changedFields, type Fields, Form, Input, type Question } from "./form.tsx";
+import { Failure, leaveWith, useNotice } from "./notice.tsx";
 import { routeOf } from "./routes.ts";
-import { ask, useAnswer } from "./server.ts";
+import { ask, post, useAnswer } from "./server.ts";
+import { useSession } from "./session.ts";
 import { when } from "./times.ts";
 
 const ACCESS: Readonly<Record<Bucket["public"], string>> = { none: "Private", read: "Public", custom: "Custom" };
 
 export function Buckets() {
   const { answer: buckets, failure } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
+  // Counting takes longer, so the names appear first.
+  const sizes = useAnswer("sizes", () => ask<readonly BucketSize[]>("bucket-sizes"));
+  const counts = new Map(sizes.answer?.map(({ name, count }) => [name, count]));
+  const isCounting = sizes.answer === undefined && sizes.failure === undefined;
+  const [notice] = useNotice(true);
   const create = async ({ name = "" }: Fields): Promise<void> => {
-    await ask("create-bucket", { name: name.trim() }, { method: "POST" });
+    await post("create-bucket", { name: name.trim() });
     location.hash = routeOf("buckets", `/${name.trim()}`);
   };
   return (
@@ -21,44 +31,52 @@ export function Buckets() {
         <h1>Buckets</h1>
         <p class="soft">S3 clients see each top-level folder as a bucket.</p>
       </header>
-      {failure !== undefined && <p class="banner warning">{failure}</p>}
+      {notice}
+      <Failure>{failure}</Failure>
       {buckets?.length === 0 && <p>There are no buckets yet.</p>}
       {buckets?.length ? (
-        <table class="entries">
+        <table class="records">
           <thead>
             <tr>
               <th>Name</th>
+              <th class="number">Objects</th>
+              <th class="number">Size</th>
+              <th class="number wide">Quota</th>
               <th>Access</th>
-              <th>Versioning</th>
+              <th class="wide">Versioning</th>
               <th class="wide">Created</th>
-              <th class="number">Quota</th>
             </tr>
           </thead>
           <tbody>
-            {buckets.map(({ name, public: access, versions, quotaBytes, createdAtMs }) => (
-              <tr key={name}>
-                <td>
-                  <a class="name" href={routeOf("buckets", `/${name}`)}>
-                    {name}
-                  </a>
-                </td>
-                <td>{ACCESS[access]}</td>
-                <td>{versions}</td>
-                <td class="soft wide">{createdAtMs > 0 ? when(createdAtMs) : ""}</td>
-                <td class="number">{quotaBytes === null ? "none" : formatRoundSize(quotaBytes)}</td>
-              </tr>
-            ))}
+            {buckets.map(({ name, public: access, versions, quotaBytes, createdAtMs }) => {
+              const count = counts.get(name);
+              const missing = isCounting ? "…" : "unknown";
+              return (
+                <tr key={name}>
+                  <td>
+                    <a href={routeOf("buckets", `/${name}`)}>{name}</a>
+                  </td>
+                  <td class="number">{count ? formatCount(count.objects) : missing}</td>
+                  <td class="number">{count ? formatSize(count.sizeBytes) : missing}</td>
+                  <td class="number wide">{quotaBytes ? formatRoundSize(quotaBytes) : quotaBytes === null && "none"}</td>
+                  <td>{access && ACCESS[access]}</td>
+                  <td class="wide">{versions}</td>
+                  <td class="soft wide">{createdAtMs > 0 ? when(createdAtMs) : ""}</td>
+                </tr>
+              );
+            })}
           </tbody>
         </table>
       ) : null}
       <section>
         <h2>New bucket</h2>
         <Form action="Create" onSubmit={create}>
-          <label>
-            Name
-            <input name="name" autocomplete="off" autocapitalize="off" spellcheck={false} required />
-            <small>3 to 63 lower-case letters, digits, hyphens and dots. A new bucket is private.</small>
-          </label>
+          <Input
+            label="Name"
+            name="name"
+            isRequired
+            hint="3 to 63 lower-case letters, digits, hyphens and dots. A new bucket is private."
+          />
         </Form>
       </section>
     </>
@@ -66,10 +84,10 @@ export function Buckets() {
 }
 
 export function OneBucket({ name }: { readonly name: string }) {
-  const { answer: bucket, failure, again } = useAnswer(name, () => ask<MeasuredBucket>("bucket", { name }));
+  const { answer: bucket, failure, again, atMs } = useAnswer(name, () => ask<MeasuredBucket>("bucket", { name }));
   const remove = async (): Promise<void> => {
-    await ask("remove-bucket", { name }, { method: "POST" });
-    location.hash = "#/buckets";
+    await post("remove-bucket", { name });
+    leaveWith("#/buckets", `The bucket ${name} is deleted.`);
   };
   return (
     <>
@@ -78,78 +96,108 @@ export function OneBucket({ name }: { readonly name: string }) {
           <a href="#/buckets">All buckets</a>
         </nav>
         <h1>{name}</h1>
-        {bucket !== undefined && (
-          <p class="soft">
-            {bucket.usedBytes !== null && `${formatSize(bucket.usedBytes)} used. `}
-            <a href={routeOf("files", `/${name}`)}>Browse files</a>
-          </p>
-        )}
+        <p class="soft">
+          {typeof bucket?.usedBytes === "number" && `${formatSize(bucket.usedBytes)} used. `}
+          <a href={routeOf("files", `/${name}`)}>Browse files</a>
+        </p>
       </header>
-      {failure !== undefined && <p class="banner warning">{failure}</p>}
+      <Failure>{failure}</Failure>
       {bucket !== undefined && (
-        <>
+        <div class="sections">
           <Settings bucket={bucket} onChange={again} />
+          <LifecycleSection name={name} />
+          <RetentionSection bucket={bucket} />
+          <CorsSection name={name} />
+          <PolicySection name={name} changedAtMs={atMs} onChange={again} />
           <section>
             <h2>Delete the bucket</h2>
             <p class="soft">The bucket must be empty, including old versions.</p>
-            <Confirmed
-              action="Delete"
-              subject={name}
-              warning="Its settings and its policy are deleted, too."
-              onConfirm={remove}
-            />
+            <p>
+              <ConfirmButton
+                label="Delete"
+                subject={name}
+                title={`Delete the bucket ${name}?`}
+                action="Delete permanently"
+                undo={null}
+                onConfirm={remove}
+              >
+                <p>Its settings, rules and policy are deleted, too, and its incomplete uploads are aborted.</p>
+              </ConfirmButton>
+            </p>
           </section>
-        </>
+        </div>
       )}
     </>
   );
 }
 
-function Settings({ bucket, onChange }: { readonly bucket: Bucket; readonly onChange: () => void }) {
-  const [said, say] = useState("");
+/** A setting that the user may not read is missing from `bucket`, and so from the form. */
+function Settings({ bucket, onChange }: { readonly bucket: MeasuredBucket; readonly onChange: () => void }) {
+  const [notice, say] = useNotice();
+  const { isManager } = useSession();
   const { name, public: access, versions, quotaBytes } = bucket;
-  const shown: Fields = { public: access, versions, quota: quotaBytes === null ? "" : formatRoundSize(quotaBytes) };
+  const quota = quotaBytes === null || quotaBytes === undefined ? "" : formatRoundSize(quotaBytes);
+  const shown: Fields = { public: access ?? "", versions: versions ?? "", quota };
   const save = async (fields: Fields): Promise<void> => {
     // The quota is shown rounded, and somebody else may have changed a setting meanwhile. So only changes are sent.
-    const changes = Object.entries(fields).filter(([field, value]) => value !== shown[field]);
-    const query = changes.map(([field, value]) => [field, value.trim() || "off"] as const);
+    const query = Object.entries(changedFields(fields, shown)).map(([field, value]) => [field, value.trim() || "off"] as const);
     say("");
-    await ask("change-bucket", [["name", name], ...query], { method: "POST" }).finally(onChange);
-    say("Saved. Gateways apply it within a second.");
+    if (query.length > 0) await post("change-bucket", [["name", name], ...query]).finally(onChange);
+    say(query.length > 0 ? "Saved. Gateways apply it within a second." : "Nothing was changed.");
   };
   const custom = access === "custom" ? [["custom", "Custom: set by its policy or ACLs"] as const] : [];
+  if (access === undefined && versions === undefined && !isManager) return null;
   return (
     <section>
       <h2>Settings</h2>
-      <Form action="Save" onSubmit={save} onInput={() => say("")}>
-        <Choice
-          key={access}
-          label="Access"
-          name="public"
-          first={access}
-          options={[
-            ["none", "Private: requires a key or a presigned URL"],
-            ["read", "Public: anybody may read its files"],
-            ...custom,
-          ]}
-        />
-        <Choice
-          key={versions}
-          label="Versioning"
-          name="versions"
-          first={versions}
-          options={[
-            ["off", bucket.trash === "on" ? "Off: old versions expire" : "Off: keep no old versions"],
-            ["on", "On: keep every version"],
-          ]}
-        />
-        <label key={`quota ${shown.quota}`}>
-          Quota
-          <input name="quota" defaultValue={shown.quota} placeholder="none" autocomplete="off" />
-          <small>For example 500 GiB. The quota limits S3 clients and uploads in the web console, but not qdfs put.</small>
-        </label>
+      <Form action="Save" onSubmit={save} onInput={() => say("")} question={(fields) => questionAbout(bucket, fields)}>
+        {access !== undefined && (
+          <Choice
+            key={access}
+            label="Access"
+            name="public"
+            first={access}
+            options={[
+              ["none", "Private: requires a key or a presigned URL"],
+              ["read", "Public: anybody may read its files"],
+              ...custom,
+            ]}
+          />
+        )}
+        {versions !== undefined && (
+          <Choice
+            key={versions}
+            label="Versioning"
+            name="versions"
+            first={versions}
+            options={[
+              ["off", bucket.trash === "on" ? "Off: old versions expire" : "Off: keep no old versions"],
+              ["on", "On: keep every version"],
+            ]}
+          />
+        )}
+        {isManager && (
+          <Input
+            key={`quota ${quota}`}
+            label="Quota"
+            name="quota"
+            first={quota}
+            placeholder="none"
+            hint="For example 500 GiB. The quota limits S3 clients and uploads in the web console, but not qdfs put."
+          />
+        )}
       </Form>
-      <p role="status">{said}</p>
+      {notice}
     </section>
   );
+}
+
+function questionAbout({ name, public: access }: Bucket, fields: Fields): Question | undefined {
+  if (access !== "custom" || fields.public !== "none") return undefined;
+  return {
+    title: `Make ${name} private?`,
+    action: "Make private",
+    children: <p>All anonymous access that its policy and the ACLs of its objects grant ends.</p>,
+    undo: "Making the bucket public again does not bring these grants back. You would have to store the policy and each ACL again.",
+  };
 }

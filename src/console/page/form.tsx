@@ -75,7 +75,9 @@ export function Form({ action, onSubmit, question, onInput, onCancel, children }
 
 /** The fields whose values differ from those that the form showed at first. The others must stay as they are stored. */
 export function changedFields(fields: Fields, shown: Fields): Fields {
-  return Object.fromEntries(Object.entries(fields).filter(([name, value]) => value !== shown[name]));
+  // An input element drops the line breaks of its initial value, which is not a change by the user.
+  const flat = (text: string | undefined): string | undefined => text?.replace(/[\r\n]/g, "");
+  return Object.fromEntries(Object.entries(fields).filter(([name, value]) => flat(value) !== flat(shown[name])));
 }
 
 interface FieldProps {
@@ -160,7 +162,7 @@ interface ChoiceProps extends FieldProps {
   /** Pairs of a value and its label. */
   readonly options: readonly (readonly [string, string])[];
   /** The value that is selected initially. The default is the first option. */
-  readonly first?: string;
+  readonly first?: string | undefined;
 }
 
 export function Choice({ options, first, ...field }: ChoiceProps) {
@@ -175,52 +177,4 @@ export function Choice({ options, first, ...field }: ChoiceProps) {
     </select>
   );
   return <Field {...field} control={control} />;
-}
-
-interface ConfirmedProps {
-  readonly action: string;
-  /** The name of the file, bucket or key that the action applies to. */
-  readonly subject: string;
-  readonly warning: string;
-  readonly onConfirm: () => Promise<void>;
-}
-
-/** A button for an action that cannot be undone. It asks for confirmation. */
-export function Confirmed({ action, subject, warning, onConfirm }: ConfirmedProps) {
-  const [isAsking, setAsking] = useState(false);
-  const { run, isBusy, failure } = useChange();
-  return (
-    <div class="confirmed">
-      <button
-        type="button"
-        aria-label={isAsking ? `Keep ${subject}` : `${action} ${subject}`}
-        onClick={() => setAsking(!isAsking)}
-      >
-        {isAsking ? "Keep" : action}
-      </button>
-      {isAsking && (
-        <>
-          <button type="button" class="main" aria-disabled={isBusy} onClick={() => run(onConfirm)}>
-            {action} permanently{isBusy ? " …" : ""}
-          </button>
-          <p role="alert">{failure || warning}</p>
-        </>
-      )}
-    </div>
-  );
-}
-
-/** Runs one change at a time, and ignores clicks meanwhile. Disabling the button instead would make it lose the focus. */
-function useChange() {
-  const [isBusy, setBusy] = useState(false);
-  const [failure, fail] = useState("");
-  const run = (change: () => Promise<void>): void => {
-    if (isBusy) return;
-    setBusy(true);
-    fail("");
-    change()
-      .catch((error: unknown) => fail(reasonOf(error)))
-      .finally(() => setBusy(false));
-  };
-  return { run, isBusy, failure };
 }

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Session, Status } from "../model.ts";
+import { isSingleNode } from "./overview.tsx";
 import { State } from "./parts.tsx";
 import { useSession } from "./session.ts";
 import { SignOut } from "./sign-in.tsx";
@@ -19,7 +20,9 @@ export const VIEWS: readonly View[] = [
   { id: "", title: "Overview", key: "o", shownTo: "operator" },
   { id: "files", title: "Files", key: "f", shownTo: "everybody" },
   { id: "buckets", title: "Buckets", key: "b", shownTo: "everybody" },
-  { id: "keys", title: "S3 keys", key: "k", shownTo: "operator" },
+  { id: "users", title: "Users", key: "u", shownTo: "manager" },
+  { id: "keys", title: "S3 keys", key: "k", shownTo: "everybody" },
+  { id: "connect", title: "Connect", key: "c", shownTo: "everybody" },
   { id: "nodes", title: "Nodes", key: "n", shownTo: "operator" },
   { id: "activity", title: "Activity", key: "a", shownTo: "operator" },
   { id: "quorum", title: "Quorum", key: "q", shownTo: "operator" },
@@ -41,8 +44,10 @@ export function Frame({ status, view, children }: FrameProps) {
   const keys = useRef<HTMLDialogElement>(null);
   const session = useSession();
   const { user } = session;
-  const views = viewsFor(session);
+  const views = viewsFor(session).filter(({ id }) => id !== "quorum" || status === undefined || !isSingleNode(status));
   useKeys(views, () => keys.current?.showModal());
+  // On a phone, the links scroll sideways.
+  useEffect(() => document.querySelector(".rail [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" }), [view]);
   const away = status?.nodes.filter(({ severity }) => severity !== "note").length ?? 0;
   const beside: Readonly<Record<string, string>> = { nodes: away > 0 ? `${away} down` : "" };
   return (

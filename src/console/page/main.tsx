@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Session, Status } from "../model.ts";
 import { Activity } from "./activity.tsx";
 import { Buckets, OneBucket } from "./buckets.tsx";
+import { ConnectView } from "./connect.tsx";
 import { Explain } from "./explain.tsx";
 import { Files } from "./files.tsx";
 import { Frame, viewsFor } from "./frame.tsx";
@@ -17,6 +18,7 @@ import { SessionContext } from "./session.ts";
 import { SignInForm } from "./sign-in.tsx";
 import { timeOfDay } from "./times.ts";
 import { Trash } from "./trash.tsx";
+import { UsersView } from "./users.tsx";
 
 const AGAIN_MS = 1_000;
 
@@ -80,9 +82,11 @@ function View({ status, view, about }: { readonly status: Status | undefined; re
     return <Files path={path} isFile={view === "file"} need={need} key={`/${view === "file" ? directoryOf(path) : path}`} />;
   if (view === "trash") return <Trash path={path} key={path} />;
   if (view === "buckets") return about === "" ? <Buckets /> : <OneBucket name={about} key={about} />;
+  if (view === "keys") return <KeysView />;
+  if (view === "users") return <UsersView about={about} key={about} />;
+  if (view === "connect") return <ConnectView />;
   if (status === undefined) return <h1>Only the root key may see this.</h1>;
   if (view === "explain") return <Explain path={path} key={path} />;
-  if (view === "keys") return <KeysView />;
   if (view === "activity") return <Activity status={status} />;
   if (view === "quorum") return <QuorumView status={status} />;
   if (view === "nodes") return about === "" ? <Nodes status={status} /> : <OneNode status={status} id={about} />;

@@ -30,8 +30,8 @@ export function State({ severity, children }: { readonly severity: Severity; rea
 
 const COPIED_MS = 1_500;
 
-/** A command for the terminal, or another text to copy. */
-export function Command({ children }: { readonly children: string }) {
+/** A command for the terminal, or another text to copy. Screen readers announce a long text by its `name`. */
+export function Command({ children, name = children }: { readonly children: string; readonly name?: string }) {
   const code = useRef<HTMLElement>(null);
   const [said, say] = useState("Copy");
   const copy = async (): Promise<void> => {
@@ -42,7 +42,7 @@ export function Command({ children }: { readonly children: string }) {
     setTimeout(() => say("Copy"), COPIED_MS);
   };
   // Lines break between flags, and never within one. No space is added, because people may select a secret here.
-  const parts = children.split(/(?<= )(?=--)/);
+  const parts = children.includes("\n") ? [children] : children.split(/(?<= )(?=--)/);
   return (
     <div class="command">
       <code ref={code}>
@@ -50,7 +50,7 @@ export function Command({ children }: { readonly children: string }) {
           <span key={part}>{part}</span>
         ))}
       </code>
-      <button type="button" onClick={copy} aria-label={`Copy ${children}`}>
+      <button type="button" onClick={copy} aria-label={`Copy ${name}`}>
         {said}
       </button>
     </div>

@@ -1,6 +1,7 @@
 /** Creates a presigned URL, with which anybody can download a file until the URL expires. */
 import { useState } from "preact/hooks";
 import type { Link, Sharing } from "../model.ts";
+import { rememberedEndpoint } from "./connect.tsx";
 import { Choice, type Fields, Form } from "./form.tsx";
 import { Command } from "./parts.tsx";
 import { ask, useAnswer } from "./server.ts";
@@ -18,12 +19,11 @@ export function Share({ path }: { readonly path: string }) {
   const { answer: sharing, failure } = useAnswer("sharing", () => ask<Sharing>("sharing"));
   const [link, show] = useState<Link>();
   if (sharing === undefined) return failure === undefined ? null : <p class="banner warning">{failure}</p>;
-  // Behind a proxy or in a container, the server cannot know its address. So the browser remembers the endpoint.
-  const remembered = `endpoint instead of ${sharing.endpoint}`;
+  const remembered = rememberedEndpoint(sharing);
   const create = async (fields: Fields): Promise<void> => {
     show(undefined);
     show(await ask<Link>("link", { path }, { method: "POST", body: new URLSearchParams(fields) }));
-    localStorage.setItem(remembered, fields.endpoint ?? "");
+    remembered.set(fields.endpoint ?? "");
   };
   return (
     <section>
@@ -34,7 +34,7 @@ export function Share({ path }: { readonly path: string }) {
           <input
             name="endpoint"
             type="url"
-            defaultValue={localStorage.getItem(remembered) ?? reachable(sharing.endpoint)}
+            defaultValue={remembered.get()}
             placeholder="http://10.0.0.5:9000"
             required
           />
@@ -75,9 +75,4 @@ export function Share({ path }: { readonly path: string }) {
       </div>
     </section>
   );
-}
-
-/** Replaces a wildcard address in the endpoint with the host name under which the web console was opened. */
-function reachable(endpoint: string | null): string {
-  return endpoint?.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/, location.hostname) ?? "";
 }
