@@ -15,13 +15,13 @@ import type { ConsoleRequest } from "./call.ts";
 import { atField, changedMeanwhile, fieldError, fieldsIn, fingerprintOf } from "./fields.ts";
 import { onBucket } from "./needs.ts";
 
-
 /** Managers also see the Allow statements of a policy whose author is gone, so that saving the form does not drop them. */
 export async function bucketPolicy(asked: ConsoleRequest, name: string): Promise<BucketPolicy> {
   const { buckets, policies, rights } = asked;
   policies.forgetAll();
   const [settings, policy] = await Promise.all([buckets.requireCurrent(name), policies.of(name)]);
-  const lacksAuthor = policy !== undefined && policy.statements.length > policy.denies.length && !(await hasAuthor(asked, name, policy));
+  const lacksAuthor =
+    policy !== undefined && policy.statements.length > policy.denies.length && !(await hasAuthor(asked, name, policy));
   const text = shownPolicy(name, settings, policy, !lacksAuthor || rights.isManager)?.text ?? "";
   return { text, seen: fingerprintOf(text), hasLapsed: lacksAuthor && rights.isManager };
 }

@@ -69,7 +69,10 @@ export async function putRetention(asked: ConsoleRequest, name: string): Promise
   parseField("mode", () => parse("1"));
   const objectLock = parseField("period", () => parse(period));
   if (mode !== "" || (await buckets.requireCurrent(name)).objectLock !== undefined)
-    await atField("mode", buckets.setObjectLock(name, () => objectLock, by));
+    await atField(
+      "mode",
+      buckets.setObjectLock(name, () => objectLock, by),
+    );
   else if (period.trim() !== "") throw fieldError("mode", "A period has no effect without a mode.");
   return {};
 }

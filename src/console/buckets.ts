@@ -60,7 +60,9 @@ export async function changeBucket(asked: UncheckedRequest, name: string): Promi
   const { buckets, by } = await asked.permit(first, ...others);
   const context = rights.authorizerFor(toPublish)?.context;
   if (context && query.get("public") === "read") requireMayGrant(context, [{ action: "GetObject", bucket: name }]);
-  const changes = named.map(([field]) => [field, parseField(field, () => parseOptions({ [field]: query.get(field) ?? "" }))] as const);
+  const changes = named.map(
+    ([field]) => [field, parseField(field, () => parseOptions({ [field]: query.get(field) ?? "" }))] as const,
+  );
   try {
     for (const [field, options] of changes) await atField(field, applyOptions(buckets, name, options, by));
   } finally {

@@ -40,7 +40,10 @@ export function clientConfigs({ endpoint, region, accessKey, secretKey, bucket }
     {
       client: "rclone",
       about: "Run this in a shell. It creates or replaces the remote “qdfs”, and lists the buckets.",
-      text: [["rclone config create qdfs s3", ...remote.map((pair) => shellCommand`  ${pair}`)].join(" \\\n"), "rclone lsd qdfs:"],
+      text: [
+        ["rclone config create qdfs s3", ...remote.map((pair) => shellCommand`  ${pair}`)].join(" \\\n"),
+        "rclone lsd qdfs:",
+      ],
     },
     {
       client: "mc",

@@ -24,9 +24,14 @@ describe.concurrent.each(LONG ? (["secure", "open"] as const) : (["secure"] as c
     served = await SharedConsole.start(kind);
     const names = ["counted", "rules", "locked", "public", "delegated", "unsigned"];
     await Promise.all(names.map((name) => served.buckets.create(name, "test")));
-    for (const name of ["counted/a", "counted/dir/b", "public/a", "unsigned/a"]) await served.s3.client.put(`/${name}`, Buffer.from("abc"));
+    for (const name of ["counted/a", "counted/dir/b", "public/a", "unsigned/a"])
+      await served.s3.client.put(`/${name}`, Buffer.from("abc"));
     await served.changeUsers(
-      userWith("partial", allow(["ListAllMyBuckets"]), allow(["ListBucket"], ["counted"], { StringLike: { "s3:prefix": "dir/*" } })),
+      userWith(
+        "partial",
+        allow(["ListAllMyBuckets"]),
+        allow(["ListBucket"], ["counted"], { StringLike: { "s3:prefix": "dir/*" } }),
+      ),
       userWith("delegate", allow(["PutBucketPolicy", "DeleteBucketPolicy", "DeleteBucket"], ["delegated"])),
       userWith("owner"),
       userWith("other"),
@@ -163,6 +168,8 @@ describe.concurrent.each(LONG ? (["secure", "open"] as const) : (["secure"] as c
       expect((await owner.call(call, { user: "other" })).code).toBe("ACCESS_DENIED");
     for (const call of ["POST change-service-account", "POST remove-service-account"])
       expect((await owner.call(call, { accessKey: "key-of-other" })).code).toBe("NOT_FOUND");
-    expect(fieldOf(await owner.call("POST change-service-account", { accessKey }, { policy: policy.padEnd(5_000) }))).toBe("policy");
+    expect(fieldOf(await owner.call("POST change-service-account", { accessKey }, { policy: policy.padEnd(5_000) }))).toBe(
+      "policy",
+    );
   });
 });

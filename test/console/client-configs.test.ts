@@ -33,7 +33,8 @@ describe.if(LONG)("the configuration", () => {
   test.each(["aws", "rclone", "mc", "restic", "boto3"])("for %s reaches the bucket", async (name) => {
     using home = scratch();
     const { endpoint, region } = served.s3.gateway;
-    const { text = "" } = clientConfigs({ endpoint, region, ...KEY, bucket: "backups" }).find(({ client }) => client === name) ?? {};
+    const { text = "" } =
+      clientConfigs({ endpoint, region, ...KEY, bucket: "backups" }).find(({ client }) => client === name) ?? {};
     const isPython = name === "boto3";
     const command = isPython ? ["uv", "run", "--no-project", "--with", "boto3", "python", "-c"] : ["bash", "-euc"];
     // uv needs its own settings to install boto3. The other clients get an empty home for their configuration.

@@ -250,8 +250,17 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
     await served.buckets.change(LONG_NAME, () => ({ copyOf: source }), "test");
     await using one = await visit("");
     const { page, expectUsable } = one;
-    await page.getByRole("listitem").filter({ hasText: `A copy of ${source}` }).getByText("not running").waitFor();
-    const places = { "": /room for about .* of files/, nodes: "Add a node", "nodes/dn-1": "^Impact if it fails$", keys: "New key" };
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: `A copy of ${source}` })
+      .getByText("not running")
+      .waitFor();
+    const places = {
+      "": /room for about .* of files/,
+      nodes: "Add a node",
+      "nodes/dn-1": "^Impact if it fails$",
+      keys: "New key",
+    };
     for (const [place, text] of Object.entries(places)) {
       await page.goto(`${served.link}/#/${place}`);
       await page.getByText(new RegExp(text)).first().waitFor();

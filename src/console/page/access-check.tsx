@@ -16,7 +16,14 @@ export function AccessCheck({ all, user }: { readonly all: UserListing; readonly
   useEffect(() => show(undefined), [all]);
   const check = async ({ accessKey = "", action = "", sourceIp = "", ...rest }: Fields): Promise<void> => {
     show(undefined);
-    show(await ask<AccessDecision>("can", { ...rest, accessKey: accessKey.trim(), action: action.trim(), sourceIp: sourceIp.trim() }));
+    show(
+      await ask<AccessDecision>("can", {
+        ...rest,
+        accessKey: accessKey.trim(),
+        action: action.trim(),
+        sourceIp: sourceIp.trim(),
+      }),
+    );
   };
   const keys = [...all.users.map(({ name }) => name), ...all.serviceAccounts.map(({ accessKey }) => accessKey)];
   return (
@@ -25,7 +32,13 @@ export function AccessCheck({ all, user }: { readonly all: UserListing; readonly
       <p class="soft">The check considers the policies of the user, its groups and the bucket, and public access.</p>
       <Form action="Check" onSubmit={check} onInput={() => show(undefined)}>
         <Input label="User or service account" name="accessKey" first={user} isRequired suggestions={keys} />
-        <Input label="S3 action" name="action" isRequired suggestions={COMMON_ACTIONS} hint="For example GetObject or ListBucket." />
+        <Input
+          label="S3 action"
+          name="action"
+          isRequired
+          suggestions={COMMON_ACTIONS}
+          hint="For example GetObject or ListBucket."
+        />
         <Input label="Bucket and key" name="resource" hint="For example photos/cat.jpg. For a listing, the key is the prefix." />
         <details>
           <summary>Conditions</summary>

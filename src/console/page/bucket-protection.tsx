@@ -27,7 +27,12 @@ export function RetentionSection({ bucket: { name, versions } }: { readonly buck
       </p>
       <Failure>{failure}</Failure>
       {answer !== undefined && versions !== "off" && (
-        <Form key={JSON.stringify(answer)} action="Save retention" onSubmit={save} question={(sent) => questionAbout(answer, sent)}>
+        <Form
+          key={JSON.stringify(answer)}
+          action="Save retention"
+          onSubmit={save}
+          question={(sent) => questionAbout(answer, sent)}
+        >
           <Choice
             label="Mode"
             name="mode"

@@ -33,7 +33,7 @@ function Rules({ name, call, noun, heading, about, fields, question }: RulesProp
     say(text);
   };
   const save = async (values: Fields): Promise<void> => {
-    const query = edited?.seen === undefined ? { name } : { name, seen: edited.seen };
+    const query: Fields = edited?.seen === undefined ? { name } : { name, seen: edited.seen };
     await post(`${call}-rule`, query, changedFields(values, edited?.fields ?? {})).finally(again);
     close(`The ${noun} is saved.`);
   };

@@ -12,7 +12,7 @@ import { ask, post, useAnswer } from "./server.ts";
 import { useSession } from "./session.ts";
 import { when } from "./times.ts";
 
-const ACCESS: Readonly<Record<Bucket["public"], string>> = { none: "Private", read: "Public", custom: "Custom" };
+const ACCESS: Readonly<Record<NonNullable<Bucket["public"]>, string>> = { none: "Private", read: "Public", custom: "Custom" };
 
 export function Buckets() {
   const { answer: buckets, failure } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));

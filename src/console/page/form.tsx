@@ -178,3 +178,51 @@ export function Choice({ options, first, ...field }: ChoiceProps) {
   );
   return <Field {...field} control={control} />;
 }
+
+interface ConfirmedProps {
+  readonly action: string;
+  /** The name of the file, bucket or key that the action applies to. */
+  readonly subject: string;
+  readonly warning: string;
+  readonly onConfirm: () => Promise<void>;
+}
+
+/** A button for an action that cannot be undone. It asks for confirmation. */
+export function Confirmed({ action, subject, warning, onConfirm }: ConfirmedProps) {
+  const [isAsking, setAsking] = useState(false);
+  const { run, isBusy, failure } = useChange();
+  return (
+    <div class="confirmed">
+      <button
+        type="button"
+        aria-label={isAsking ? `Keep ${subject}` : `${action} ${subject}`}
+        onClick={() => setAsking(!isAsking)}
+      >
+        {isAsking ? "Keep" : action}
+      </button>
+      {isAsking && (
+        <>
+          <button type="button" class="main" aria-disabled={isBusy} onClick={() => run(onConfirm)}>
+            {action} permanently{isBusy ? " …" : ""}
+          </button>
+          <p role="alert">{failure || warning}</p>
+        </>
+      )}
+    </div>
+  );
+}
+
+/** Runs one change at a time, and ignores clicks meanwhile. Disabling the button instead would make it lose the focus. */
+function useChange() {
+  const [isBusy, setBusy] = useState(false);
+  const [failure, fail] = useState("");
+  const run = (change: () => Promise<void>): void => {
+    if (isBusy) return;
+    setBusy(true);
+    fail("");
+    change()
+      .catch((error: unknown) => fail(reasonOf(error)))
+      .finally(() => setBusy(false));
+  };
+  return { run, isBusy, failure };
+}

@@ -95,8 +95,18 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
       {isOwn || isOfGateway ? (
         <small>{isOwn ? "used by this session" : "used by an S3 gateway"}</small>
       ) : (
-        <ConfirmButton label="Revoke" subject={name} title={`Revoke the key ${name}?`} action="Revoke permanently" undo={null} onConfirm={onRevoke}>
-          <p>Clients and presigned URLs that use this key stop working. Bucket policies that it has stored no longer allow anything.</p>
+        <ConfirmButton
+          label="Revoke"
+          subject={name}
+          title={`Revoke the key ${name}?`}
+          action="Revoke permanently"
+          undo={null}
+          onConfirm={onRevoke}
+        >
+          <p>
+            Clients and presigned URLs that use this key stop working. Bucket policies that it has stored no longer allow
+            anything.
+          </p>
         </ConfirmButton>
       )}
     </li>

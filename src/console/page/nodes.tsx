@@ -103,26 +103,30 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
             {hasPeers && <small>in addition to current failures</small>}
           </dd>
         </div>
-        {hasPeers && (<div>
-          <dt>Replica of</dt>
-          <dd>
-            {formatMany(partitions, "partition")}
-            {leads !== null && <small>coordinates writes for {formatCount(leads)} of them</small>}
-          </dd>
-        </div>)}
+        {hasPeers && (
+          <div>
+            <dt>Replica of</dt>
+            <dd>
+              {formatMany(partitions, "partition")}
+              {leads !== null && <small>coordinates writes for {formatCount(leads)} of them</small>}
+            </dd>
+          </div>
+        )}
         <div>
           <dt>Disk</dt>
           <dd>
             <Disk {...node} />
           </dd>
         </div>
-        {hasPeers && (<div>
-          <dt>Replication lag</dt>
-          <dd>
-            {formatBehind(behind)}
-            <small>compared with its peers</small>
-          </dd>
-        </div>)}
+        {hasPeers && (
+          <div>
+            <dt>Replication lag</dt>
+            <dd>
+              {formatBehind(behind)}
+              <small>compared with its peers</small>
+            </dd>
+          </div>
+        )}
       </dl>
       <Plots node={id} key={id} />
       <Peers node={id} key={`peers ${id}`} />

@@ -142,7 +142,9 @@ function Mirrors({ mirrors }: { readonly mirrors: readonly Mirror[] }) {
             <span>
               <a href={routeOf("buckets", `/${bucket}`)}>{bucket}</a>
               <small>A copy of {source}</small>
-              <small>{behindMs === null ? "Not complete yet" : `Complete as of ${formatDuration(Math.round(behindMs))} ago`}</small>
+              <small>
+                {behindMs === null ? "Not complete yet" : `Complete as of ${formatDuration(Math.round(behindMs))} ago`}
+              </small>
             </span>
             <State severity={severity}>{state}</State>
           </li>

@@ -31,13 +31,7 @@ export function Share({ path }: { readonly path: string }) {
         <Choice label="Valid for" name="ttl" options={LIFETIMES} first="1d" />
         <label>
           S3 endpoint
-          <input
-            name="endpoint"
-            type="url"
-            defaultValue={remembered.get()}
-            placeholder="http://10.0.0.5:9000"
-            required
-          />
+          <input name="endpoint" type="url" defaultValue={remembered.get()} placeholder="http://10.0.0.5:9000" required />
           <small>The address at which recipients reach S3. It is signed, so it cannot be edited in the link.</small>
         </label>
         {sharing.region === null && (

@@ -116,7 +116,11 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
     say(`The policy ${name} is saved and in force.`);
   };
   return (
-    <EntryPage kind="policy" name={name} about={isBuiltIn ? "A built-in policy. Saving it stores your own version." : "A policy."}>
+    <EntryPage
+      kind="policy"
+      name={name}
+      about={isBuiltIn ? "A built-in policy. Saving it stores your own version." : "A policy."}
+    >
       <section>
         <h2>Document</h2>
         <Form key={updatedAtMs} action="Save policy" onSubmit={save} question={() => replacementOf(`the policy ${name}`)}>

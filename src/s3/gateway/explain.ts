@@ -52,14 +52,16 @@ export async function explainAccess(client: Client, runtime: Runtime, question: 
 /** For a listing, what follows the bucket is the prefix. */
 function permissionOf({ action: spelled, resource = "" }: AccessQuestion): { need: RequiredPermission; prefix: string } {
   const action = ACTIONS.find((one) => one.toLowerCase() === spelled.toLowerCase().replace(/^s3:/, ""));
-  if (action === undefined) throw new QuestionError("action", `${JSON.stringify(spelled)} is not an S3 action such as GetObject or ListBucket`);
+  if (action === undefined)
+    throw new QuestionError("action", `${JSON.stringify(spelled)} is not an S3 action such as GetObject or ListBucket`);
   const [, bucket = "", rest = ""] = /^\/?([^/]*)\/?(.*)$/s.exec(resource) ?? [];
   if (action === "ListAllMyBuckets") {
     if (resource !== "") throw new QuestionError("resource", `${action} applies to no bucket`);
   } else if (bucket === "" || (isOfObjects(action) && rest === ""))
     throw new QuestionError("resource", `${action} needs ${isOfObjects(action) ? "BUCKET/KEY" : "a BUCKET"}`);
   if (isOfObjects(action)) return { need: { action, bucket, key: rest }, prefix: "" };
-  if (rest !== "" && !action.startsWith("ListBucket")) throw new QuestionError("resource", `${action} applies to a bucket, not to an object`);
+  if (rest !== "" && !action.startsWith("ListBucket"))
+    throw new QuestionError("resource", `${action} applies to a bucket, not to an object`);
   return { need: { action, bucket, key: "" }, prefix: rest };
 }
 
