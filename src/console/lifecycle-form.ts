@@ -38,7 +38,7 @@ export const LIFECYCLE_FORM: RuleForm<LifecycleRule> = {
       if (text === undefined) continue;
       const part = parseField(field, () => parse(text));
       // In a rule that is valid otherwise, the parser can only object to this field.
-      parseField(field, () => validate([{ ...BLANK, discardAfterMs: DAY_MS, ...part }]));
+      parseField(field, () => validate([{ ...BLANK, ...part, discardAfterMs: DAY_MS }]));
       rule = { ...rule, ...part };
     }
     if (rule.id === "") throw fieldError("id", "A rule needs a name.");
