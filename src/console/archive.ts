@@ -100,7 +100,7 @@ async function* selectedIn(
   }
 }
 
-/** Files that may not be read, or have been deleted meanwhile, are listed in a last entry. Any other failure ends the download. */
+/** Files that may not be read, or were deleted meanwhile, are listed in a last entry. Any other failure ends the download. */
 async function* entriesOf(
   asked: UncheckedRequest,
   folder: string,

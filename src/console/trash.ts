@@ -18,7 +18,7 @@ import { type Page, shownEntry } from "./files.ts";
 import { settingsOf } from "./keeping.ts";
 import { onFolder, onObject } from "./needs.ts";
 
-/** The deleted files below a folder. For a user, those of the root folder are those of the buckets whose versions they may list. */
+/** The deleted files below a folder. For a user, the root folder covers the buckets whose versions they may list. */
 export async function trash(asked: UncheckedRequest, path: string, page: Page): Promise<TrashPage> {
   if (path !== ROOT || asked.rights.isOperator) return await trashBelow(await asked.permit(listing(path)), path, page);
   const entries: TrashEntry[] = [];
@@ -91,6 +91,6 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   }
   if (locked > 0)
     throw new QdfsError("NOT_ALLOWED", `object lock protects ${formatMany(locked, "version")}; ${deleted} deleted`, { path });
-  // Versioning would keep the delete marker forever. Any other deletion expires, and until then tells mirrors and sync about itself.
+  // Versioning would keep the delete marker forever. Any other deletion expires, and mirrors and sync read it until then.
   if (isKept((await settingsOf(asked, path))?.versioned ?? [], deletion.writtenAtMs)) await erase(deletion);
 }

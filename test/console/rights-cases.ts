@@ -1,6 +1,7 @@
 /**
  * The rights that each call of the web console needs, written down independently of its declaration. rights.test.ts runs them on:
- * * the bucket `photos`, with `a.txt` (versions 1 and 2), `dir/b.txt`, `c.png`, `spare-1` to `spare-3`, and `gone.txt` in the trash;
+ * * the bucket `photos`, with `a.txt` (versions 1 and 2), `dir/b.txt`, `c.png`, `spare-1` to `spare-3`, and `gone.txt` in the
+ *   trash;
  * * the empty buckets `empty` and `settings`;
  * * the user `anna` in the group `staff`, her service account `key-of-anna`, and the policy `of-anna`.
  */

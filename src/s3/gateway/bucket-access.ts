@@ -79,7 +79,7 @@ interface PolicyChange extends Pick<Call, "policies" | "owners" | "by"> {
   readonly context: CallerContext | undefined;
 }
 
-/** Stores a policy in the name of the caller. Undefined removes it. @throws S3Error AccessDenied: it would widen a user's rights */
+/** Stores a policy in the caller's name. Undefined removes it. @throws S3Error AccessDenied: it would widen a user's rights */
 export async function storePolicy(change: PolicyChange, bucket: string, policy: SentPolicy | undefined): Promise<void> {
   const { policies, owners, caller, context, by } = change;
   if (caller.kind !== "user") return await policies.replace(bucket, policy, caller.aliasOf ?? caller);
