@@ -1,10 +1,12 @@
 /** A cluster in this process with the web console that `qdfs up --host` serves, and clients that sign in to it. */
 import { Buckets } from "../../src/buckets/buckets.ts";
 import { addUser, attachPolicies, type Change, inOrder, putPolicy } from "../../src/buckets/users/changes.ts";
+import { newToken } from "../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
+import { connect } from "../../src/client/connect.ts";
 import { type ServedConsole, serveSharedPage } from "../../src/console/serve.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
-import type { S3Server } from "../../src/s3/serve.ts";
+import { type S3Server, serveS3 } from "../../src/s3/serve.ts";
 import { ServedS3 } from "../s3/served.ts";
 
 export const ROOT_KEY = { accessKey: "root-key", secretKey: "root-secret" };
@@ -58,6 +60,15 @@ export class Visitor {
   }
 }
 
+/** A second `serveUpS3` would replace the token of the first gateway, so this one gets a token with another name. */
+async function serveAnotherGateway(admin: string): Promise<S3Server> {
+  const client = await connect({ addresses: [admin], cacheDir: null });
+  const account = { name: "second-gateway", role: "gateway", prefixes: ["/"], untilMs: 0 } as const;
+  const { token } = await newToken(client, [admin], account).finally(() => client.close());
+  const options = { host: "127.0.0.1", port: 0, region: "us-east-1", isWholeCluster: true, runtime: realRuntime("warn") };
+  return { ...(await serveS3({ ...options, addresses: [token] })), ...ROOT_KEY };
+}
+
 export class SharedConsole implements AsyncDisposable {
   readonly runtime = realRuntime("warn");
   readonly s3: ServedS3;
@@ -78,6 +89,7 @@ export class SharedConsole implements AsyncDisposable {
     const options = { key: ROOT_KEY, trustedProxies: ["127.0.0.1"] };
     let token: string | undefined;
     const serveSecure = (admin: string) => {
+      if (token !== undefined) return serveAnotherGateway(admin);
       token = admin;
       return serveUpS3(realRuntime("warn"), admin, 0, options);
     };

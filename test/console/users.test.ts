@@ -6,7 +6,7 @@ import { KeySignIn } from "../../src/console/key-sign-in.ts";
 import { onObject } from "../../src/console/needs.ts";
 import { FAILURES_PER_ADDRESS, FAILURES_PER_KEY, SignInLimit } from "../../src/console/sign-in-limit.ts";
 import { LONG } from "../long.ts";
-import { allow, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
+import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
 
 setDefaultTimeout(120_000);
 
@@ -25,13 +25,14 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
   beforeAll(async () => {
     served = await SharedConsole.start(kind);
     for (const bucket of ["homes", "small", "guarded", "copy"]) await served.buckets.create(bucket, "test");
-    for (const path of ["/homes/anna/a", "/homes/boris/b", "/guarded/secret", "/guarded/open", "/outside"])
+    for (const path of ["/homes/anna/a", "/homes/boris/b", "/guarded/secret", "/guarded/open", "/homes/plain", "/outside"])
       await served.s3.client.put(path, Buffer.from(path));
     await served.changeUsers(
       userWith("anna", ...HOME),
       userWith("writer", allow(["*"])),
       userWith("in-office", allow(["GetObject"], ["*"], { IpAddress: { "aws:SourceIp": "10.1.0.0/16" } })),
       userWith("by-tag", allow(["GetObject*"], ["*"], { StringEquals: { "s3:ExistingObjectTag/open": "yes" } })),
+      userWith("never-opens", allow(["*"]), deny(["PutObject"], ["*"], { StringEquals: { "s3:RequestObjectTag/open": "yes" } })),
       ...["disabled", "removed", "rekeyed", "recreated", "reenabled"].map((name) => userWith(name)),
       serviceAccount("dropped-key"),
       serviceAccount("short-key", { expiresAtMs: Date.now() + HOUR_MS }),
@@ -94,6 +95,15 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect(() => permitted?.requireJudged(path, version)).toThrow("has just been replaced");
   });
 
+  test("the tags that a move or a restore writes must meet the conditions of the policy", async () => {
+    await served.s3.send("PUT", "/homes/labelled", "x", { "x-amz-tagging": "open=yes" });
+    const user = await served.signIn("never-opens");
+    const move = (path: string) => user.call("POST move-files", {}, [{ path, to: `${path}-moved` }]);
+    expect((await move("/homes/labelled")).code).toBe("ACCESS_DENIED");
+    expect((await user.call("POST restore", { path: "/homes/labelled", version: "1" })).code).toBe("ACCESS_DENIED");
+    expect((await move("/homes/plain")).json).toEqual([{ path: "/homes/plain" }]);
+  });
+
   test("quotas, locks and the read-only copy of a mirror hold", async () => {
     const writer = await served.signIn("writer");
     const rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>";
@@ -105,7 +115,9 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     await served.s3.gateway.authority().settingsChanged();
     expect((await writer.call("PUT content", { path: "/small/a" }, "x".repeat(11))).code).toBe("STORAGE_FULL");
     expect((await writer.call("PUT content", { path: "/locked/a" }, "kept")).code).toBe("OK");
+    expect((await served.s3.send("HEAD", "/locked/a")).headers.get("x-amz-object-lock-mode")).toBe("COMPLIANCE");
     expect((await writer.call("POST remove", { path: "/locked/a" })).code).toBe("OK");
+    expect((await writer.call("POST purge-files", {}, [{ path: "/locked/a", version: 1 }])).text).toContain("object lock");
     expect((await writer.call("GET content", { path: "/locked/a", version: "1" })).text).toBe("kept");
     expect((await writer.call("PUT content", { path: "/copy/a" }, "x")).text).toContain("read-only copy");
   });
