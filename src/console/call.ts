@@ -33,6 +33,8 @@ export interface Rights {
   readonly user: string | undefined;
   /** Use this for parts of an answer that are left out rather than refused. */
   allows(need: Need): Promise<boolean>;
+  /** False only if the caller may make this change to no object below a folder. It hides buttons, and is no check. */
+  mayChangeBelow(action: Need["action"], bucket: string, prefix: string): Promise<boolean>;
   /** The buckets that S3's ListBuckets shows to the caller. */
   visibleBuckets(): Promise<readonly Bucket[]>;
   /** Makes a change of the users fail if, in the users that it changes, the caller has lost the right to manage. */

@@ -10,7 +10,7 @@ import { type Call, type ConsoleRequest, operatorCall, perKeyCall, s3Call, type 
 import { download, preview, view } from "./content.ts";
 import { createFolder, move, remove, restore } from "./file-changes.ts";
 import type { BatchItem, Outcome } from "./file-model.ts";
-import { copies, details, ENTRIES_MAX, folder, namesIn, type Page, tree, versions } from "./files.ts";
+import { copies, details, ENTRIES_MAX, folder, folderRights, namesIn, type Page, tree, versions } from "./files.ts";
 import { atStake, keeping } from "./keeping.ts";
 import { onFolder, onObject, onVersionsOf } from "./needs.ts";
 import { count, own, path, text, version } from "./query.ts";
@@ -21,6 +21,7 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
   ["GET files", perKeyCall((asked) => folder(asked, path(asked.query), page(asked.query)))],
   ["GET names", perKeyCall((asked) => namesIn(asked, path(asked.query), text(asked.query, "begin"), page(asked.query)))],
   ["GET tree", perKeyCall((asked) => tree(asked, path(asked.query), page(asked.query)))],
+  ["GET folder-rights", perKeyCall((asked) => folderRights(asked, path(asked.query)))],
   ["GET trash", perKeyCall((asked) => trash(asked, path(asked.query), page(asked.query)))],
   [
     "GET keeping",

@@ -27,6 +27,16 @@ export interface Keeping {
   readonly trashMs: number;
 }
 
+/** The answer to `GET /api/folder-rights`. False means that the caller may do this to no file in or below the folder. */
+export interface FolderRights {
+  readonly mayWrite: boolean;
+  readonly mayDelete: boolean;
+  readonly maySeeTrash: boolean;
+  readonly mayPurge: boolean;
+}
+
+export const ALL_RIGHTS: FolderRights = { mayWrite: true, mayDelete: true, maySeeTrash: true, mayPurge: true };
+
 /** The answer to `GET /api/file`. A part that the caller may not read is null. */
 export interface FileDetails {
   readonly version: number;

@@ -13,10 +13,10 @@ import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../s3/attributes.ts";
 import type { ListEntry, NameEntry } from "../wire/messages.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
 import { mediaOf } from "./content.ts";
-import { type FileDetails, VERSIONS_MAX } from "./file-model.ts";
+import { ALL_RIGHTS, type FileDetails, type FolderRights, VERSIONS_MAX } from "./file-model.ts";
 import { isLostForGood } from "./keeping.ts";
 import type { CopiesByPath, Copy, Entry, FileVersion, Folder } from "./model.ts";
-import { onFolder, onObject } from "./needs.ts";
+import { type Need, onFolder, onObject } from "./needs.ts";
 
 /** The default page size of listings, and the most files whose replicas one request compares. */
 export const ENTRIES_MAX = 100;
@@ -60,6 +60,19 @@ export async function tree(asked: UncheckedRequest, path: string, page: Page): P
   return { entries: entries.map(shownName), next: more ? (entries.at(-1)?.name ?? "") : "", incomplete };
 }
 
+/** Which buttons are of use in a folder. The rights in the root folder differ from bucket to bucket, so none is ruled out. */
+export async function folderRights({ rights }: UncheckedRequest, path: string): Promise<FolderRights> {
+  if (path === ROOT) return ALL_RIGHTS;
+  const trash = onFolder("ListBucketVersions", path, { isRecursive: true });
+  const may = (action: Need["action"]) => rights.mayChangeBelow(action, trash.bucket, trash.listing?.prefix ?? "");
+  return {
+    mayWrite: await may("PutObject"),
+    mayDelete: await may("DeleteObject"),
+    maySeeTrash: await rights.allows(trash),
+    mayPurge: await may("DeleteObjectVersion"),
+  };
+}
+
 async function bucketsAsFolder({ rights }: UncheckedRequest, begin: string): Promise<Folder> {
   const names = (await rights.visibleBuckets()).map(({ name }) => name).filter((name) => name.startsWith(begin));
   const entries = names.map((name) => ({
@@ -87,7 +100,7 @@ export async function details(asked: ConsoleRequest, path: string): Promise<File
   if (current === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   asked.requireJudged(path, current);
   const { version, sizeBytes, modifiedAtMs, metadata, headers } = current;
-  const may = (action: Parameters<typeof onObject>[0]): Promise<boolean> => asked.rights.allows(onObject(action, path));
+  const may = (action: Need["action"]): Promise<boolean> => asked.rights.allows(onObject(action, path));
   const retention = { mode: headers[LOCK.MODE] ?? "", untilMs: retainedUntilMs(headers) };
   return {
     version,

@@ -19,6 +19,7 @@ export function operator(own: () => Promise<PermittedAccess>, by: string, gatewa
     mayManageOwnServiceAccounts: false,
     user: undefined,
     allows: async () => true,
+    mayChangeBelow: async () => true,
     visibleBuckets: async () => await (await own()).buckets.list(),
     guarded: (change) => change,
     authorizerFor: () => undefined,

@@ -4,6 +4,8 @@
  */
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { isRead } from "../buckets/policy/actions.ts";
+import { bindsCaller } from "../buckets/policy/decide.ts";
+import { type Grant, mayHold } from "../buckets/policy/user-rights.ts";
 import type { Change } from "../buckets/users/changes.ts";
 import { idOf, keptVersions, NULL } from "../buckets/versions.ts";
 import { userAuthor } from "../cluster/user-authors.ts";
@@ -56,6 +58,7 @@ export class SignedInUser implements Principal {
       mayManageOwnServiceAccounts: mayManageOwnServiceAccounts(context),
       user: caller.name,
       allows: (need) => this.#allows(need),
+      mayChangeBelow: (action, bucket, prefix) => this.#mayChangeBelow({ action, bucket, prefix }),
       visibleBuckets: () => this.#authorizer(caller, { action: "ListAllMyBuckets", bucket: "", key: "" }).visibleBuckets(),
       guarded: (change) => this.#guarded(change),
       authorizerFor: (need) => this.#authorizer(caller, need, need),
@@ -89,6 +92,15 @@ export class SignedInUser implements Principal {
       if ((error instanceof S3Error && error.code === "AccessDenied") || codeOf(error) === "NOT_FOUND") return false;
       throw error;
     }
+  }
+
+  async #mayChangeBelow(grant: Grant): Promise<boolean> {
+    const { caller, authority } = this.#parts;
+    const { policies, buckets } = authority.owners.nobody;
+    const { granting, limiting } = caller.policies;
+    const statements = (await policies.of(grant.bucket))?.statements.filter((one) => bindsCaller(one, caller)) ?? [];
+    const rights = { granting: [...granting, { title: "The policy of the bucket", statements }], limiting };
+    return mayHold(rights, caller, grant) && (await buckets.settings(grant.bucket))?.copyOf === undefined;
   }
 
   /** @throws S3Error AccessDenied */

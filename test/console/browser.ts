@@ -86,7 +86,7 @@ interface LineageError {
 
 /** What axe-core finds wrong with a page: what people could not see, reach or understand. */
 export async function flawsOf(page: Page): Promise<readonly string[]> {
-  await page.evaluate(AXE);
+  if (await page.evaluate('typeof axe === "undefined"')) await page.evaluate(AXE);
   const problems: readonly LineageError[] = await page.evaluate("axe.run().then(({ violations }) => violations)");
   return problems.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`));
 }

@@ -28,6 +28,7 @@ type Cases = Readonly<Record<string, RightsCase | readonly RightsCase[]>>;
 const FILE_CASES: Cases = {
   "GET files": { needs: ["ListBucket"], query: folder },
   "GET names": { needs: ["ListBucket"], query: { ...folder, begin: "b" } },
+  "GET folder-rights": { needs: "session", query: folder },
   "GET trash": { needs: ["ListBucketVersions"], query: { path: "/photos" } },
   "GET copies": { needs: "operator", query: file },
   "GET versions": { needs: ["ListBucketVersions"], query: file },

@@ -33,6 +33,11 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
       userWith("in-office", allow(["GetObject"], ["*"], { IpAddress: { "aws:SourceIp": "10.1.0.0/16" } })),
       userWith("by-tag", allow(["GetObject*"], ["*"], { StringEquals: { "s3:ExistingObjectTag/open": "yes" } })),
       userWith("never-opens", allow(["*"]), deny(["PutObject"], ["*"], { StringEquals: { "s3:RequestObjectTag/open": "yes" } })),
+      userWith(
+        "photographer",
+        allow(["PutObject", "DeleteObject"], ["homes/*.jpg"]),
+        deny(["DeleteObject"], ["homes/archive/*"]),
+      ),
       ...["disabled", "removed", "rekeyed", "recreated", "reenabled"].map((name) => userWith(name)),
       serviceAccount("dropped-key"),
       serviceAccount("short-key", { expiresAtMs: Date.now() + HOUR_MS }),
@@ -95,6 +100,24 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect(() => permitted?.requireJudged(path, version)).toThrow("has just been replaced");
   });
 
+  test("the rights of a folder rule a change out only if no file below it allows it", async () => {
+    const rightsOf = async (name: string, path: string) => {
+      const { json } = await (await served.signIn(name)).call("GET folder-rights", { path });
+      return Object.keys(json).filter((right) => json[right]);
+    };
+    expect(await rightsOf("anna", "/homes/anna/deep")).toEqual(["mayWrite"]);
+    expect(await rightsOf("anna", "/homes/boris")).toEqual([]);
+    expect(await rightsOf("anna", "/no-such-bucket")).toEqual([]);
+    expect(await rightsOf("photographer", "/homes/boris")).toEqual(["mayWrite", "mayDelete"]);
+    expect(await rightsOf("photographer", "/homes/archive")).toEqual(["mayWrite"]);
+    expect(await rightsOf("writer", "/homes")).toEqual(["mayWrite", "mayDelete", "maySeeTrash", "mayPurge"]);
+
+    const Statement = { ...allow(["PutObject"], ["inbox/*"]), Principal: "*" };
+    await served.s3.send("PUT", "/inbox");
+    expect((await served.s3.send("PUT", "/inbox?policy", JSON.stringify({ Statement }))).status).toBe(204);
+    expect(await rightsOf("anna", "/inbox")).toEqual(["mayWrite"]);
+  });
+
   test("the tags that a move or a restore writes must meet the conditions of the policy", async () => {
     await served.s3.send("PUT", "/homes/labelled", "x", { "x-amz-tagging": "open=yes" });
     const user = await served.signIn("never-opens");
@@ -120,6 +143,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect((await writer.call("POST purge-files", {}, [{ path: "/locked/a", version: 1 }])).text).toContain("object lock");
     expect((await writer.call("GET content", { path: "/locked/a", version: "1" })).text).toBe("kept");
     expect((await writer.call("PUT content", { path: "/copy/a" }, "x")).text).toContain("read-only copy");
+    expect((await writer.call("GET folder-rights", { path: "/copy" })).json.mayWrite).toBe(false);
   });
 
   test("a user's link is signed with its own key, and does not outlast a service account", async () => {

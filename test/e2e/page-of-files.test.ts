@@ -14,9 +14,10 @@ setDefaultTimeout(600_000);
 
 const SCRIPT = '<script>localStorage.setItem("ran", "yes")</script>';
 const PDF = `%PDF-1.1
-1 0 obj <</Type /Catalog /Pages 2 0 R>> endobj
+1 0 obj <</Type /Catalog /Pages 2 0 R /OpenAction 4 0 R>> endobj
 2 0 obj <</Type /Pages /Kids [3 0 R] /Count 1>> endobj
 3 0 obj <</Type /Page /Parent 2 0 R /MediaBox [0 0 200 100]>> endobj
+4 0 obj <</S /JavaScript /JS (localStorage.setItem\\("ran", "yes"\\))>> endobj
 trailer <</Root 1 0 R>>`;
 
 /** Runs in the browser, and records a short video. */
@@ -73,7 +74,11 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     browser = await TestBrowser.start();
     await served.buckets.create("docs", "test");
     await served.buckets.create("vault", "test", true);
-    await served.changeUsers(userWith("anna", allow(["*"]), deny(["DeleteObject"], ["docs/*protected*"])));
+    const ownFolder = allow(["ListBucket"], ["docs"], { StringLike: { "s3:prefix": "boris/*" } });
+    await served.changeUsers(
+      userWith("anna", allow(["*"]), deny(["DeleteObject"], ["docs/*protected*"])),
+      userWith("boris", ownFolder, allow(["GetObject"], ["docs/boris/*"])),
+    );
   });
   afterEach(async () => {
     await page?.context().close();
@@ -253,10 +258,64 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
           )
         ).includes("application/pdf");
       await until(isShown, "the PDF viewer");
+      // The viewer has finished with the document, so its script has had the chance to run.
+      const stateOf = (frame) => frame.evaluate('document.querySelector("pdf-viewer")?.loadState_').catch(() => "");
+      const state = name === "a.pdf" ? "success" : "failed";
+      await until(async () => (await Promise.all(page.frames().map(stateOf))).includes(state), "the document is loaded");
     }
+    const [tab] = await Promise.all([page.context().waitForEvent("page"), page.getByText("Open in a new tab").click()]);
+    await tab.waitForURL(/api\/view/);
+    expect(await tab.evaluate("document.contentType")).toBe("application/pdf");
     for (const call of ["content?path=/docs/media/a.html", "view?path=/docs/media/a.svg&current=1"])
       await downloaded(() => page.evaluate(`location.assign("api/${call}")`));
     expect(await page.evaluate('localStorage.getItem("ran")')).toBeNull();
+  });
+
+  test("a reader opens its own folder by its path, and sees no button for a change", async () => {
+    for (const name of ["a.txt", "a.txt", "gone.txt"]) await put(`/docs/boris/${name}`);
+    await served.s3.client.remove("/docs/boris/gone.txt");
+    await open("files", 1366, "boris");
+    await page.getByRole("link", { name: "docs/" }).click();
+    await shows("does not allow s3:ListBucket");
+    await expectUsable();
+    await page.getByLabel("Folder", { exact: true }).fill("/docs/boris/");
+    await press("Open");
+    await select("a.txt");
+    await page.getByRole("link", { name: "a.txt" }).click();
+    const buttons = () => page.locator(".files :is(button, .button):not(th *)").allInnerTexts();
+    for (const text of ["Version 1", "You may not read this", /^Trash$/]) await shows(text);
+    expect(await buttons()).toEqual(["Download zip", "Close", "Download", "Share", "Download"]);
+    await Promise.all([page.waitForResponse(/folder-rights/), page.getByRole("link", { name: "Trash" }).click()]);
+    await shows("/docs/boris/gone.txt");
+    await expectUsable();
+    expect(await buttons()).toEqual([]);
+  });
+
+  test("a quota stops an upload, a lock stops emptying the trash, and both say so", async () => {
+    await served.buckets.create("limited", "test", true);
+    await served.buckets.change("limited", () => ({ quotaBytes: 100 }), "test");
+    await served.s3.gateway.authority().settingsChanged();
+    const untilDate = new Date(Date.now() + 3_600_000).toISOString();
+    const lock = { "x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-retain-until-date": untilDate };
+    await served.s3.send("PUT", "/limited/locked", "kept", lock);
+    await put("/limited/free", "");
+    await open("file/limited/locked");
+    await shows("Compliance mode, until");
+    await page.getByLabel("Upload", { exact: true }).setInputFiles({ name: "large", mimeType: "", buffer: Buffer.alloc(101) });
+    await shows("The bucket has no room");
+    await press("Cancel all");
+    for (const name of ["locked", "free"]) await served.s3.client.remove(`/limited/${name}`);
+    await page.getByRole("link", { name: "Trash" }).click();
+    await press("Empty trash");
+    await page.getByLabel("Also delete the 2 files").check();
+    await confirm("Delete permanently");
+    await shows("1 file is permanently deleted. Deleting failed for 1 file.");
+    await shows(/object lock protects 1 version/i);
+    await expectUsable();
+    await press("Restore all");
+    await confirm("Restore all");
+    await shows("locked is restored.");
+    expect(await namesBelow("/limited/")).toEqual(["", "locked"]);
   });
 
   test("scrolls, searches and sorts a large folder by keyboard, and keeps its place when a file is opened", async () => {

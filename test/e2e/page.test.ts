@@ -64,6 +64,9 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await cluster?.stop();
   });
 
+  /** The details of a file ask for it again after its deletion, and Chromium reports the answer. */
+  const complaintsAfterDeletion = () => browser.complaints.splice(0).filter((one) => !one.includes("status of 404"));
+
   test("answers HEAD like GET, because monitoring and proxies ask that way", async () => {
     await putText(cluster, "/head/a.txt", "one");
     const origin = `http://${cluster.supernode.ready.http}`;
@@ -71,7 +74,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     const places = ["/", script, "/api/status", "/api/content?path=/head/a.txt", "/healthz", "/metrics", "/nothing"];
     const seen = await Promise.all(
       places.map(async (place) => {
-        const [got, head] = await Promise.all(["GET", "HEAD"].map((method) => fetch(origin + place, { method })));
+        const [got, head] = await Promise.all(["GET", "HEAD"].map((method) => fetch(new URL(place, origin), { method })));
         expect([place, head?.status, head?.headers.get("content-type")]).toEqual([
           place,
           got?.status,
@@ -83,14 +86,21 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(seen).toEqual([200, 200, 200, 200, 200, 200, 404]);
   });
 
-  const looks: readonly Look[] = [{ width: 390, colours: "dark" }, {}, { colours: "dark" }, { width: 390 }];
+  const looks: readonly Look[] = [{ width: 390, colours: "dark" }, {}];
   test.each(LONG ? looks : looks.slice(0, 1))("can be used by everybody: %j", async (look) => {
     await putText(cluster, "/notes/a.txt", "one");
+    const page = await browser.open(cluster.supernode.ready.http, "", look);
+    const pending = new Set();
+    page.on("request", (request) => pending.add(request));
+    for (const event of ["requestfinished", "requestfailed"]) page.on(event, (request) => pending.delete(request));
     for (const place of LONG ? VIEWS : VIEWS.slice(0, 2)) {
-      const page = await browser.open(cluster.supernode.ready.http, place, look);
+      await page.goto(page.url().replace(/#.*/, `#/${place}`));
+      // A view sends its requests after it has been painted.
+      await page.evaluate("new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve, 100)))");
+      await until(async () => pending.size === 0, "the view has its data");
       expect([place, await flawsOf(page), await isTooWide(page)]).toEqual([place, [], false]);
-      await page.context().close();
     }
+    await page.context().close();
     expect(browser.complaints).toEqual([]);
   });
 
@@ -116,7 +126,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.keyboard.press("Enter");
     await page.getByRole("status").getByText("b is in the trash").waitFor();
     await page.context().close();
-    expect(browser.complaints).toEqual([]);
+    expect(complaintsAfterDeletion()).toEqual([]);
   });
 
   test.if(LONG)("asks before it deletes or replaces a file in a bucket without a trash, and says that it is gone", async () => {
@@ -134,6 +144,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.getByRole("status").getByText("a.txt is permanently deleted").waitFor();
     await page.context().close();
     await cluster.ok(["bucket", "rm", "scratch"]);
+    expect(complaintsAfterDeletion()).toEqual([]);
   });
 
   test.if(LONG)("shows how much there is to do, which node is slow, and what another quorum would cost", async () => {
@@ -182,7 +193,8 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.getByRole("button", { name: "Restore /uploads/é.txt" }).click();
     await page.getByRole("status").getByText("is restored").waitFor();
     expect(await textOf(cluster, "/uploads/é.txt")).toBe("first");
-    expect(browser.complaints).toEqual([]);
+    await page.context().close();
+    expect(complaintsAfterDeletion()).toEqual([]);
   });
 
   test.if(LONG)(

@@ -56,6 +56,8 @@ export interface Grant {
   readonly action: Action;
   readonly bucket: string;
   readonly key?: string | undefined;
+  /** Without a key, this limits the grant to the objects whose keys begin with it. */
+  readonly prefix?: string | undefined;
 }
 
 /** Whether the policies allow all of this under every condition. Only such a right can be passed on without widening it. */
@@ -67,6 +69,15 @@ export function holdsAlways({ granting, limiting }: UserRights, caller: Caller, 
   return granting.some(allows) && limiting.every(allows) && ![...granting, ...limiting].some(mayDeny);
 }
 
+/** False only if the policies allow nothing of the grant, whatever the conditions of a request are. */
+export function mayHold({ granting, limiting }: UserRights, caller: Caller, grant: Grant): boolean {
+  const mayAllow = ({ statements }: AttachedPolicy): boolean =>
+    statements.some((one) => one.effect === "Allow" && mayReach(one, caller, grant));
+  const denies = ({ statements }: AttachedPolicy): boolean =>
+    statements.some((one) => one.effect === "Deny" && one.conditions.length === 0 && reachesAll(one, caller, grant));
+  return granting.some(mayAllow) && limiting.every(mayAllow) && ![...granting, ...limiting].some(denies);
+}
+
 function reachesAll(statement: Statement, caller: Caller, grant: Grant): boolean {
   return reaches(statement, caller, grant, true);
 }
@@ -76,13 +87,13 @@ export function mayReach(statement: Statement, caller: Caller, grant: Grant): bo
   return reaches(statement, caller, grant, false);
 }
 
-function reaches(statement: Statement, caller: Caller, { action, bucket, key }: Grant, needsAll: boolean): boolean {
+function reaches(statement: Statement, caller: Caller, { action, bucket, key, prefix = "" }: Grant, needsAll: boolean): boolean {
   if (!statement.actions.has(action)) return false;
   if (!isOfObjects(action)) return coversResource(statement, { caller, action, resource: bucket });
   if (key !== undefined) return coversResource(statement, { caller, action, resource: `${bucket}/${key}` });
   const { resources, isNotResource } = statement;
-  const namesAll = resources.some((pattern) => matchesAllBelow(pattern, `${bucket}/`, caller.name));
-  const mayNameSome = resources.some((pattern) => mayMatchBelow(pattern, `${bucket}/`));
+  const namesAll = resources.some((pattern) => matchesAllBelow(pattern, `${bucket}/${prefix}`, caller.name));
+  const mayNameSome = resources.some((pattern) => mayMatchBelow(pattern, `${bucket}/${prefix}`));
   if (isNotResource) return needsAll ? !mayNameSome : !namesAll;
   return needsAll ? namesAll : mayNameSome;
 }

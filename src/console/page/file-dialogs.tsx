@@ -8,7 +8,7 @@ import type { Keeping, Outcome } from "../file-model.ts";
 import type { Entry, Folder } from "../model.ts";
 import { Confirmation, Dialog } from "./dialog.tsx";
 import { FolderIcon, storedName } from "./entries.tsx";
-import { type Fields, Form } from "./form.tsx";
+import { type Fields, Form, Input } from "./form.tsx";
 import { formatItems, startJob } from "./jobs.tsx";
 import { extended, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, type Source } from "./listing.ts";
 import { directoryOf, nameOf } from "./routes.ts";
@@ -135,7 +135,7 @@ function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
 /** @throws Refusal */
 function checkedSegment(typed: string): string {
   if (typed === "" || typed === "." || typed === ".." || typed.includes("/") || hasControls(typed))
-    throw new Refusal("A name cannot be empty, “.” or “..”, and cannot contain “/” or control characters.");
+    throw new Refusal("A name cannot be empty, “.” or “..”, and cannot contain “/” or control characters.", "name");
   return typed.normalize("NFC");
 }
 
@@ -156,23 +156,25 @@ function FormDialog({ title, action, onSubmit, onClose, children }: FormDialogPr
   );
 }
 
-export function NewFolderDialog({ directory, onClose }: Pick<ActionProps, "directory" | "onClose">) {
+/** `entries` are those of the folder. The server does not notice a folder that exists only through its files. */
+export function NewFolderDialog({ directory, entries, onClose }: ActionProps) {
   const create = async ({ name = "" }: Fields): Promise<void> => {
-    await post("create-folder", { path: markerOf(directory) + checkedSegment(name.trim()) });
+    const path = markerOf(directory) + checkedSegment(name.trim());
+    const taken = entries.find((entry) => entry.path === path);
+    if (taken !== undefined)
+      throw new Refusal(`There is already a ${taken.isDirectory ? "folder" : "file"} with this name.`, "name");
+    await post("create-folder", { path });
     filesChanged.now();
   };
   return (
     <FormDialog title="New folder" action="Create" onSubmit={create} onClose={onClose}>
-      <label>
-        Name
-        <input name="name" autocomplete="off" autocapitalize="off" required />
-      </label>
+      <Input label="Name" name="name" isRequired />
     </FormDialog>
   );
 }
 
 const ABOUT_MOVES =
-  "No file is replaced, and a folder is merged with one of the same name. You can move the files back, but their earlier versions stay with the old name, in the trash.";
+  "You can undo this by moving the files back. No file is replaced, and a folder is merged with one of the same name. Earlier versions that are kept stay with the old name.";
 
 interface MoveProps extends ActionProps {
   /** Called with the new path of the first entry, if all have been moved. */
@@ -184,7 +186,7 @@ async function startMove(props: MoveProps, signal: AbortSignal, done: string, ne
   const { directory, entries, onStart, onMoved } = props;
   const targets = new Map(entries.map((entry) => [storedName(entry), newName(entry)]));
   for (const [from, to] of targets) {
-    if (from === to) throw new Refusal("The new name is the same as the old one.");
+    if (from === to) throw new Refusal("The new name is the same as the old one.", "name");
     if (isMarker(from) && to.startsWith(from)) throw new Refusal("A folder cannot be moved into itself.");
     if (isMarker(to) && to.indexOf("/", 1) === to.length - 1) throw new Refusal("A folder must stay inside a bucket.");
   }
@@ -208,10 +210,7 @@ function RenameDialog(props: MoveProps) {
   };
   return (
     <FormDialog title={`Rename ${subjectOf(entries)}`} action="Rename" onSubmit={rename} onClose={onClose}>
-      <label>
-        New name
-        <input name="name" defaultValue={nameOf(entries[0]?.path ?? "")} autocomplete="off" autocapitalize="off" required />
-      </label>
+      <Input label="New name" name="name" first={nameOf(entries[0]?.path ?? "")} isRequired />
       <p class="banner">{ABOUT_MOVES}</p>
     </FormDialog>
   );

@@ -25,7 +25,14 @@ function useCurrent<Answer>(key: string, question: () => Promise<Answer>): Query
   return state;
 }
 
-export function OneFile({ path, need }: { readonly path: string; readonly need: number }) {
+interface OneFileProps {
+  readonly path: string;
+  readonly need: number;
+  /** Whether the caller may write in the file's folder. It counts only for a deleted file, which has no details. */
+  readonly mayWrite: boolean;
+}
+
+export function OneFile({ path, need, mayWrite }: OneFileProps) {
   const details = useCurrent(path, () => ask<FileDetails>("file", { path }));
   const versions = useCurrent(path, () => ask<readonly FileVersion[]>("versions", { path }));
   const copies = useCurrent(path, async () => (need === 0 ? {} : await ask<CopiesByPath>("copies", { path })));
@@ -57,14 +64,16 @@ export function OneFile({ path, need }: { readonly path: string; readonly need: 
       {details.failure !== undefined && (
         <div class="row apart">
           <p>{isDeleted ? "This file is deleted." : details.failure}</p>
-          {isInTrash && (
+          {isInTrash && mayWrite && (
             <button type="button" onClick={restore}>
               Restore
             </button>
           )}
         </div>
       )}
-      {kept !== undefined && <Versions path={path} newest={kept} file={file} key={kept[0]?.version} />}
+      {kept !== undefined && (
+        <Versions path={path} newest={kept} file={file} mayRestore={file?.mayWrite ?? mayWrite} key={kept[0]?.version} />
+      )}
       {file !== undefined && versions.failure !== undefined && <p class="soft">The versions are not shown: {versions.failure}</p>}
       {found !== undefined && <CopyList found={found} need={need} path={path} />}
     </aside>
@@ -76,7 +85,7 @@ function Actions({ path, file }: { readonly path: string; readonly file: FileDet
   const [isSharing, setSharing] = useState(false);
   const [open, setOpen] = useState<keyof typeof DIALOGS>();
   const button = (action: keyof typeof DIALOGS) => (
-    <button type="button" class="bare" aria-haspopup="dialog" onClick={() => setOpen(action)}>
+    <button type="button" aria-haspopup="dialog" onClick={() => setOpen(action)}>
       {action}
     </button>
   );
@@ -86,16 +95,14 @@ function Actions({ path, file }: { readonly path: string; readonly file: FileDet
   const Open = open && DIALOGS[open];
   return (
     <>
-      <div class="row actions">
-        <a class="button" href={addressOf("content", { path })} download={nameOf(path)}>
+      <div class="file-actions">
+        <a class="button main" href={addressOf("content", { path })} download={nameOf(path)}>
           Download
         </a>
-        <button type="button" class="bare" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
+        <button type="button" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
           Share
         </button>
-        {mayWrite && (
-          <Chooser label="Replace" kind="bare" takes="file" onChoose={(files) => enqueue(files.map(([, one]) => [path, one]))} />
-        )}
+        {mayWrite && <Chooser label="Replace" takes="file" onChoose={(files) => enqueue(files.map(([, one]) => [path, one]))} />}
         {mayDelete && button("Rename")}
         {mayDelete && button("Move")}
         {mayDelete && button("Delete")}
@@ -145,9 +152,10 @@ interface VersionsProps {
   readonly newest: readonly FileVersion[];
   /** Undefined if the file is deleted, or may not be read. */
   readonly file: FileDetails | undefined;
+  readonly mayRestore: boolean;
 }
 
-function Versions({ path, newest, file }: VersionsProps) {
+function Versions({ path, newest, file, mayRestore }: VersionsProps) {
   const [older, setOlder] = useState<readonly (readonly FileVersion[])[]>([]);
   const [said, say] = useState("");
   const all = [newest, ...older].flat();
@@ -170,8 +178,8 @@ function Versions({ path, newest, file }: VersionsProps) {
         {all.map(({ version, isDeletion, sizeBytes, writtenAtMs, by }, index) => (
           <li key={version}>
             <span>
-              {version}, {when(writtenAtMs)}
-              <small>{[isDeletion ? "deleted" : formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
+              {isDeletion ? "Deleted" : `Version ${version}`}
+              <small>{[when(writtenAtMs), isDeletion ? "" : formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
             </span>
             {index === 0 && <small>current</small>}
             {index > 0 && !isDeletion && (
@@ -184,7 +192,7 @@ function Versions({ path, newest, file }: VersionsProps) {
                 >
                   Download
                 </a>
-                {file?.mayWrite !== false && (
+                {mayRestore && (
                   <ConfirmButton
                     label="Restore"
                     subject={`version ${version}`}
@@ -224,7 +232,7 @@ function CopyList({ found, need, path }: CopyListProps) {
       <div>
         <h3>{formatSafety(found, need)}</h3>
         <a href={routeOf("explain", path)}>Explain a read</a>
-        {found.chunkCopies !== null && (
+        {found.chunkCopies !== null && (need > 1 || found.chunkCopies !== 1) && (
           <p class="soft">
             Its content is spread over all nodes.{" "}
             {found.shards === null ? `Every chunk has at least ${formatCopies(found.chunkCopies)}` : formatShards(found.shards)}.

@@ -4,11 +4,13 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { markerOf } from "../../base/register-name.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatCount, formatFiles, formatMany } from "../../base/units.ts";
-import { LEFT_OUT_NAME, type PreparedZip } from "../file-model.ts";
+import { type FolderRights, LEFT_OUT_NAME, type PreparedZip } from "../file-model.ts";
 import type { Entry } from "../model.ts";
 import { Entries, type Order, sorted, storedName } from "./entries.tsx";
 import { OneFile } from "./file.tsx";
 import { DIALOGS, NewFolderDialog } from "./file-dialogs.tsx";
+import { useFolderRights } from "./folder-rights.ts";
+import { type Fields, Form, Input } from "./form.tsx";
 import { announce, Jobs } from "./jobs.tsx";
 import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, useListing } from "./listing.ts";
 import { Command } from "./parts.tsx";
@@ -31,6 +33,7 @@ interface FilesProps {
 export function Files({ path, isFile, need }: FilesProps) {
   const directory = isFile ? directoryOf(path) : path;
   const { isOperator } = useSession();
+  const rights = useFolderRights(directory);
   const [search, setSearch] = useState("");
   const [order, setOrder] = useState<Order>({ by: "name", isDescending: false });
   const [selected, select] = useState(NOTHING);
@@ -54,11 +57,9 @@ export function Files({ path, isFile, need }: FilesProps) {
   // Some systems store letters such as é decomposed (NFD), but users type them composed (NFC).
   const add = (files: readonly Chosen[]): void =>
     enqueue(files.map(([name, file]) => [markerOf(directory) + name.normalize("NFC"), file]));
-  const mayAdd = directory !== "/" || isOperator;
-  const isOver = useDrop(
-    (files) =>
-      void files.then(mayAdd ? add : () => announce("Open a bucket first."), (error: unknown) => announce(reasonOf(error))),
-  );
+  const mayAdd = rights.mayWrite && (directory !== "/" || isOperator);
+  const refuse = (): void => announce(directory === "/" ? "Open a bucket first." : "You may not upload into this folder.");
+  const isOver = useDrop((files) => void files.then(mayAdd ? add : refuse, (error: unknown) => announce(reasonOf(error))));
   const hint = isLarge ? "Search by prefix" : "Search this folder";
   const searched = (text: string): void => {
     setSearch(text);
@@ -80,8 +81,8 @@ export function Files({ path, isFile, need }: FilesProps) {
               value={search}
               onInput={(event) => searched(event.currentTarget.value)}
             />
-            <a href={routeOf("trash", directory)}>Trash</a>
-            {directory !== "/" && (
+            {rights.maySeeTrash && <a href={routeOf("trash", directory)}>Trash</a>}
+            {mayAdd && directory !== "/" && (
               <button type="button" onClick={() => setCreating(true)}>
                 New folder
               </button>
@@ -91,17 +92,19 @@ export function Files({ path, isFile, need }: FilesProps) {
           </div>
         </div>
       </header>
-      {isCreating && <NewFolderDialog directory={directory} onClose={() => setCreating(false)} />}
+      {isCreating && <NewFolderDialog directory={directory} entries={listed?.entries ?? []} onClose={() => setCreating(false)} />}
       {failure !== undefined && <p class="banner warning">{failure}</p>}
+      {failure !== undefined && listed === undefined && !isOperator && !isFile && <OpenFolder inside={directory} />}
       {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}
       <div class="browser">
         <div class="listing">
-          {isEmpty && <Empty directory={directory} />}
+          {isEmpty && <Empty directory={directory} mayAdd={mayAdd} />}
           {!isEmpty && listed !== undefined && (
             <>
               <Selection
                 directory={directory}
                 entries={chosen}
+                rights={rights}
                 isWholeFolder={directory !== "/" && search === "" && listed.next === "" && chosen.length === entries.length}
                 count={isLoading ? `Loading the whole folder: ${countOf(listed, entries)} …` : countOf(listed, entries)}
                 onClear={() => select(NOTHING)}
@@ -123,7 +126,7 @@ export function Files({ path, isFile, need }: FilesProps) {
                   {isLarge ? `No name here begins with “${search}”.` : `Nothing here has “${search}” in its name.`}
                 </p>
               )}
-              {need > 0 && entries.some(({ isDirectory }) => !isDirectory) && (
+              {need > 1 && entries.some(({ isDirectory }) => !isDirectory) && (
                 <p class="copies-legend soft wide">
                   Each square is a copy or a shard: filled if current, half filled if outdated, empty if missing, and crossed out
                   if unreachable. The line below the squares marks a quorum.
@@ -132,7 +135,7 @@ export function Files({ path, isFile, need }: FilesProps) {
             </>
           )}
         </div>
-        {isFile && <OneFile path={path} need={need} key={path} />}
+        {isFile && <OneFile path={path} need={need} mayWrite={rights.mayWrite} key={path} />}
       </div>
       <div class="tray">
         <Jobs />
@@ -168,6 +171,7 @@ function countOf(listed: Listed<Entry>, { length }: readonly Entry[]): string {
 interface SelectionProps {
   readonly directory: string;
   readonly entries: readonly Entry[];
+  readonly rights: FolderRights;
   readonly isWholeFolder: boolean;
   /** What to show while nothing is selected. */
   readonly count: string;
@@ -175,7 +179,7 @@ interface SelectionProps {
 }
 
 /** The bar above the table, with the actions on the selected entries. */
-function Selection({ directory, entries, isWholeFolder, count, onClear }: SelectionProps) {
+function Selection({ directory, entries, rights: { mayWrite, mayDelete }, isWholeFolder, count, onClear }: SelectionProps) {
   const [open, setOpen] = useState<{ readonly action: keyof typeof DIALOGS; readonly entries: readonly Entry[] }>();
   const download = async (): Promise<void> => {
     announce("Preparing the zip archive …");
@@ -200,12 +204,17 @@ function Selection({ directory, entries, isWholeFolder, count, onClear }: Select
       </p>
       {entries.length > 0 && (
         <div class="row">
-          <button type="button" onClick={() => download().catch((error: unknown) => announce(reasonOf(error)))}>
-            Download zip
+          <button
+            type="button"
+            aria-label="Download zip"
+            onClick={() => download().catch((error: unknown) => announce(reasonOf(error)))}
+          >
+            <span class="wide">Download zip</span>
+            <span class="narrow">Zip</span>
           </button>
-          {!hasBuckets && entries.length === 1 && button("Rename")}
-          {!hasBuckets && button("Move")}
-          {button("Delete")}
+          {mayDelete && mayWrite && !hasBuckets && entries.length === 1 && button("Rename")}
+          {mayDelete && !hasBuckets && button("Move")}
+          {mayDelete && button("Delete")}
         </div>
       )}
       {Open && <Open directory={directory} entries={open.entries} onStart={onClear} onClose={() => setOpen(undefined)} />}
@@ -232,13 +241,30 @@ export function Above({ path: inner }: { readonly path: string }) {
   );
 }
 
-function Empty({ directory }: { readonly directory: string }) {
+/** A user may be allowed to list a folder, but not the folders that lead to it. */
+function OpenFolder({ inside }: { readonly inside: string }) {
+  const open = async ({ path = "" }: Fields): Promise<void> =>
+    location.assign(routeOf("files", `/${path.trim().split("/").filter(Boolean).join("/")}`));
+  return (
+    <Form action="Open" onSubmit={open}>
+      <Input
+        label="Folder"
+        name="path"
+        first={markerOf(inside)}
+        hint="If you have access to a subfolder, enter its path."
+        isRequired
+      />
+    </Form>
+  );
+}
+
+function Empty({ directory, mayAdd }: { readonly directory: string; readonly mayAdd: boolean }) {
   const { isOperator } = useSession();
   if (!isOperator && directory === "/") return <p class="empty">You have access to no bucket.</p>;
   return (
     <div class="empty">
       <h2>No files yet</h2>
-      <p class="soft">Drop files or folders here{isOperator ? ", or upload a folder from a terminal:" : "."}</p>
+      {mayAdd && <p class="soft">Drop files or folders here{isOperator ? ", or upload a folder from a terminal:" : "."}</p>}
       {isOperator && <Command>{shellCommand`qdfs put -r photos ${`${markerOf(directory)}photos`}`}</Command>}
     </div>
   );

@@ -91,10 +91,14 @@ function summaryOf({ task, outcomes }: Job): string {
     const subject = only === undefined ? formatItems(some) : nameOf(only.path) || only.path;
     return `${subject} ${only !== undefined || subject.startsWith("1 ") ? "is" : "are"} ${what}.`;
   });
-  const [failed, untried] = [outcomes.length - succeeded.length, task.items.length - outcomes.length];
-  if (untried > 0) sentences.push(`Stopped before ${formatItems(task.items.slice(outcomes.length))}.`);
-  if (failed > 0)
-    sentences.push(`${task.doing} failed for ${formatItems(outcomes.filter(({ failure }) => failure !== undefined))}.`);
+  const failed = outcomes.filter(({ failure }) => failure !== undefined);
+  if (outcomes.length < task.items.length) sentences.push(`Stopped before ${formatItems(task.items.slice(outcomes.length))}.`);
+  if (failed.length > 0) {
+    // Folders are counted too, because the list of failures shows them.
+    const kinds = Map.groupBy(failed, ({ path }) => isMarker(path));
+    const counts = [kinds.get(false), kinds.get(true)].flatMap((some) => (some === undefined ? [] : [formatItems(some)]));
+    sentences.push(`${task.doing} failed for ${counts.join(" and ")}.`);
+  }
   return sentences.join(" ");
 }
 

@@ -30,7 +30,15 @@ export function Preview({ path, file }: PreviewProps) {
   const label = `Preview of ${nameOf(path)}`;
   const shared = { class: "preview", src: addressOf("view", { path, current: version }), onError: () => setFailed(true) };
   if (media === "image") return <img {...shared} alt={label} />;
-  if (media === "pdf") return <iframe {...shared} title={label} />;
+  if (media === "pdf")
+    return (
+      <div>
+        <iframe {...shared} title={label} />
+        <a href={shared.src} target="_blank" rel="noreferrer">
+          Open in a new tab
+        </a>
+      </div>
+    );
   const Player = media;
   return <Player {...shared} controls preload="metadata" aria-label={label} />;
 }

@@ -2,15 +2,17 @@
 import { useState } from "preact/hooks";
 import { markerOf, unmarked } from "../../base/register-name.ts";
 import { formatCount, formatSize } from "../../base/units.ts";
-import type { TrashEntry } from "../file-model.ts";
+import type { FolderRights, TrashEntry } from "../file-model.ts";
 import { Confirmation, ConfirmButton } from "./dialog.tsx";
 import { formatTotal, Notice, useClosing, wholeListing } from "./file-dialogs.tsx";
 import { Above } from "./files.tsx";
+import { useFolderRights } from "./folder-rights.ts";
 import { announce, formatItems, Jobs, startJob } from "./jobs.tsx";
 import { hasMore, LISTED_MAX, useListing } from "./listing.ts";
 import { routeOf } from "./routes.ts";
 import { useAnswer } from "./server.ts";
 import { when } from "./times.ts";
+import { UploadQueue } from "./uploads.tsx";
 
 const SHOWN_STEP = 100;
 
@@ -28,6 +30,7 @@ export function Trash({ path }: { readonly path: string }) {
   const [open, setOpen] = useState<"restore" | "purge">();
   const { listed, failure } = useListing<TrashEntry>({ call: "trash", query: { path } }, shown);
   const entries = listed?.entries ?? [];
+  const rights = useFolderRights(path);
   return (
     <div class="files">
       <header>
@@ -36,12 +39,16 @@ export function Trash({ path }: { readonly path: string }) {
           <h1>Trash</h1>
           {entries.length > 0 && (
             <div class="row">
-              <button type="button" aria-haspopup="dialog" onClick={() => setOpen("restore")}>
-                Restore all
-              </button>
-              <button type="button" aria-haspopup="dialog" onClick={() => setOpen("purge")}>
-                Empty trash
-              </button>
+              {rights.mayWrite && (
+                <button type="button" aria-haspopup="dialog" onClick={() => setOpen("restore")}>
+                  Restore all
+                </button>
+              )}
+              {rights.mayPurge && (
+                <button type="button" aria-haspopup="dialog" onClick={() => setOpen("purge")}>
+                  Empty trash
+                </button>
+              )}
             </div>
           )}
         </div>
@@ -56,7 +63,7 @@ export function Trash({ path }: { readonly path: string }) {
       {listed?.entries.length === 0 && !listed.incomplete && <p>The trash is empty.</p>}
       <ul class="list deleted">
         {entries.slice(0, shown).map((entry) => (
-          <Deleted entry={entry} key={entry.path} />
+          <Deleted entry={entry} rights={rights} key={entry.path} />
         ))}
       </ul>
       {listed !== undefined && (entries.length > shown || hasMore(listed)) && (
@@ -68,12 +75,13 @@ export function Trash({ path }: { readonly path: string }) {
       )}
       <div class="tray">
         <Jobs />
+        <UploadQueue />
       </div>
     </div>
   );
 }
 
-function Deleted({ entry }: { readonly entry: TrashEntry }) {
+function Deleted({ entry, rights }: { readonly entry: TrashEntry; readonly rights: FolderRights }) {
   const { path, sizeBytes, changedAtMs, expiresAtMs, by } = entry;
   const expiry =
     expiresAtMs === null
@@ -91,19 +99,23 @@ function Deleted({ entry }: { readonly entry: TrashEntry }) {
         </small>
       </span>
       <div class="row">
-        <button type="button" aria-label={`Restore ${path}`} onClick={() => restore([entry])}>
-          Restore
-        </button>
-        <ConfirmButton
-          label="Delete"
-          subject={path}
-          title={`Delete ${path} permanently?`}
-          action="Delete permanently"
-          undo={null}
-          onConfirm={() => purge([entry])}
-        >
-          <p>This deletes all its versions, except for those that object lock protects.</p>
-        </ConfirmButton>
+        {rights.mayWrite && (
+          <button type="button" aria-label={`Restore ${path}`} onClick={() => restore([entry])}>
+            Restore
+          </button>
+        )}
+        {rights.mayPurge && (
+          <ConfirmButton
+            label="Delete"
+            subject={path}
+            title={`Delete ${path} permanently?`}
+            action="Delete permanently"
+            undo={null}
+            onConfirm={() => purge([entry])}
+          >
+            <p>This deletes all its versions, except for those that object lock protects.</p>
+          </ConfirmButton>
+        )}
       </div>
     </li>
   );

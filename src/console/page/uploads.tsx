@@ -116,7 +116,7 @@ function OneUpload({ upload }: { readonly upload: Upload }) {
 
 interface ChooserProps {
   readonly label: string;
-  readonly kind?: "main" | "bare";
+  readonly kind?: "main";
   readonly takes: "file" | "files" | "folder";
   readonly onChoose: (files: readonly Chosen[]) => void;
 }
