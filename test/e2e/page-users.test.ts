@@ -1,6 +1,7 @@
 /** A user signs in to the web console in a real browser, through a reverse proxy that serves it under a sub-path. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { setUserEnabled } from "../../src/buckets/users/changes.ts";
+import { FAILURES_PER_KEY } from "../../src/console/sign-in-limit.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../console/browser.ts";
 import { allow, SharedConsole, secretOf, userWith } from "../console/shared-console.ts";
 import { LONG } from "../long.ts";
@@ -55,7 +56,7 @@ test.if(LONG && BROWSER !== undefined)(
     await page.getByText("miaow").waitFor();
     const links = await page.getByRole("navigation", { name: "Views" }).getByRole("link").allInnerTexts();
     expect(links).toContain("Files");
-    for (const view of ["Overview", "Nodes", "Activity", "Quorum", "S3 keys", "Users"]) expect(links).not.toContain(view);
+    for (const view of ["Overview", "Nodes", "Activity", "Quorum", "Users"]) expect(links).not.toContain(view);
     expect(await page.locator("body").innerText()).not.toMatch(/payroll|dn-1|Explain/);
     expect([await flawsOf(page), await isTooWide(page)]).toEqual([[], false]);
     expect(await page.evaluate("[...document.fonts].some(({ status }) => status === 'loaded')")).toBe(true);
@@ -64,5 +65,18 @@ test.if(LONG && BROWSER !== undefined)(
 
     await served.changeUsers(setUserEnabled("anna", false));
     await page.getByLabel("Secret key").waitFor();
+
+    await page.getByLabel("Access key").fill("somebody");
+    await page.getByLabel("Secret key").fill("wrong");
+    const statuses: number[] = [];
+    while (statuses.length <= FAILURES_PER_KEY) {
+      const [answer] = await Promise.all([
+        page.waitForResponse(/sign-in/),
+        page.getByRole("button", { name: "Sign in", exact: true }).click(),
+      ]);
+      statuses.push(answer.status());
+    }
+    expect(statuses.slice(0, -1)).not.toContain(statuses.at(-1));
+    await page.getByText(/too many/i).waitFor();
   },
 );
