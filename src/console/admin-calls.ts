@@ -36,6 +36,7 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["GET cors", bucketCall("GetBucketCORS", settings.corsRules)],
   ["POST cors-rule", bucketCall("PutBucketCORS", settings.putCorsRule)],
   ["POST remove-cors-rule", bucketCall("PutBucketCORS", settings.removeCorsRule)],
+  ["GET notifications", bucketCall("GetBucketNotification", settings.notifications)],
   ["GET retention", bucketCall("GetBucketObjectLockConfiguration", settings.retention)],
   ["POST retention", bucketCall("PutBucketObjectLockConfiguration", settings.putRetention)],
   ["GET bucket-policy", bucketCall("GetBucketPolicy", bucketPolicy)],

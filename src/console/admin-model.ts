@@ -20,6 +20,33 @@ export interface BucketSize {
   readonly count: { readonly objects: number; readonly sizeBytes: number } | null;
 }
 
+/** The S3 actions that the view of one bucket offers. */
+export const SETTING_ACTIONS = [
+  "PutBucketVersioning",
+  "DeleteBucket",
+  "GetBucketNotification",
+  "GetLifecycleConfiguration",
+  "PutLifecycleConfiguration",
+  "GetBucketCORS",
+  "PutBucketCORS",
+  "GetBucketObjectLockConfiguration",
+  "PutBucketObjectLockConfiguration",
+  "GetBucketPolicy",
+  "PutBucketPolicy",
+  "DeleteBucketPolicy",
+] as const;
+
+export type SettingAction = (typeof SETTING_ACTIONS)[number];
+
+/** An item of the answer to `GET /api/notifications`. */
+export interface Notification {
+  /** The ARN of the webhook. */
+  readonly arn: string;
+  readonly events: readonly string[];
+  readonly prefix: string;
+  readonly suffix: string;
+}
+
 /** An item of the answers to `GET /api/lifecycle` and `GET /api/cors`. */
 export interface ShownRule {
   /** Identifies the rule with exactly this content. A change names it, and is refused if the rule has changed since. */

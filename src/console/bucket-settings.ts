@@ -1,9 +1,9 @@
-/** The web console's API calls for a bucket's lifecycle rules, CORS rules and default retention. */
+/** The web console's API calls for a bucket's lifecycle rules, CORS rules, notifications and default retention. */
 import type { BucketSettings } from "../buckets/settings.ts";
 import { objectLockIn } from "../s3/gateway/object-lock.ts";
 import { parseXml } from "../s3/parse-xml.ts";
 import { xml } from "../s3/xml.ts";
-import type { Retention, ShownRule } from "./admin-model.ts";
+import type { Notification, Retention, ShownRule } from "./admin-model.ts";
 import type { ConsoleRequest } from "./call.ts";
 import { CORS_FORM } from "./cors-form.ts";
 import { atField, fieldError, fieldsIn, parseField } from "./fields.ts";
@@ -48,6 +48,11 @@ async function changeCors(asked: ConsoleRequest, name: string, edit: Edit<"cors"
   await asked.buckets.change(name, ({ cors }) => ({ cors: edit(cors) }), asked.by);
   await asked.settingsChanged();
   return {};
+}
+
+export async function notifications({ buckets }: ConsoleRequest, name: string): Promise<readonly Notification[]> {
+  const settings = await buckets.requireCurrent(name);
+  return settings.notifications.map(({ arn, events, prefix, suffix }) => ({ arn, events, prefix, suffix }));
 }
 
 export async function retention({ buckets }: ConsoleRequest, name: string): Promise<Retention> {

@@ -5,7 +5,7 @@ import { applyOptions, optionsOf, parseOptions } from "../buckets/bucket-options
 import type { Bucket as StoredBucket } from "../buckets/buckets.ts";
 import type { Client } from "../client/client.ts";
 import { requireMayGrant, requireMayRemove } from "../s3/gateway/no-widening.ts";
-import type { BucketSize } from "./admin-model.ts";
+import { type BucketSize, SETTING_ACTIONS } from "./admin-model.ts";
 import { type ConsoleRequest, notManager, type Rights, type UncheckedRequest } from "./call.ts";
 import { atField, parseField } from "./fields.ts";
 import type { Bucket, MeasuredBucket } from "./model.ts";
@@ -41,7 +41,12 @@ async function countOf(client: Client, name: string): Promise<BucketSize["count"
 
 export async function oneBucket({ buckets, rights }: ConsoleRequest, name: string): Promise<MeasuredBucket> {
   const settings = await buckets.requireCurrent(name);
-  return { ...(await shownBucket(rights, { ...settings, name })), usedBytes: (await buckets.usedBytes(name)) ?? null };
+  const isAllowed = await Promise.all(SETTING_ACTIONS.map((action) => rights.allows(onBucket(action, name))));
+  return {
+    ...(await shownBucket(rights, { ...settings, name })),
+    usedBytes: (await buckets.usedBytes(name)) ?? null,
+    allowed: SETTING_ACTIONS.filter((_, index) => isAllowed[index]),
+  };
 }
 
 export async function createBucket({ buckets, by }: ConsoleRequest, name: string): Promise<object> {

@@ -29,6 +29,8 @@ export interface Rights {
   readonly isManager: boolean;
   /** Whether the caller is a user that may manage its own service accounts. */
   readonly mayManageOwnServiceAccounts: boolean;
+  /** False if the caller may create no bucket, whatever its name. `permit` decides about a particular name. */
+  readonly mayCreateBuckets: boolean;
   /** The name of the user, also for its service accounts. Undefined for an operator. */
   readonly user: string | undefined;
   /** Use this for parts of an answer that are left out rather than refused. */

@@ -47,8 +47,8 @@ const CLUSTER_CALLS: readonly Row[] = [
 ];
 
 const session = perKeyCall(
-  async ({ gateway, rights: { isOperator, isManager, mayManageOwnServiceAccounts } }): Promise<Session> => {
-    return { user: gateway?.accessKey, isOperator, isManager, mayManageOwnServiceAccounts };
+  async ({ gateway, rights: { isOperator, isManager, mayManageOwnServiceAccounts, mayCreateBuckets } }): Promise<Session> => {
+    return { user: gateway?.accessKey, isOperator, isManager, mayManageOwnServiceAccounts, mayCreateBuckets };
   },
 );
 

@@ -7,6 +7,8 @@
 export const PREVIEW_BYTES_MAX = 16 * 2 ** 20;
 
 /** `critical`: files cannot be read or written. `warning`: something is not as it should be. `note`: nothing is wrong. */
+import type { SettingAction } from "./admin-model.ts";
+
 export type Severity = "note" | "warning" | "critical";
 
 /** The answer to `GET /api/session`: who is signed in. */
@@ -18,6 +20,8 @@ export interface Session {
   /** Whether the caller may manage users. Operators may. */
   readonly isManager: boolean;
   readonly mayManageOwnServiceAccounts: boolean;
+  /** False if the caller may create no bucket, whatever its name. */
+  readonly mayCreateBuckets: boolean;
 }
 
 /** The answer to `GET /api/status`. */
@@ -264,6 +268,8 @@ export interface Bucket {
 export interface MeasuredBucket extends Bucket {
   /** What counts against the quota. */
   readonly usedBytes: number | null;
+  /** What the caller may do. The view leaves out the other settings and buttons. */
+  readonly allowed: readonly SettingAction[];
 }
 
 /** The answer to `GET /api/keys`. */

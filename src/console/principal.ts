@@ -17,6 +17,7 @@ export function operator(own: () => Promise<PermittedAccess>, by: string, gatewa
     isOperator: true,
     isManager: true,
     mayManageOwnServiceAccounts: false,
+    mayCreateBuckets: true,
     user: undefined,
     allows: async () => true,
     mayChangeBelow: async () => true,

@@ -29,7 +29,11 @@ export function statusOf(observations: Observations): Status {
   const live = answering(observations);
   const { n, w, r, name, sinceMs } = map.policy;
   const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
-  const findings = byCause(diagnose(observations));
+  // The overview says that a single DataNode has no redundancy. The doctor's note about that speaks of quorums and partitions.
+  const isSingle = map.nodes.length === 1 && n === 1;
+  const findings = byCause(diagnose(observations)).filter(
+    ({ kind, severity }) => !(isSingle && kind === "exposed" && severity === "note"),
+  );
   const died = new Map(exposures(map, live).map((exposure) => [exposure.node, formatDeath(exposure, map.partitions.length)]));
   return {
     address: map.supernodes[0] ?? "",

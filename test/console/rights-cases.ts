@@ -93,6 +93,7 @@ const BUCKET_CASES: Cases = {
   "GET cors": { needs: ["GetBucketCORS"], query: settings },
   "POST cors-rule": { needs: ["PutBucketCORS"], query: settings, body: { origins: "*", methods: "GET" } },
   "POST remove-cors-rule": { needs: ["PutBucketCORS"], query: unknownRule },
+  "GET notifications": { needs: ["GetBucketNotification"], query: settings },
   "GET retention": { needs: ["GetBucketObjectLockConfiguration"], query: settings },
   "POST retention": { needs: ["PutBucketObjectLockConfiguration"], query: settings, body: { mode: "GOVERNANCE", period: "1" } },
   "GET bucket-policy": { needs: ["GetBucketPolicy"], query: settings },

@@ -2,31 +2,43 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { mirrorRegister } from "../../src/buckets/mirrors.ts";
-import { BROWSER, flawsOf, isTooWide, type Look, TestBrowser } from "../console/browser.ts";
+import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../console/browser.ts";
 import { allow, ROOT_KEY, SharedConsole, secretOf, userWith } from "../console/shared-console.ts";
 import { LONG } from "../long.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
-const LOOKS: readonly Look[] = [{ width: 1366 }, { width: 390, colours: "dark" }];
+const DESKTOP = { width: 1366, colours: "light" } as const;
+const PHONE = { width: 390, colours: "dark" } as const;
 const LONG_NAME = "a-bucket-with-a-name-that-is-nearly-as-long-as-a-name-can-be";
 
-describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look) => {
+// Each change waits a second for the gateways, so the tests run at the same time, each with a bucket or users of its own.
+describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
   let served: SharedConsole;
   let browser: TestBrowser;
   beforeAll(async () => {
     [served, browser] = await Promise.all([SharedConsole.start("secure"), TestBrowser.start()]);
     for (const name of ["photos", "site", LONG_NAME]) await served.buckets.create(name, "test");
     for (const key of ["a", "b"]) await served.s3.client.put(`/photos/${key}`, Buffer.alloc(1024));
-    await served.changeUsers(userWith("reader", allow(["ListBucket", "GetObject", "GetBucketCORS"], ["photos", "photos/*"])));
+    const events = ["s3:ObjectCreated:*"];
+    const hook = { id: "hook", arn: "arn:minio:sqs::thumbnails:webhook", events, prefix: "new/", suffix: ".jpg", since: "" };
+    await served.buckets.change("photos", () => ({ notifications: [hook] }), "test");
+    const reads = ["ListBucket", "GetObject", "GetBucketCORS", "GetBucketPolicy", "GetBucketNotification"];
+    await served.changeUsers(
+      userWith(
+        "reader",
+        allow([...reads, "GetBucketVersioning", "PutBucketVersioning"], ["photos", "photos/*"]),
+        allow(["ListBucket"], [LONG_NAME], { StringLike: { "s3:prefix": "reader/*" } }),
+      ),
+    );
   });
   afterAll(async () => {
     await browser?.[Symbol.asyncDispose]();
     await served?.[Symbol.asyncDispose]();
   });
 
-  /** Buttons are pressed with the keyboard. */
-  async function visit(place: string, accessKey = ROOT_KEY.accessKey) {
+  /** Buttons are pressed with the keyboard. A test works in one look, and `expectUsable` checks the view in both. */
+  async function visit(place: string, look: typeof DESKTOP | typeof PHONE, accessKey = ROOT_KEY.accessKey) {
     const page: Page = await browser.open(new URL(served.link).host, place, { ...look, shows: "form" });
     const fill = (label: string, text: string) => page.getByLabel(label, { exact: true }).fill(text);
     const press = (name: string) => page.getByRole("button", { name, exact: true }).press("Enter");
@@ -36,8 +48,12 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
     await page.getByRole("navigation", { name: "Views" }).waitFor();
     const expectUsable = async (name: string) => {
       const folder = process.env.QDFS_SCREENSHOTS;
-      if (folder) await page.screenshot({ path: `${folder}/${name}-${look.width}.png`, fullPage: true });
-      expect([name, await flawsOf(page), await isTooWide(page)]).toEqual([name, [], false]);
+      for (const { width, colours } of [look === PHONE ? DESKTOP : PHONE, look]) {
+        await page.setViewportSize({ width, height: 800 });
+        await page.emulateMedia({ colorScheme: colours });
+        if (folder) await page.screenshot({ path: `${folder}/${name}-${width}.png`, fullPage: true });
+        expect([name, width, await flawsOf(page), await isTooWide(page)]).toEqual([name, width, [], false]);
+      }
     };
     return {
       page,
@@ -65,11 +81,15 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
   }
 
   test("a bucket's rules, retention and policy are edited, with errors at their fields", async () => {
-    await using one = await visit("buckets");
+    await using one = await visit("buckets", DESKTOP);
     const { page, fill, press, follow, confirm, told, blamed, expectUsable } = one;
     const setting = async (name: string) => (await served.s3.send("GET", `/site?${name}`)).text;
     await page.getByRole("row", { name: /^photos 2 2\.0 KiB / }).waitFor();
     await expectUsable("buckets");
+    await press("New bucket");
+    await page.keyboard.type("No Bucket");
+    await page.keyboard.press("Enter");
+    await blamed("Name", "The name of a bucket has");
     await follow("site");
 
     await press("Add lifecycle rule");
@@ -102,7 +122,13 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
 
     await page.getByLabel("Versioning").selectOption("on");
     await page.getByLabel("Access", { exact: true }).selectOption("read");
+    await fill("Quota", "plenty");
     await press("Save");
+    await blamed("Quota", "plenty");
+    await fill("Quota", "5 GiB");
+    await press("Save");
+    await told("Gateways apply it");
+    expect((await served.buckets.requireCurrent("site")).quotaBytes).toBe(5 * 2 ** 30);
     await page.getByLabel("Mode").selectOption("COMPLIANCE");
     await fill("Period", "3");
     await press("Save retention");
@@ -135,7 +161,7 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
   });
 
   test("a user gets rights through a group, the check agrees with S3, and all of it can be deleted again", async () => {
-    await using one = await visit("users/policies");
+    await using one = await visit("users/policies", PHONE);
     const { page, fill, press, follow, confirm, told, blamed, expectUsable } = one;
     const group = "<b>staff/é";
     await fill("Name", "photo readers");
@@ -184,14 +210,14 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
     await press("Create service account");
     await press("Done");
     await press("Edit backup");
-    await page.getByLabel("Status", { exact: true }).selectOption("off");
+    await page.getByRole("combobox", { name: "Status" }).selectOption("off");
     await press("Save service account");
     await page.getByText("Disabled. Has all permissions").waitFor();
     await check("Allowed", 200);
     await expectUsable("user");
     await press("Disable anna");
     await confirm("You can enable it again", "Disable");
-    await told("The user anna is disabled.");
+    await told("The user anna is now disabled.");
     await check("Denied", 403);
 
     await follow(group);
@@ -210,7 +236,7 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
   });
 
   test("an ordinary user connects, makes itself a key, and sees only the settings that it may read", async () => {
-    await using one = await visit("connect", "reader");
+    await using one = await visit("connect", PHONE, "reader");
     const { page, fill, press, follow, confirm, told, blamed, expectUsable } = one;
     await page.getByText(`export AWS_ENDPOINT_URL=${served.s3.gateway.endpoint}`).waitFor();
     await page.getByText("Clients use another address").press("Enter");
@@ -235,11 +261,53 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
     await told("is deleted.");
 
     await follow("Buckets");
+    const buttons = () => page.getByRole("main").getByRole("button").allInnerTexts();
+    await page.getByRole("row", { name: /^photos 2 / }).waitFor();
+    expect(await page.getByRole("link", { name: LONG_NAME }).getAttribute("href")).toStartWith("#/files/");
+    expect(await buttons()).toEqual([]);
+    await expectUsable("limited-buckets");
     await follow("photos");
-    await page.getByRole("button", { name: "Add CORS rule" }).waitFor();
-    await page.getByText("does not allow s3:GetBucketPolicy").waitFor();
+    await page.getByText("There are no CORS rules.").waitFor();
+    await page.getByText("s3:ObjectCreated:* for the keys new/*.jpg").waitFor();
+    const editable = ["Access", "Versioning", "Policy document (JSON)"].map((label) =>
+      page.getByLabel(label, { exact: true }).isEditable(),
+    );
+    expect(await Promise.all(editable)).toEqual([false, true, false]);
+    const sections = await page.getByRole("main").getByRole("heading", { level: 2 }).allInnerTexts();
+    expect([sections, await buttons()]).toEqual([["Settings", "CORS rules", "Bucket policy", "Notifications"], ["Save"]]);
     expect(await page.getByLabel("Quota").count()).toBe(0);
     await expectUsable("limited-bucket");
+    await page.getByLabel("Versioning").selectOption("on");
+    await press("Save");
+    await told("Saved.");
+  });
+
+  test("the keyboard skips the navigation, opens views and signs out, at the width of a phone", async () => {
+    await using one = await visit("buckets/100%", PHONE);
+    const { page, fill, press, expectUsable } = one;
+    await page.getByRole("heading", { name: "100%" }).waitFor();
+    await press("Skip to content");
+    await page.keyboard.press("Tab");
+    await page.getByRole("link", { name: "All buckets" }).and(page.locator(":focus")).waitFor();
+    await page.keyboard.press("?");
+    await page.getByRole("dialog", { name: "Shortcuts" }).waitFor();
+    await expectUsable("shortcuts");
+    await page.keyboard.press("Escape");
+    await page.keyboard.type("ga");
+    await page.getByRole("heading", { name: "Events" }).waitFor();
+    // This is the last link of the bar at the bottom, which scrolls sideways.
+    await page.waitForFunction(
+      () => (document.querySelector(".rail [aria-current]")?.getBoundingClientRect().right ?? 0) <= innerWidth + 1,
+    );
+    await expectUsable("activity");
+
+    await press("Sign out");
+    await page.getByLabel("Access key").and(page.locator(":focus")).waitFor();
+    await fill("Access key", "guessed");
+    await fill("Secret key", "wrong");
+    await press("Sign in");
+    await page.getByRole("alert").getByText("is wrong").waitFor();
+    await expectUsable("sign-in");
   });
 
   test("one machine is described by its capacity and its mirrors, without partitions and quorums", async () => {
@@ -248,7 +316,7 @@ describe.if(LONG && BROWSER !== undefined).each(LOOKS)("with the look %j", (look
     const state = { source, beganAtMs: 1, owner: "", beatAtMs: 1, reachedAtMs: Date.now(), comparedAtMs: 0, failed: [] };
     await mirrorRegister(served.s3.client, LONG_NAME).replace(undefined, state, "test");
     await served.buckets.change(LONG_NAME, () => ({ copyOf: source }), "test");
-    await using one = await visit("");
+    await using one = await visit("", DESKTOP);
     const { page, expectUsable } = one;
     await page
       .getByRole("listitem")

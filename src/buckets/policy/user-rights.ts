@@ -51,6 +51,13 @@ export function isDenied({ granting, limiting }: UserRights, question: Question)
   return [...granting, ...limiting].some(({ statements }) => decidingStatement(statements, question)?.effect === "Deny");
 }
 
+/** False only if the policies allow the action on no resource at all. */
+export function mayAllowAnywhere({ granting, limiting }: UserRights, action: Action): boolean {
+  const allows = ({ statements }: AttachedPolicy): boolean =>
+    statements.some(({ effect, actions }) => effect === "Allow" && actions.has(action));
+  return granting.some(allows) && limiting.every(allows);
+}
+
 /** An action on a bucket, on one object, or, without a key, on all objects of the bucket. */
 export interface Grant {
   readonly action: Action;

@@ -1,8 +1,10 @@
 /** Answers "can this user do that?" with the decision of the gateways' authorizer. */
+
 import { useEffect, useState } from "preact/hooks";
 import type { AccessDecision, UserListing } from "../admin-model.ts";
 import { Choice, type Fields, Form, Input } from "./form.tsx";
 import { State } from "./parts.tsx";
+import { Section } from "./section.tsx";
 import { ask } from "./server.ts";
 
 const COMMON_ACTIONS = [
@@ -27,9 +29,10 @@ export function AccessCheck({ all, user }: { readonly all: UserListing; readonly
   };
   const keys = [...all.users.map(({ name }) => name), ...all.serviceAccounts.map(({ accessKey }) => accessKey)];
   return (
-    <section aria-label="Check access">
-      <h2>Can this user do that?</h2>
-      <p class="soft">The check considers the policies of the user, its groups and the bucket, and public access.</p>
+    <Section
+      heading="Can this user do that?"
+      about="The check considers the policies of the user, its groups and the bucket, and public access."
+    >
       <Form action="Check" onSubmit={check} onInput={() => show(undefined)}>
         <Input label="User or service account" name="accessKey" first={user} isRequired suggestions={keys} />
         <Input
@@ -66,6 +69,6 @@ export function AccessCheck({ all, user }: { readonly all: UserListing; readonly
           </>
         )}
       </div>
-    </section>
+    </Section>
   );
 }

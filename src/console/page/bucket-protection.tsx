@@ -1,14 +1,16 @@
 /** The default retention and the policy of a bucket. */
+
 import { useEffect } from "preact/hooks";
 import type { BucketPolicy, Retention } from "../admin-model.ts";
-import type { Bucket } from "../model.ts";
+import type { MeasuredBucket } from "../model.ts";
 import { ConfirmButton } from "./dialog.tsx";
 import { Choice, type Fields, Form, Input, type Question, TextArea } from "./form.tsx";
 import { Failure, useNotice } from "./notice.tsx";
 import { indented, replacementOf } from "./policy-text.ts";
+import { Section } from "./section.tsx";
 import { ask, post, useAnswer } from "./server.ts";
 
-export function RetentionSection({ bucket: { name, versions } }: { readonly bucket: Bucket }) {
+export function RetentionSection({ bucket: { name, versions, allowed } }: { readonly bucket: MeasuredBucket }) {
   const { answer, failure, again } = useAnswer(name, () => ask<Retention>("retention", { name }));
   const [notice, say] = useNotice();
   const save = async (fields: Fields): Promise<void> => {
@@ -18,18 +20,19 @@ export function RetentionSection({ bucket: { name, versions } }: { readonly buck
     say(fields.mode ? "Saved. New versions are locked from now on." : "Saved. New versions are not locked by default.");
   };
   return (
-    <section aria-label="Default retention">
-      <h2>Default retention</h2>
-      <p class="soft">
-        Object lock keeps each new version from being deleted for some time.
-        {answer && ` It is ${answer.hasObjectLock ? "on" : "off"} for this bucket.`}
-        {versions === "off" && " It needs versioning, so turn that on first."}
-      </p>
+    <Section heading="Default retention" about="Object lock keeps each new version from being deleted for some time.">
+      {answer && (
+        <p>
+          Object lock is {answer.hasObjectLock ? "on" : "off"}.
+          {versions === "off" && " It needs versioning, so turn that on first."}
+        </p>
+      )}
       <Failure>{failure}</Failure>
       {answer !== undefined && versions !== "off" && (
         <Form
           key={JSON.stringify(answer)}
           action="Save retention"
+          isReadOnly={!allowed.includes("PutBucketObjectLockConfiguration")}
           onSubmit={save}
           question={(sent) => questionAbout(answer, sent)}
         >
@@ -43,20 +46,22 @@ export function RetentionSection({ bucket: { name, versions } }: { readonly buck
               ["COMPLIANCE", "Compliance: nobody can bypass it"],
             ]}
           />
-          <Input label="Period" name="period" first={answer.fields.period} isNumber />
-          <Choice
-            label="Unit"
-            name="unit"
-            first={answer.fields.unit}
-            options={[
-              ["days", "Days"],
-              ["years", "Years"],
-            ]}
-          />
+          <div class="pair">
+            <Input label="Period" name="period" first={answer.fields.period} isNumber />
+            <Choice
+              label="Unit"
+              name="unit"
+              first={answer.fields.unit}
+              options={[
+                ["days", "Days"],
+                ["years", "Years"],
+              ]}
+            />
+          </div>
         </Form>
       )}
       {notice}
-    </section>
+    </Section>
   );
 }
 
@@ -81,13 +86,13 @@ function questionAbout({ hasObjectLock }: Retention, { mode, period, unit }: Fie
 }
 
 interface PolicyProps {
-  readonly name: string;
+  readonly bucket: MeasuredBucket;
   /** When the bucket's other settings were read. Its public access is a part of the policy. */
   readonly changedAtMs: number;
   readonly onChange: () => void;
 }
 
-export function PolicySection({ name, changedAtMs, onChange }: PolicyProps) {
+export function PolicySection({ bucket: { name, allowed }, changedAtMs, onChange }: PolicyProps) {
   const { answer: policy, failure, again } = useAnswer(name, () => ask<BucketPolicy>("bucket-policy", { name }));
   useEffect(again, [changedAtMs]);
   const [notice, say] = useNotice();
@@ -98,9 +103,7 @@ export function PolicySection({ name, changedAtMs, onChange }: PolicyProps) {
     say(done);
   };
   return (
-    <section aria-label="Bucket policy">
-      <h2>Bucket policy</h2>
-      <p class="soft">The policy allows or denies S3 actions on this bucket to keys, users or everybody.</p>
+    <Section heading="Bucket policy" about="The policy allows or denies S3 actions on this bucket to keys, users or everybody.">
       <Failure>{failure}</Failure>
       {policy?.hasLapsed && (
         <p class="banner warning">
@@ -111,17 +114,24 @@ export function PolicySection({ name, changedAtMs, onChange }: PolicyProps) {
         <Form
           key={policy.seen}
           action="Save policy"
+          isReadOnly={!allowed.includes("PutBucketPolicy")}
           onSubmit={(fields) => change("bucket-policy", fields, "The policy is saved and in force.")}
           question={() => (policy.text === "" ? undefined : replacementOf(`the policy of ${name}`))}
         >
-          <TextArea label="Policy document (JSON)" name="text" first={indented(policy.text)} rows={policy.text ? 14 : 5} />
+          <TextArea
+            label="Policy document (JSON)"
+            name="text"
+            first={indented(policy.text)}
+            rows={policy.text ? 14 : 5}
+            hint={policy.text === "" && "The bucket has no policy."}
+          />
         </Form>
       )}
-      {policy?.text && (
+      {policy?.text && allowed.includes("DeleteBucketPolicy") && (
         <p>
           <ConfirmButton
-            label="Delete"
-            subject="the policy"
+            label="Delete policy"
+            subject={`of ${name}`}
             title={`Delete the policy of ${name}?`}
             action="Delete permanently"
             undo={null}
@@ -132,6 +142,6 @@ export function PolicySection({ name, changedAtMs, onChange }: PolicyProps) {
         </p>
       )}
       {notice}
-    </section>
+    </Section>
   );
 }

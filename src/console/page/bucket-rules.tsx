@@ -1,14 +1,20 @@
-/** The lifecycle rules and the CORS rules of a bucket. */
+/** The lifecycle rules, the CORS rules and the notifications of a bucket. */
+
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { ShownRule } from "../admin-model.ts";
+import type { Notification, ShownRule } from "../admin-model.ts";
 import { ConfirmButton } from "./dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, type Question } from "./form.tsx";
 import { Failure, useNotice } from "./notice.tsx";
+import { Section } from "./section.tsx";
 import { ask, post, useAnswer } from "./server.ts";
 
-interface RulesProps {
+interface BucketProps {
   readonly name: string;
+  readonly mayChange: boolean;
+}
+
+interface RulesProps extends BucketProps {
   readonly call: "lifecycle" | "cors";
   /** As in "lifecycle rule". */
   readonly noun: string;
@@ -18,7 +24,7 @@ interface RulesProps {
   readonly question?: (fields: Fields) => Question | undefined;
 }
 
-function Rules({ name, call, noun, heading, about, fields, question }: RulesProps) {
+function Rules({ name, mayChange, call, noun, heading, about, fields, question }: RulesProps) {
   const { answer: rules, failure, again } = useAnswer(name, () => ask<readonly ShownRule[]>(call, { name }));
   const [edited, edit] = useState<Partial<ShownRule>>();
   const [notice, say] = useNotice();
@@ -42,10 +48,9 @@ function Rules({ name, call, noun, heading, about, fields, question }: RulesProp
     close(`The ${noun} ${title} is deleted.`);
   };
   return (
-    <section aria-label={heading}>
-      <h2>{heading}</h2>
-      <p class="soft">{about}</p>
+    <Section heading={heading} about={about}>
       <Failure>{failure}</Failure>
+      {rules?.length === 0 && !mayChange && <p>There are no {noun}s.</p>}
       {rules?.length ? (
         <ul class="list">
           {rules.map((rule, index) => (
@@ -54,21 +59,23 @@ function Rules({ name, call, noun, heading, about, fields, question }: RulesProp
                 {rule.title}
                 <small>{rule.summary}</small>
               </span>
-              <span class="row">
-                <button type="button" aria-label={`Edit ${rule.title}`} onClick={() => open(rule)}>
-                  Edit
-                </button>
-                <ConfirmButton
-                  label="Delete"
-                  subject={rule.title}
-                  title={`Delete the ${noun} ${rule.title}?`}
-                  action="Delete rule"
-                  undo="To undo this, you would have to enter the rule again. No objects are deleted."
-                  onConfirm={() => remove(rule)}
-                >
-                  <p>{rule.summary}</p>
-                </ConfirmButton>
-              </span>
+              {mayChange && (
+                <span class="row">
+                  <button type="button" aria-label={`Edit ${rule.title}`} onClick={() => open(rule)}>
+                    Edit
+                  </button>
+                  <ConfirmButton
+                    label="Delete"
+                    subject={rule.title}
+                    title={`Delete the ${noun} ${rule.title}?`}
+                    action="Delete rule"
+                    undo="To undo this, you would have to enter the rule again. No objects are deleted."
+                    onConfirm={() => remove(rule)}
+                  >
+                    <p>{rule.summary}</p>
+                  </ConfirmButton>
+                </span>
+              )}
             </li>
           ))}
         </ul>
@@ -81,7 +88,8 @@ function Rules({ name, call, noun, heading, about, fields, question }: RulesProp
           </Form>
         </div>
       ) : (
-        rules !== undefined && (
+        rules !== undefined &&
+        mayChange && (
           <p>
             <button type="button" onClick={() => open({})}>
               Add {noun}
@@ -90,11 +98,11 @@ function Rules({ name, call, noun, heading, about, fields, question }: RulesProp
         )
       )}
       {notice}
-    </section>
+    </Section>
   );
 }
 
-export function LifecycleSection({ name }: { readonly name: string }) {
+export function LifecycleSection({ name, mayChange }: BucketProps) {
   const question = (fields: Fields): Question | undefined => {
     const { status, prefix, expireDays, expireDate, oldDays, keepOld } = fields;
     const deleted = [(expireDays || expireDate) && "objects", (oldDays || keepOld) && "old versions"].filter(Boolean);
@@ -114,6 +122,7 @@ export function LifecycleSection({ name }: { readonly name: string }) {
   return (
     <Rules
       name={name}
+      mayChange={mayChange}
       call="lifecycle"
       noun="lifecycle rule"
       heading="Lifecycle rules"
@@ -164,10 +173,11 @@ function lifecycleFields(first: Fields) {
   );
 }
 
-export function CorsSection({ name }: { readonly name: string }) {
+export function CorsSection({ name, mayChange }: BucketProps) {
   return (
     <Rules
       name={name}
+      mayChange={mayChange}
       call="cors"
       noun="CORS rule"
       heading="CORS rules"
@@ -192,5 +202,34 @@ function corsFields(first: Fields) {
       <Input label="Exposed response headers" {...input("exposed")} hint="Multipart uploads need ETag." />
       <Input label="Preflight cache time (seconds)" {...input("maxAge")} isNumber />
     </>
+  );
+}
+
+export function NotificationSection({ name }: { readonly name: string }) {
+  const { answer: rules, failure } = useAnswer(name, () => ask<readonly Notification[]>("notifications", { name }));
+  const about = (
+    <>
+      Webhooks that are told about changes. Set them with an S3 client, for example with <code>mc event add</code>.
+    </>
+  );
+  return (
+    <Section heading="Notifications" about={about}>
+      <Failure>{failure}</Failure>
+      {rules?.length === 0 && <p>No webhook is notified.</p>}
+      {rules?.length ? (
+        <ul class="list">
+          {rules.map(({ arn, events, prefix, suffix }, index) => (
+            <li key={index}>
+              <span>
+                {arn}
+                <small>
+                  {events.join(", ")} for {prefix || suffix ? `the keys ${prefix}*${suffix}` : "all keys"}
+                </small>
+              </span>
+            </li>
+          ))}
+        </ul>
+      ) : null}
+    </Section>
   );
 }

@@ -1,13 +1,15 @@
 /** All buckets, and the settings of one. */
+
 import { formatCount, formatRoundSize, formatSize } from "../../base/units.ts";
-import type { BucketSize } from "../admin-model.ts";
+import { type BucketSize, SETTING_ACTIONS, type SettingAction } from "../admin-model.ts";
 import type { Bucket, MeasuredBucket } from "../model.ts";
 import { PolicySection, RetentionSection } from "./bucket-protection.tsx";
-import { CorsSection, LifecycleSection } from "./bucket-rules.tsx";
+import { CorsSection, LifecycleSection, NotificationSection } from "./bucket-rules.tsx";
 import { ConfirmButton } from "./dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, type Question } from "./form.tsx";
 import { Failure, leaveWith, useNotice } from "./notice.tsx";
 import { routeOf } from "./routes.ts";
+import { GoToForm, Section } from "./section.tsx";
 import { ask, post, useAnswer } from "./server.ts";
 import { useSession } from "./session.ts";
 import { when } from "./times.ts";
@@ -15,6 +17,7 @@ import { when } from "./times.ts";
 const ACCESS: Readonly<Record<NonNullable<Bucket["public"]>, string>> = { none: "Private", read: "Public", custom: "Custom" };
 
 export function Buckets() {
+  const { mayCreateBuckets } = useSession();
   const { answer: buckets, failure } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
   // Counting takes longer, so the names appear first.
   const sizes = useAnswer("sizes", () => ask<readonly BucketSize[]>("bucket-sizes"));
@@ -28,7 +31,10 @@ export function Buckets() {
   return (
     <>
       <header>
-        <h1>Buckets</h1>
+        <div class="row apart">
+          <h1>Buckets</h1>
+          {mayCreateBuckets && <GoToForm heading="New bucket" />}
+        </div>
         <p class="soft">S3 clients see each top-level folder as a bucket.</p>
       </header>
       {notice}
@@ -45,46 +51,54 @@ export function Buckets() {
               <th>Access</th>
               <th class="wide">Versioning</th>
               <th class="wide">Created</th>
+              <th class="wide">Files</th>
             </tr>
           </thead>
           <tbody>
             {buckets.map(({ name, public: access, versions, quotaBytes, createdAtMs }) => {
               const count = counts.get(name);
-              const missing = isCounting ? "…" : "unknown";
+              // A user that may list only some folders can see neither the bucket's size nor its settings.
+              const isPartial = sizes.answer !== undefined && !counts.has(name);
+              const missing = isCounting ? "…" : isPartial ? "–" : "unknown";
               return (
                 <tr key={name}>
                   <td>
-                    <a href={routeOf("buckets", `/${name}`)}>{name}</a>
+                    <a href={routeOf(isPartial ? "files" : "buckets", `/${name}`)}>{name}</a>
                   </td>
                   <td class="number">{count ? formatCount(count.objects) : missing}</td>
                   <td class="number">{count ? formatSize(count.sizeBytes) : missing}</td>
-                  <td class="number wide">{quotaBytes ? formatRoundSize(quotaBytes) : quotaBytes === null && "none"}</td>
+                  <td class="number wide">{quotaBytes ? formatRoundSize(quotaBytes) : quotaBytes === null && "None"}</td>
                   <td>{access && ACCESS[access]}</td>
-                  <td class="wide">{versions}</td>
+                  <td class="wide">{versions && (versions === "on" ? "On" : "Off")}</td>
                   <td class="soft wide">{createdAtMs > 0 ? when(createdAtMs) : ""}</td>
+                  <td class="wide">
+                    <a href={routeOf("files", `/${name}`)} aria-label={`Browse ${name}`}>
+                      Browse
+                    </a>
+                  </td>
                 </tr>
               );
             })}
           </tbody>
         </table>
       ) : null}
-      <section>
-        <h2>New bucket</h2>
-        <Form action="Create" onSubmit={create}>
-          <Input
-            label="Name"
-            name="name"
-            isRequired
-            hint="3 to 63 lower-case letters, digits, hyphens and dots. A new bucket is private."
-          />
-        </Form>
-      </section>
+      {mayCreateBuckets && (
+        <Section
+          heading="New bucket"
+          about="A new bucket is private. Its name has 3 to 63 lower-case letters, digits, hyphens and dots."
+        >
+          <Form action="Create" onSubmit={create}>
+            <Input label="Name" name="name" isRequired hint="For example photos or team-backups." />
+          </Form>
+        </Section>
+      )}
     </>
   );
 }
 
 export function OneBucket({ name }: { readonly name: string }) {
   const { answer: bucket, failure, again, atMs } = useAnswer(name, () => ask<MeasuredBucket>("bucket", { name }));
+  const may = (action: SettingAction): boolean => bucket?.allowed.includes(action) === true;
   const remove = async (): Promise<void> => {
     await post("remove-bucket", { name });
     leaveWith("#/buckets", `The bucket ${name} is deleted.`);
@@ -105,26 +119,30 @@ export function OneBucket({ name }: { readonly name: string }) {
       {bucket !== undefined && (
         <div class="sections">
           <Settings bucket={bucket} onChange={again} />
-          <LifecycleSection name={name} />
-          <RetentionSection bucket={bucket} />
-          <CorsSection name={name} />
-          <PolicySection name={name} changedAtMs={atMs} onChange={again} />
-          <section>
-            <h2>Delete the bucket</h2>
-            <p class="soft">The bucket must be empty, including old versions.</p>
-            <p>
-              <ConfirmButton
-                label="Delete"
-                subject={name}
-                title={`Delete the bucket ${name}?`}
-                action="Delete permanently"
-                undo={null}
-                onConfirm={remove}
-              >
-                <p>Its settings, rules and policy are deleted, too, and its incomplete uploads are aborted.</p>
-              </ConfirmButton>
-            </p>
-          </section>
+          {may("GetLifecycleConfiguration") && <LifecycleSection name={name} mayChange={may("PutLifecycleConfiguration")} />}
+          {may("GetBucketObjectLockConfiguration") && <RetentionSection bucket={bucket} />}
+          {may("GetBucketCORS") && <CorsSection name={name} mayChange={may("PutBucketCORS")} />}
+          {may("GetBucketPolicy") && <PolicySection bucket={bucket} changedAtMs={atMs} onChange={again} />}
+          {may("GetBucketNotification") && <NotificationSection name={name} />}
+          {may("DeleteBucket") && (
+            <Section heading="Delete the bucket" about="The bucket must be empty, including old versions.">
+              <p>
+                <ConfirmButton
+                  label="Delete"
+                  subject={name}
+                  title={`Delete the bucket ${name}?`}
+                  action="Delete permanently"
+                  undo={null}
+                  onConfirm={remove}
+                >
+                  <p>Its settings, rules and policy are deleted, too, and its incomplete uploads are aborted.</p>
+                </ConfirmButton>
+              </p>
+            </Section>
+          )}
+          {bucket.allowed.length < SETTING_ACTIONS.length && (
+            <p class="soft">Your policies decide which settings you can see and change here.</p>
+          )}
         </div>
       )}
     </>
@@ -135,7 +153,9 @@ export function OneBucket({ name }: { readonly name: string }) {
 function Settings({ bucket, onChange }: { readonly bucket: MeasuredBucket; readonly onChange: () => void }) {
   const [notice, say] = useNotice();
   const { isManager } = useSession();
-  const { name, public: access, versions, quotaBytes } = bucket;
+  const { name, public: access, versions, quotaBytes, allowed } = bucket;
+  const mayPublish = access !== undefined && allowed.includes("PutBucketPolicy");
+  const mayVersion = versions !== undefined && allowed.includes("PutBucketVersioning");
   const quota = quotaBytes === null || quotaBytes === undefined ? "" : formatRoundSize(quotaBytes);
   const shown: Fields = { public: access ?? "", versions: versions ?? "", quota };
   const save = async (fields: Fields): Promise<void> => {
@@ -148,15 +168,21 @@ function Settings({ bucket, onChange }: { readonly bucket: MeasuredBucket; reado
   const custom = access === "custom" ? [["custom", "Custom: set by its policy or ACLs"] as const] : [];
   if (access === undefined && versions === undefined && !isManager) return null;
   return (
-    <section>
-      <h2>Settings</h2>
-      <Form action="Save" onSubmit={save} onInput={() => say("")} question={(fields) => questionAbout(bucket, fields)}>
+    <Section heading="Settings" about="Who may read the bucket, what it keeps, and how large it may grow.">
+      <Form
+        action="Save"
+        onSubmit={save}
+        onInput={() => say("")}
+        question={(fields) => questionAbout(bucket, fields)}
+        isReadOnly={!mayPublish && !mayVersion && !isManager}
+      >
         {access !== undefined && (
           <Choice
             key={access}
             label="Access"
             name="public"
             first={access}
+            isReadOnly={!mayPublish}
             options={[
               ["none", "Private: requires a key or a presigned URL"],
               ["read", "Public: anybody may read its files"],
@@ -170,6 +196,7 @@ function Settings({ bucket, onChange }: { readonly bucket: MeasuredBucket; reado
             label="Versioning"
             name="versions"
             first={versions}
+            isReadOnly={!mayVersion}
             options={[
               ["off", bucket.trash === "on" ? "Off: old versions expire" : "Off: keep no old versions"],
               ["on", "On: keep every version"],
@@ -188,7 +215,7 @@ function Settings({ bucket, onChange }: { readonly bucket: MeasuredBucket; reado
         )}
       </Form>
       {notice}
-    </section>
+    </Section>
   );
 }
 

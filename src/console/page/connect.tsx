@@ -112,7 +112,7 @@ function Connection({ credentials }: { readonly credentials: UserCredentials }) 
     <div class="connect">
       <Value label="S3 endpoint">{endpoint}</Value>
       <details>
-        <summary>Clients use another address, through a proxy or a container's port?</summary>
+        <summary>Clients use another address, such as that of a proxy</summary>
         {form}
       </details>
       <Value label={sharing.region === null ? "Region, unless the gateway has another --region" : "Region"}>{region}</Value>

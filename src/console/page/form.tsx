@@ -14,7 +14,7 @@ interface Failure {
   readonly field: string | undefined;
 }
 
-const FormFailure = createContext<Failure | undefined>(undefined);
+const FormState = createContext<{ readonly failure?: Failure | undefined; readonly isReadOnly?: boolean }>({});
 
 interface FormProps {
   /** The label of the submit button. */
@@ -25,10 +25,12 @@ interface FormProps {
   readonly onInput?: () => void;
   /** Adds a Cancel button. */
   readonly onCancel?: () => void;
+  /** The user may see the values, but not change them. */
+  readonly isReadOnly?: boolean;
   readonly children: ComponentChildren;
 }
 
-export function Form({ action, onSubmit, question, onInput, onCancel, children }: FormProps) {
+export function Form({ action, onSubmit, question, onInput, onCancel, isReadOnly = false, children }: FormProps) {
   const [isBusy, setBusy] = useState(false);
   const [failure, fail] = useState<Failure>();
   const [asked, askFirst] = useState<Question & { readonly onConfirm: () => void }>();
@@ -45,7 +47,7 @@ export function Form({ action, onSubmit, question, onInput, onCancel, children }
   const submit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
     // Disabling the button instead would make it lose the focus.
-    if (isBusy) return;
+    if (isBusy || isReadOnly) return;
     const form = event.currentTarget;
     const fields = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));
     const first = question?.(fields);
@@ -55,17 +57,21 @@ export function Form({ action, onSubmit, question, onInput, onCancel, children }
   return (
     <>
       <form class="fields" onSubmit={submit} onInput={onInput}>
-        <FormFailure.Provider value={failure}>{children}</FormFailure.Provider>
-        <p class="row">
-          <button type="submit" class="main" aria-disabled={isBusy}>
-            {isBusy ? `${action} …` : action}
-          </button>
-          {onCancel && (
-            <button type="button" onClick={onCancel}>
-              Cancel
+        <FormState.Provider value={{ failure, isReadOnly }}>{children}</FormState.Provider>
+        {isReadOnly ? (
+          <small>You may see this, but not change it.</small>
+        ) : (
+          <p class="row">
+            <button type="submit" class="main" aria-disabled={isBusy}>
+              {isBusy ? `${action} …` : action}
             </button>
-          )}
-        </p>
+            {onCancel && (
+              <button type="button" onClick={onCancel}>
+                Cancel
+              </button>
+            )}
+          </p>
+        )}
         <p role="alert">{failure?.field === undefined && failure?.message}</p>
       </form>
       {asked && <Confirmation {...asked} onClose={() => askFirst(undefined)} />}
@@ -84,19 +90,23 @@ interface FieldProps {
   readonly label: string;
   readonly name: string;
   readonly hint?: ComponentChildren;
+  readonly isReadOnly?: boolean;
 }
 
 interface ControlAttributes {
   readonly id: string;
   readonly name: string;
+  readonly readOnly: boolean;
   readonly "aria-invalid": boolean;
   readonly "aria-describedby": string;
 }
 
 /** A control with its label, its hint and its error. An error moves the focus to the control. */
-function Field({ label, name, hint, control }: FieldProps & { readonly control: (own: ControlAttributes) => ComponentChildren }) {
+function Field(props: FieldProps & { readonly control: (own: ControlAttributes) => ComponentChildren }) {
+  const { label, name, hint, control } = props;
   const id = useId();
-  const failure = useContext(FormFailure);
+  const { failure, isReadOnly } = useContext(FormState);
+  const readOnly = Boolean(isReadOnly || props.isReadOnly);
   const isInvalid = failure?.field === name;
   const field = useRef<HTMLDivElement>(null);
   useEffect(() => {
@@ -107,7 +117,7 @@ function Field({ label, name, hint, control }: FieldProps & { readonly control: 
   return (
     <div ref={field}>
       <label for={id}>{label}</label>
-      {control({ id, name, "aria-invalid": isInvalid, "aria-describedby": `${id}-about` })}
+      {control({ id, name, readOnly, "aria-invalid": isInvalid, "aria-describedby": `${id}-about` })}
       <div id={`${id}-about`} class="described">
         {isInvalid && <small role="alert">{failure.message}</small>}
         {hint && <small>{hint}</small>}
@@ -167,8 +177,8 @@ interface ChoiceProps extends FieldProps {
 
 export function Choice({ options, first, ...field }: ChoiceProps) {
   const [value, choose] = useState(first ?? options[0]?.[0]);
-  const control = (own: ControlAttributes) => (
-    <select {...own} value={value} onInput={(event) => choose(event.currentTarget.value)}>
+  const control = ({ readOnly, ...own }: ControlAttributes) => (
+    <select {...own} disabled={readOnly} value={value} onInput={(event) => choose(event.currentTarget.value)}>
       {options.map(([one, text]) => (
         <option key={one} value={one}>
           {text}

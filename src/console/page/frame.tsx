@@ -42,6 +42,7 @@ interface FrameProps {
 
 export function Frame({ status, view, children }: FrameProps) {
   const keys = useRef<HTMLDialogElement>(null);
+  const main = useRef<HTMLElement>(null);
   const session = useSession();
   const { user } = session;
   const views = viewsFor(session).filter(({ id }) => id !== "quorum" || status === undefined || !isSingleNode(status));
@@ -53,8 +54,11 @@ export function Frame({ status, view, children }: FrameProps) {
   return (
     <div class="frame">
       <header class="rail">
+        <button type="button" class="skip" onClick={() => main.current?.focus()}>
+          Skip to content
+        </button>
         <div class="cluster">
-          <strong>{status?.address ?? user}</strong>
+          <strong>qdfs</strong>
           {status && <State severity={status.headline.severity}>{status.headline.short}</State>}
           {user !== undefined && <SignOut user={user} />}
         </div>
@@ -72,13 +76,15 @@ export function Frame({ status, view, children }: FrameProps) {
         </nav>
         <div class="about">
           <Theme />
-          <span>qdfs {status?.version}</span>
+          {status && <span>Version {status.version}</span>}
           <span>
             <kbd>?</kbd> for shortcuts
           </span>
         </div>
       </header>
-      <main class="view">{children}</main>
+      <main class="view" ref={main} tabIndex={-1}>
+        {children}
+      </main>
       <dialog ref={keys} aria-label="Shortcuts">
         <h2>Shortcuts</h2>
         <dl>

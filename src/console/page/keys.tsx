@@ -1,10 +1,12 @@
 /** The access keys of S3 clients. A user sees its own service accounts instead. */
+
 import { useState } from "preact/hooks";
 import type { Bucket, Key, Keys, NewKey } from "../model.ts";
 import { NewSecret } from "./connect.tsx";
 import { ConfirmButton } from "./dialog.tsx";
 import { Choice, type Fields, Form, Input } from "./form.tsx";
 import { Failure, useNotice } from "./notice.tsx";
+import { Section } from "./section.tsx";
 import { ask, post, useAnswer } from "./server.ts";
 import { LIFETIMES, ServiceAccounts } from "./service-accounts.tsx";
 import { useSession } from "./session.ts";
@@ -56,8 +58,7 @@ function ClusterKeys() {
           <OneKey key={key.accessKey} listed={key} onRevoke={() => revoke(key.name)} />
         ))}
       </ul>
-      <section>
-        <h2>New key</h2>
+      <Section heading="New key">
         {made !== undefined ? (
           <NewSecret name={made.name} credentials={made} onDone={() => show(undefined)} />
         ) : (
@@ -73,7 +74,7 @@ function ClusterKeys() {
             )}
           </Form>
         )}
-      </section>
+      </Section>
     </>
   );
 }

@@ -93,9 +93,18 @@ function View({ status, view, about }: { readonly status: Status | undefined; re
   return <Overview status={status} />;
 }
 
+/** An address that somebody has typed may have a bare percent sign. */
+function decoded(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
 /** The parts of the address after `#/`. */
 function useRoute(): readonly string[] {
-  const parts = (): readonly string[] => location.hash.slice(2).split("/").map(decodeURIComponent);
+  const parts = (): readonly string[] => location.hash.slice(2).split("/").map(decoded);
   const [route, go] = useState(parts);
   useEffect(() => {
     // Opening or closing a file keeps the place in its folder.

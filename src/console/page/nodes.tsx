@@ -20,6 +20,7 @@ function milliseconds(ms: number | null | undefined): string {
 export function Nodes({ status }: { readonly status: Status }) {
   const { nodes, addition } = status;
   const hasPeers = !isSingleNode(status);
+  const hasZones = nodes.some(({ zone }) => zone !== "");
   const times = new Map(useResponseTimes().map((one) => [one.node, one]));
   return (
     <>
@@ -32,7 +33,7 @@ export function Nodes({ status }: { readonly status: Status }) {
             <tr>
               <th>Node</th>
               <th>State</th>
-              <th class="wide">Zone</th>
+              {hasZones && <th class="wide">Zone</th>}
               <th class="number wide">Operations/s</th>
               {hasPeers && <th class="number">Write latency</th>}
               {hasPeers && <th class="number wide">Replication lag</th>}
@@ -49,7 +50,7 @@ export function Nodes({ status }: { readonly status: Status }) {
                 <td>
                   <State severity={node.severity}>{node.state}</State>
                 </td>
-                <td class="wide">{node.zone}</td>
+                {hasZones && <td class="wide">{node.zone}</td>}
                 <td class="number wide">{node.opsPerSec === null ? "" : formatCount(Math.round(node.opsPerSec))}</td>
                 {hasPeers && <td class="number">{milliseconds(times.get(node.id)?.storeMs)}</td>}
                 {hasPeers && <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>}

@@ -42,9 +42,10 @@ export function Command({ children, name = children }: { readonly children: stri
     setTimeout(() => say("Copy"), COPIED_MS);
   };
   // Lines break between flags, and never within one. No space is added, because people may select a secret here.
-  const parts = children.includes("\n") ? [children] : children.split(/(?<= )(?=--)/);
+  const hasLines = children.includes("\n");
+  const parts = hasLines ? [children] : children.split(/(?<= )(?=--)/);
   return (
-    <div class="command">
+    <div class={hasLines ? "command lines" : "command"}>
       <code ref={code}>
         {parts.map((part) => (
           <span key={part}>{part}</span>

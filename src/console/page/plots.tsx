@@ -11,7 +11,7 @@ const SPAN_MS = 15 * 60_000;
 /** The SuperNode has a new value every five seconds. */
 const AGAIN_MS = 5_000;
 /** The frame of each plot. Its width depends on the window. */
-const FRAME = { height: 110, left: 44, right: 18, top: 6, bottom: 22, rows: 3 } as const;
+const FRAME = { height: 116, left: 44, right: 18, top: 12, bottom: 22, rows: 3 } as const;
 /** The width of a time label below a plot, in pixels. */
 const TIME_WIDTH = 76;
 

@@ -1,4 +1,5 @@
 /** The service accounts of one user. */
+
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ServiceAccountSummary, UserCredentials } from "../admin-model.ts";
 import { NewSecret } from "./connect.tsx";
@@ -6,6 +7,7 @@ import { ConfirmButton } from "./dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, TextArea } from "./form.tsx";
 import { Failure, useNotice } from "./notice.tsx";
 import { indented, replacementOf } from "./policy-text.ts";
+import { Section } from "./section.tsx";
 import { ask, post, useAnswer } from "./server.ts";
 import { when } from "./times.ts";
 
@@ -42,9 +44,10 @@ export function ServiceAccounts({ user }: { readonly user: string }) {
     close(`The service account ${accessKey} is deleted.`);
   };
   return (
-    <section aria-label="Service accounts">
-      <h2>Service accounts</h2>
-      <p class="soft">A service account is a separate key for one program. It has at most the permissions of {user}.</p>
+    <Section
+      heading="Service accounts"
+      about={<>A service account is a separate key for one program. It has at most the permissions of {user}.</>}
+    >
       <Failure>{failure}</Failure>
       {answer?.length ? (
         <ul class="list">
@@ -63,7 +66,7 @@ export function ServiceAccounts({ user }: { readonly user: string }) {
         </p>
       )}
       {notice}
-    </section>
+    </Section>
   );
 }
 

@@ -3,7 +3,12 @@ import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Session } from "../model.ts";
 
-export const SessionContext = createContext<Session>({ isOperator: false, isManager: false, mayManageOwnServiceAccounts: false });
+export const SessionContext = createContext<Session>({
+  isOperator: false,
+  isManager: false,
+  mayManageOwnServiceAccounts: false,
+  mayCreateBuckets: false,
+});
 
 export function useSession(): Session {
   return useContext(SessionContext);

@@ -1,10 +1,13 @@
 /** The sign-in form and the sign-out button of a web console that other machines can reach. */
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ask, reasonOf } from "./server.ts";
 
 export function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) {
   const [failure, fail] = useState("");
+  const first = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => first.current?.focus(), []);
   const signIn = (form: HTMLFormElement): void => {
+    fail("");
     const body = new URLSearchParams([...new FormData(form)].map(([name, value]) => [name, String(value)]));
     ask("sign-in", {}, { method: "POST", body }).then(onSignedIn, (error: unknown) => fail(reasonOf(error)));
   };
@@ -17,9 +20,10 @@ export function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) 
         }}
       >
         <h1>Sign in to qdfs</h1>
+        <p class="soft">Use the key that the server was started with, or that of your user.</p>
         <label>
           Access key
-          <input name="accessKey" autocomplete="username" autocapitalize="off" spellcheck={false} required />
+          <input name="accessKey" autocomplete="username" autocapitalize="off" spellcheck={false} required ref={first} />
         </label>
         <label>
           Secret key
@@ -28,7 +32,9 @@ export function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) 
         <button type="submit" class="main">
           Sign in
         </button>
-        <p role="alert">{failure}</p>
+        <p role="alert" class="critical">
+          {failure}
+        </p>
       </form>
     </main>
   );
@@ -37,8 +43,11 @@ export function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) 
 export function SignOut({ user }: { readonly user: string }) {
   const signOut = (): void => void ask("sign-out", {}, { method: "POST" }).finally(() => location.reload());
   return (
-    <button type="button" class="bare" title={`Signed in as ${user}`} onClick={signOut}>
-      Sign out
-    </button>
+    <p class="account">
+      <span title={`Signed in as ${user}`}>{user}</span>
+      <button type="button" class="bare" onClick={signOut}>
+        Sign out
+      </button>
+    </p>
   );
 }

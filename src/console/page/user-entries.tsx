@@ -1,4 +1,5 @@
 /** The views of one user, one group and one policy. */
+
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { formatMany } from "../../base/units.ts";
@@ -9,6 +10,7 @@ import { ConfirmButton } from "./dialog.tsx";
 import { type Fields, Form, Input, type Question, TextArea } from "./form.tsx";
 import { leaveWith, useNotice } from "./notice.tsx";
 import { indented, replacementOf } from "./policy-text.ts";
+import { Section } from "./section.tsx";
 import { post } from "./server.ts";
 import { ServiceAccounts } from "./service-accounts.tsx";
 
@@ -121,15 +123,13 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
       name={name}
       about={isBuiltIn ? "A built-in policy. Saving it stores your own version." : "A policy."}
     >
-      <section>
-        <h2>Document</h2>
+      <Section heading="Document">
         <Form key={updatedAtMs} action="Save policy" onSubmit={save} question={() => replacementOf(`the policy ${name}`)}>
           <TextArea label="Policy document (JSON)" name="text" first={indented(text)} rows={14} />
         </Form>
         {notice}
-      </section>
-      <section>
-        <h2>Attached to</h2>
+      </Section>
+      <Section heading="Attached to">
         <p class="row">
           {holders.length === 0 && "Nobody. Attach it on the page of a user or a group."}
           {holders.map(({ kind, one }) => (
@@ -138,7 +138,7 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
             </a>
           ))}
         </p>
-      </section>
+      </Section>
       {!isBuiltIn && (
         <Removal kind="policy" name={name} obstacle={holders.length > 0 && "Remove it from its users and groups first."}>
           Its document is not kept.
@@ -160,6 +160,12 @@ interface LinksProps {
   readonly onChange: (fields: Fields) => Promise<void>;
 }
 
+const ABOUT_LINKS: Readonly<Record<Kind, string>> = {
+  policy: "Policies allow or deny S3 actions. A Deny overrides every Allow.",
+  group: "The user also gets the policies of its groups.",
+  user: "Each member gets the policies of the group.",
+};
+
 /** The policies, groups or members of an entry. Each change adds or removes one name, so it cannot undo that of somebody else. */
 function Links({ of, heading, kind, names, all, onChange }: LinksProps) {
   const [notice, say] = useNotice();
@@ -176,8 +182,7 @@ function Links({ of, heading, kind, names, all, onChange }: LinksProps) {
     say(`The ${kind} ${name} is removed from ${of}.`);
   };
   return (
-    <section aria-label={heading}>
-      <h2>{heading}</h2>
+    <Section heading={heading} about={ABOUT_LINKS[kind]}>
       {names.length > 0 && (
         <ul class="list">
           {names.map((name) => (
@@ -198,10 +203,16 @@ function Links({ of, heading, kind, names, all, onChange }: LinksProps) {
         </ul>
       )}
       <Form action={`Add ${kind}`} onSubmit={add}>
-        <Input label={`Name of a ${kind}`} name={field} isRequired suggestions={[...new Set(all).difference(new Set(names))]} />
+        <Input
+          label={`Name of a ${kind}`}
+          name={field}
+          isRequired
+          placeholder="Type or choose a name"
+          suggestions={[...new Set(all).difference(new Set(names))]}
+        />
       </Form>
       {notice}
-    </section>
+    </Section>
   );
 }
 
@@ -218,8 +229,7 @@ function Secret({ name, onChange }: Omit<EntryProps, "all">) {
     children: <p>The old secret key stops working, and the user's sessions end. Its service accounts keep working.</p>,
   });
   return (
-    <section>
-      <h2>Secret key</h2>
+    <Section heading="Secret key" about="The secret key cannot be shown, but you can replace it.">
       {made ? (
         <NewSecret name={name} credentials={made} onDone={() => show(undefined)} />
       ) : (
@@ -227,7 +237,7 @@ function Secret({ name, onChange }: Omit<EntryProps, "all">) {
           <Input label="New secret key" name="secretKey" hint="Leave it empty to get a random one." />
         </Form>
       )}
-    </section>
+    </Section>
   );
 }
 
@@ -244,12 +254,12 @@ function Switch(props: ActionProps & Pick<LinksProps, "onChange"> & { readonly i
   const verb = isEnabled ? "Disable" : "Enable";
   const toggle = async (): Promise<void> => {
     await onChange({ status: isEnabled ? "off" : "on" });
-    say(`The ${kind} ${name} is ${isEnabled ? "disabled" : "enabled"}.`);
+    say(`The ${kind} ${name} is now ${isEnabled ? "disabled" : "enabled"}.`);
   };
   return (
-    <section>
-      <h2>Status: {isEnabled ? "enabled" : "disabled"}</h2>
-      <p>
+    <Section heading="Status">
+      <p class="row">
+        The {kind} is {isEnabled ? "enabled" : "disabled"}.
         <ConfirmButton
           label={verb}
           subject={name}
@@ -262,7 +272,7 @@ function Switch(props: ActionProps & Pick<LinksProps, "onChange"> & { readonly i
         </ConfirmButton>
       </p>
       {notice}
-    </section>
+    </Section>
   );
 }
 
@@ -273,8 +283,7 @@ function Removal({ kind, name, obstacle, children }: ActionProps & { readonly ob
     leaveWith(LISTS[kind][0], `The ${kind} ${name} is deleted.`);
   };
   return (
-    <section>
-      <h2>Delete the {kind}</h2>
+    <Section heading={`Delete the ${kind}`}>
       <p class={obstacle ? "soft" : ""}>
         {obstacle || (
           <ConfirmButton
@@ -289,6 +298,6 @@ function Removal({ kind, name, obstacle, children }: ActionProps & { readonly ob
           </ConfirmButton>
         )}
       </p>
-    </section>
+    </Section>
   );
 }

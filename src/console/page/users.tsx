@@ -1,4 +1,5 @@
 /** The lists of users, groups and policies. A route such as `#/users/group/staff` leads to one of them. */
+
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { formatCount } from "../../base/units.ts";
@@ -8,6 +9,7 @@ import { NewSecret } from "./connect.tsx";
 import { Choice, type Fields, Form, Input, TextArea } from "./form.tsx";
 import { Failure, useNotice } from "./notice.tsx";
 import { indented } from "./policy-text.ts";
+import { GoToForm, Section } from "./section.tsx";
 import { ask, post, useAnswer } from "./server.ts";
 import { type EntryProps, entryRoute, holdersOf, type Kind, OneGroup, OnePolicy, OneUser } from "./user-entries.tsx";
 
@@ -80,12 +82,15 @@ function Table<Row extends { readonly name: string }>({ kind, rows, headings, ce
   return (
     <section>
       {rows.length > 10 && (
-        <input
-          class="filter"
-          aria-label="Filter by name"
-          placeholder="Filter by name"
-          onInput={(event) => setFilter(event.currentTarget.value)}
-        />
+        <div class="row apart">
+          <input
+            class="filter"
+            aria-label="Filter by name"
+            placeholder="Filter by name"
+            onInput={(event) => setFilter(event.currentTarget.value)}
+          />
+          <GoToForm heading={`New ${kind}`} />
+        </div>
       )}
       <table class="records">
         <thead>
@@ -144,8 +149,7 @@ function Users({ all, onChange }: ListProps) {
         cells={({ name, policies, groups }) => [someOf(policies), someOf(groups), formatCount(accounts.get(name)?.length ?? 0)]}
         remark={({ isEnabled, needsSecret }) => (isEnabled ? needsSecret && "has no secret key" : "disabled")}
       />
-      <section>
-        <h2>New user</h2>
+      <Section heading="New user" about="A user has its own key for S3 and for this console.">
         {made ? (
           <NewSecret name={made.accessKey} credentials={made} onDone={() => show(undefined)} />
         ) : (
@@ -161,7 +165,7 @@ function Users({ all, onChange }: ListProps) {
             {all.groups.length > 0 && <Choice label="Group" name="group" options={optionsOf(all.groups)} />}
           </Form>
         )}
-      </section>
+      </Section>
     </>
   );
 }
@@ -180,13 +184,12 @@ function Groups({ all }: Pick<ListProps, "all">) {
         cells={({ members, policies }) => [someOf(members), someOf(policies)]}
         remark={({ isEnabled }) => !isEnabled && "disabled"}
       />
-      <section>
-        <h2>New group</h2>
+      <Section heading="New group" about="A group gives its policies to all of its members.">
         <Form action="Create group" onSubmit={create}>
           <Input label="Name" name="name" isRequired />
-          <Choice label="Policy" name="policy" options={optionsOf(all.policies)} hint="It applies to all members." />
+          <Choice label="Policy" name="policy" options={optionsOf(all.policies)} />
         </Form>
-      </section>
+      </Section>
     </>
   );
 }
@@ -212,8 +215,10 @@ function Policies({ all }: Pick<ListProps, "all">) {
         cells={({ name }) => [someOf(holdersOf(all.users, name)), someOf(holdersOf(all.groups, name))]}
         remark={({ isBuiltIn }) => isBuiltIn && "built in"}
       />
-      <section>
-        <h2>New policy</h2>
+      <Section
+        heading="New policy"
+        about="A policy allows or denies S3 actions. It takes effect when you attach it to a user or a group."
+      >
         <Form action="Create policy" onSubmit={create}>
           <Input label="Name" name="name" isRequired />
           <TextArea
@@ -224,7 +229,7 @@ function Policies({ all }: Pick<ListProps, "all">) {
             hint="This example allows reading the bucket photos."
           />
         </Form>
-      </section>
+      </Section>
     </>
   );
 }
