@@ -417,7 +417,8 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     await page.getByText(/^Reads photos\. Expires /).waitFor();
     await until(async () => (await statusOf("GET", "photos")) === 200, "the gateway knows the key");
     expect([await statusOf("PUT", "photos"), await statusOf("GET", "other")]).toEqual([403, 403]);
-    expect(await page.getByRole("button", { name: /^Revoke/ }).count()).toBe(1);
+    const revocable = (name: string) => page.getByRole("button", { name: `Revoke ${name}` }).count();
+    expect([await revocable("anna"), await revocable("s3-of-up")]).toEqual([1, 0]);
 
     await press("Done");
     await new S3Keys(s3.client, runtime).revoke("s3-of-up");

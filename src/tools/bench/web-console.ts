@@ -27,6 +27,7 @@ export interface ConsoleFigures extends ConsoleSettings {
   readonly sortMs: number;
   readonly jumpMs: number;
   readonly uploadMib: number;
+  readonly uploadNodeMib: number;
   readonly zipMib: number;
 }
 
@@ -60,18 +61,20 @@ export async function measureConsole(
   const source = sparseFile(join(dataDir, "large"), settings.uploadBytes);
   await page.goto(`http://${ready.http}/#/files/bench/upload`);
   await page.getByText("No files yet").waitFor();
-  const uploadMib = await peakMib(pid, async () => {
+  say("the upload");
+  const [uploadMib = 0, uploadNodeMib = 0] = await peaksMib([pid, servers.node(0).pid ?? 0], async () => {
     await page.getByLabel("Upload", { exact: true }).setInputFiles(source);
     await page.getByText(/of 1 file uploaded/).waitFor();
   });
   if ((await client.head("/bench/upload/large"))?.sizeBytes !== settings.uploadBytes) throw new Error("the upload has failed");
-  const zipMib = await peakMib(pid, async () => {
+  say("the zip archive");
+  const [zipMib = 0] = await peaksMib([pid], async () => {
     let sizeBytes = 0;
     for await (const piece of (await fetch(`http://${ready.http}/api/zip?path=/bench/upload`)).body ?? [])
       sizeBytes += piece.length;
     if (sizeBytes < settings.uploadBytes) throw new Error(`the zip archive has only ${sizeBytes} bytes`);
   });
-  return { ...settings, ...times, uploadMib, zipMib };
+  return { ...settings, ...times, uploadMib, uploadNodeMib, zipMib };
 }
 
 async function measureFolder(
@@ -79,11 +82,17 @@ async function measureFolder(
   url: string,
   objects: number,
 ): Promise<Pick<ConsoleFigures, "openMs" | "sortMs" | "jumpMs">> {
-  /** The time until a row is rendered. Playwright checks that once a frame. */
+  // The console's Content Security Policy forbids the `eval` of `waitForFunction`, and locators check too seldom.
+  const until = (selector: string): Promise<unknown> =>
+    page.evaluate(`(async () => {
+      for (const end = Date.now() + ${TIMEOUT_MS}; !document.querySelector('${selector}'); await new Promise(requestAnimationFrame))
+        if (Date.now() > end) throw new Error('the console does not show ${selector}');
+    })()`);
+  /** The time until a row is rendered, to the next frame. */
   const untilRow = async (row: number, action: () => Promise<unknown>): Promise<number> => {
     const beganMs = performance.now();
     await action();
-    await page.waitForFunction(`document.querySelector('[data-row="${row}"]')`);
+    await until(`[data-row="${row}"]`);
     return performance.now() - beganMs;
   };
   const [opensMs, jumpsMs]: [number[], number[]] = [[], []];
@@ -93,7 +102,7 @@ async function measureFolder(
   }
   const sortMs = await untilRow(0, async () => {
     await page.getByRole("button", { name: "Size" }).click();
-    await page.waitForFunction(`document.querySelector('[aria-rowcount="${objects + 1}"]')`);
+    await until(`[aria-rowcount="${objects + 1}"]`);
   });
   for (let round = 1; round <= ROUNDS; round++) {
     const top = `(document.querySelector("tbody").offsetHeight * ${round}) / ${ROUNDS}`;
@@ -111,13 +120,14 @@ function sparseFile(path: string, sizeBytes: number): string {
   return path;
 }
 
-async function peakMib(pid: number, work: () => Promise<void>): Promise<number> {
-  let peak = memoryMib([pid]);
+/** The most memory that each of the processes takes during the work. */
+async function peaksMib(pids: readonly number[], work: () => Promise<void>): Promise<readonly number[]> {
+  let peaks = pids.map((pid) => memoryMib([pid]));
   const timer = setInterval(() => {
-    peak = Math.max(peak, memoryMib([pid]));
+    peaks = pids.map((pid, index) => Math.max(peaks[index] ?? 0, memoryMib([pid])));
   }, SAMPLE_MS);
   await work().finally(() => clearInterval(timer));
-  return peak;
+  return peaks;
 }
 
 /** The part of docs/reference/performance.md about the web console. No sentence here may assume a result. */
@@ -128,6 +138,7 @@ export function consoleBlocks({
   sortMs,
   jumpMs,
   uploadMib,
+  uploadNodeMib,
   zipMib,
 }: ConsoleFigures): readonly Block[] {
   const size = formatRoundSize(uploadBytes);
@@ -135,13 +146,15 @@ export function consoleBlocks({
     [`load the console with a folder of ${formatCount(objects)} objects, until its first rows appear`, openMs, "ms"],
     ["load that whole folder, and sort it by size", sortMs, "ms"],
     ["scroll to another place in it", jumpMs, "ms"],
-    [`peak memory of the server during an upload of ${size}`, uploadMib, "MiB"],
-    [`peak memory of the server during a zip download of ${size}`, zipMib, "MiB"],
+    [`peak memory of the console's server during an upload of ${size}`, uploadMib, "MiB"],
+    ["peak memory of the DataNode during that upload", uploadNodeMib, "MiB"],
+    [`peak memory of the console's server during a zip download of ${size}`, zipMib, "MiB"],
   ];
   return [
     ["## The web console"],
-    wrap(`Chromium uses the console that the SuperNode of a cluster with one DataNode serves. The memory is that of the SuperNode's
-      process, without mapped files. The times to load the console and to scroll are medians of ${ROUNDS} rounds.`),
+    wrap(`Chromium uses the console that the SuperNode of a cluster with one DataNode serves. The times to load
+      the console and to scroll are medians of ${ROUNDS} rounds, and end in the frame that has the rows. Memory is the anonymous
+      resident memory of a process, sampled every ${SAMPLE_MS} ms. \`npm run bench -- --only console\` measures only this table.`),
     markdownTable(
       ["measurement", "result"],
       rows.map(([what, figure, unit]) => [what, `${formatCount(Math.round(figure))} ${unit}`]),
