@@ -203,6 +203,13 @@ async function startMove(props: MoveProps, signal: AbortSignal, done: string, ne
 function RenameDialog(props: MoveProps) {
   const { directory, entries, onClose } = props;
   const signal = useClosing();
+  // Typing replaces the name, and keeps its extension.
+  useEffect(() => {
+    const field = document.activeElement;
+    if (!(field instanceof HTMLInputElement)) return;
+    const dot = entries[0]?.isDirectory ? -1 : field.value.lastIndexOf(".");
+    field.setSelectionRange(0, dot > 0 ? dot : field.value.length);
+  }, []);
   const rename = async ({ name = "" }: Fields): Promise<void> => {
     const path = markerOf(directory) + checkedSegment(name.trim());
     const done = entries[0]?.isDirectory ? `moved to ${path}` : `renamed to ${nameOf(path)}`;
