@@ -7,7 +7,7 @@ import { type ListedKey, S3Keys } from "../buckets/s3-keys.ts";
 import { shareLink } from "../buckets/share-link.ts";
 import { createS3Key, requireKeepsUserSecrets } from "../buckets/users/account.ts";
 import type { Client } from "../client/client.ts";
-import { isOpen } from "../cluster/accounts.ts";
+import { isOpen, isUsersAccount } from "../cluster/accounts.ts";
 import type { Runtime } from "../ports.ts";
 import { validateBucket } from "./buckets.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
@@ -27,6 +27,7 @@ export async function listKeys(asked: ConsoleRequest): Promise<Keys> {
     seenAtMs: seenAtMs || null,
     isOwn: accessKey === asked.gateway?.accessKey,
     isOfGateway,
+    isOfUsers: isUsersAccount(name, accessKey),
   }));
   return { canLimit: await keysOf(asked).canLimit(), keys };
 }

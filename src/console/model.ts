@@ -292,6 +292,8 @@ export interface Key {
   readonly isOwn: boolean;
   /** True if a gateway was started with this key. */
   readonly isOfGateway: boolean;
+  /** True for the account as which gateways act for all users. It is no key for clients. */
+  readonly isOfUsers: boolean;
 }
 
 /** The answer to `POST /api/create-key`. No other answer has a secret. */

@@ -310,6 +310,19 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await expectUsable("sign-in");
   });
 
+  test("a new S3 key comes with its endpoint, and the account behind all users cannot be revoked", async () => {
+    await using one = await visit("keys", DESKTOP);
+    const { page, fill, press, confirm, told, expectUsable } = one;
+    await page.getByRole("listitem").filter({ hasText: "s3-users" }).getByText("used by gateways for all users").waitFor();
+    await fill("Name", "backup-job");
+    await press("Create");
+    await page.getByText(`export AWS_ENDPOINT_URL=${served.s3.gateway.endpoint}`).waitFor();
+    await expectUsable("new-key");
+    await press("Revoke backup-job");
+    await confirm("This cannot be undone.", "Revoke permanently");
+    await told("backup-job is revoked.");
+  });
+
   test("one machine is described by its capacity and its mirrors, without partitions and quorums", async () => {
     const source = "https://s3.example.com/photos";
     await served.s3.client.requireFeature("mirrors", "a bucket can be mirrored");
@@ -327,7 +340,6 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
       "": /room for about .* of files/,
       nodes: "Add a node",
       "nodes/dn-1": "^Impact if it fails$",
-      keys: "New key",
     };
     for (const [place, text] of Object.entries(places)) {
       await page.goto(`${served.link}/#/${place}`);

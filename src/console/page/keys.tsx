@@ -80,7 +80,12 @@ function ClusterKeys() {
 }
 
 function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke: () => Promise<void> }) {
-  const { name, accessKey, mayWrite, buckets, untilMs, seenAtMs, isOwn, isOfGateway } = listed;
+  const { name, accessKey, mayWrite, buckets, untilMs, seenAtMs, isOwn, isOfGateway, isOfUsers } = listed;
+  const use = isOwn
+    ? "used by this session"
+    : isOfUsers
+      ? "used by gateways for all users"
+      : isOfGateway && "used by an S3 gateway";
   const details = [
     `${mayWrite ? "Reads and writes" : "Reads"} ${buckets?.join(", ") ?? "all buckets"}`,
     untilMs !== null && `${untilMs < Date.now() ? "Expired" : "Expires"} ${when(untilMs)}`,
@@ -93,8 +98,8 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
         {accessKey !== name && <small>{accessKey}</small>}
         <small>{details.filter(Boolean).join(". ")}.</small>
       </span>
-      {isOwn || isOfGateway ? (
-        <small>{isOwn ? "used by this session" : "used by an S3 gateway"}</small>
+      {use ? (
+        <small>{use}</small>
       ) : (
         <ConfirmButton
           label="Revoke"
