@@ -16,7 +16,7 @@ try {
   await cluster.node(2).stop("SIGKILL");
   await load;
   const browser = await chromium.launch({ executablePath: Bun.which("chromium") ?? undefined });
-  const page = await browser.newPage({ viewport: { width: 1160, height: 690 }, colorScheme: "light" });
+  const page = await browser.newPage({ viewport: { width: 1280, height: 690 }, colorScheme: "light" });
   await page.goto(`http://${cluster.supernode.ready.http}`);
   await page.locator(".plot svg").last().waitFor();
   await page.screenshot({ path: join(ROOT, "docs/pictures/page.png") });

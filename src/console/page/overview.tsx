@@ -1,6 +1,6 @@
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize } from "../../base/units.ts";
 import type { Capacity, Mirror, Node, ShownFinding, Status } from "../model.ts";
-import { Command, Copies, Disk, Mark, State } from "./parts.tsx";
+import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, State } from "./parts.tsx";
 import { Plots } from "./plots.tsx";
 import { routeOf } from "./routes.ts";
 import { when } from "./times.ts";
@@ -100,7 +100,10 @@ function Summary({ status }: { readonly status: Status }) {
           <small>{stored === null ? "no SuperNode answers" : formatFiles(stored.files)}</small>
         </dd>
       </div>
-      <TotalCapacity capacity={status.capacity} all={status.nodes.length} />
+      <div>
+        <dt>Capacity</dt>
+        {status.capacity === null ? <dd>unknown</dd> : <TotalCapacity capacity={status.capacity} all={status.nodes.length} />}
+      </div>
       <div>
         <dt>Last backup</dt>
         <dd>
@@ -112,23 +115,22 @@ function Summary({ status }: { readonly status: Status }) {
   );
 }
 
-function TotalCapacity({ capacity, all }: { readonly capacity: Capacity | null; readonly all: number }) {
+/** Nodes that share a disk each count its free space, so their sum is only an upper limit. */
+function TotalCapacity({ capacity, all }: { readonly capacity: Capacity; readonly all: number }) {
+  const { usedBytes, capacityBytes, roomBytes, nodes, mayShareDisks } = capacity;
+  const done = usedBytes / Math.max(1, capacityBytes);
+  const isFull = done >= NEARLY_FULL;
   return (
-    <div>
-      <dt>Capacity</dt>
-      {capacity === null ? (
-        <dd>unknown</dd>
-      ) : (
-        <dd>
-          <Disk {...capacity} />
-          <small>
-            room for {capacity.mayShareDisks ? "at most" : "about"} {formatSize(capacity.roomBytes)} of files
-            {capacity.nodes < all && `, on the ${formatMany(capacity.nodes, "node")} that can be reached`}
-            {capacity.mayShareDisks && "; nodes that share a disk each count its free space"}
-          </small>
-        </dd>
-      )}
-    </div>
+    <dd class={isFull ? "warning" : ""} title={mayShareDisks ? "Nodes that share a disk each count its free space." : undefined}>
+      {mayShareDisks && "up to "}
+      {formatSize(capacityBytes)}
+      {isFull && ", nearly full"}
+      <Gauge done={done} isFull={isFull} />
+      <small>
+        {formatSize(usedBytes)} used{nodes < all && ` on ${formatCount(nodes)} of ${formatMany(all, "node")}`}; room for{" "}
+        {mayShareDisks ? "at most" : "about"} {formatSize(roomBytes)} of files
+      </small>
+    </dd>
   );
 }
 

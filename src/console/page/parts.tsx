@@ -68,7 +68,7 @@ export function Gauge({ done, isFull = false }: { readonly done: number; readonl
 }
 
 /** A disk is marked once it is this full. The doctor reports it a little later. */
-const NEARLY_FULL = 0.85;
+export const NEARLY_FULL = 0.85;
 
 export function Disk({ usedBytes, capacityBytes }: { readonly usedBytes: number | null; readonly capacityBytes: number | null }) {
   if (usedBytes === null || capacityBytes === null) return <span>unknown</span>;
