@@ -164,7 +164,7 @@ function FaultTolerance({ status: { headline, spare, quorum, storage } }: { read
   return (
     <div>
       <dt>Fault tolerance</dt>
-      <dd class={spare.nodes === 0 && headline.severity !== "note" ? headline.severity : ""}>
+      <dd class={spare.nodes === 0 && !isSingleCopy && headline.severity !== "note" ? headline.severity : ""}>
         {spare.nodes === 0 ? atLimit : formatMany(spare.nodes, "node failure")} {!isSingleCopy && <Copies {...spare} />}
         <small>{spare.nodes === 0 ? why : "all files would stay available"}</small>
       </dd>
