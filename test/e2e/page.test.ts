@@ -258,7 +258,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
       await page.getByRole("link", { name: "S3 keys" }).click();
       await page.getByText("anna is not an admin").waitFor();
       await page.getByRole("link", { name: "Buckets" }).click();
-      await page.getByRole("link", { name: "notes" }).click();
+      await page.getByRole("link", { name: "notes", exact: true }).click();
       await page.getByLabel("Access", { exact: true }).selectOption("read");
       await page.getByRole("button", { name: "Save", exact: true }).click();
       await page.getByText("anna is a reader, and may not do this").waitFor();
@@ -377,8 +377,8 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
 
       await s3.send("PUT", "/empty");
       await page.getByRole("link", { name: "Buckets" }).click();
-      await page.getByRole("row", { name: /^photos 1 4 B 1\.2 MiB Private on / }).waitFor();
-      await page.getByRole("link", { name: "empty" }).click();
+      await page.getByRole("row", { name: /^photos 1 4 B 1\.2 MiB Private On / }).waitFor();
+      await page.getByRole("link", { name: "empty", exact: true }).click();
       await press("Delete empty");
       await press("Delete permanently");
       await page.getByRole("heading", { name: "New bucket" }).waitFor();
