@@ -16,10 +16,12 @@ const FONTS = {
   "mono.woff2": "@fontsource-variable/atkinson-hyperlegible-mono/files/atkinson-hyperlegible-mono-latin-wght-normal.woff2",
 };
 
+/** The bundler's input. It leaves out the fonts, which are copied. */
+export const PAGE_INPUT = { entrypoints: [join(import.meta.dir, "page/index.html")], external: ["*.woff2"] };
+
 /** Bundles the web console. `publicPath` is the URL prefix of its assets. The page names them by relative URLs. */
 export async function bundlePage(publicPath: string): Promise<readonly Bundled[]> {
-  const entrypoints = [join(import.meta.dir, "page/index.html")];
-  const { outputs } = await Bun.build({ entrypoints, minify: true, publicPath: `.${publicPath}`, external: ["*.woff2"] });
+  const { outputs } = await Bun.build({ ...PAGE_INPUT, minify: true, publicPath: `.${publicPath}` });
   const files = [
     ...outputs.map((output) => ({ name: output.path.slice(output.path.lastIndexOf("/") + 1), content: output })),
     ...Object.entries(FONTS).map(([name, path]) => ({ name, content: Bun.file(Bun.resolveSync(path, import.meta.dir)) })),

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { devDependencies } from "../../package.json" with { type: "json" };
 import { assert } from "../base/errors.ts";
+import { PAGE_INPUT } from "../console/bundle.ts";
 import { ENTRY_POINTS } from "./executable.ts";
 import { ROOT } from "./repository.ts";
 
@@ -22,7 +23,7 @@ export function formatLicenses(files: readonly string[]): string {
 export async function formatExecutableLicenses(): Promise<string> {
   const builds = await Promise.all([
     Bun.build({ entrypoints: ENTRY_POINTS.map((file) => join(ROOT, file)), target: "bun", metafile: true }),
-    Bun.build({ entrypoints: [join(ROOT, "src/console/page/index.html")], external: ["/page/*"], metafile: true }),
+    Bun.build({ ...PAGE_INPUT, metafile: true }),
   ]);
   const files = builds.flatMap(({ metafile }) => {
     assert(metafile !== undefined, "the bundler lists its inputs");
