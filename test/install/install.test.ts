@@ -333,9 +333,9 @@ describe.if(LONG)("installation", () => {
       await third.run("qdfs ls /photos");
 
       // The first machine is replaced by a fourth.
-      const removeDead = async (host: number) => {
-        const nodes = await third.run("qdfs nodes");
-        const [, name = ""] = new RegExp(`^(dn-\\d+) +down .*10\\.0\\.0\\.${host}:`, "m").exec(nodes) ?? [];
+      // The dead DataNode is found by its state, because it loses its address when its successor joins there.
+      const removeDead = async () => {
+        const [, name = ""] = /^(dn-\d+) +down /m.exec(await third.run("qdfs nodes")) ?? [];
         await third.run(runbook("dead").replaceAll("dn-2", name));
       };
       await eventually(() => third.run("qdfs remove sn-1"));
@@ -345,13 +345,13 @@ describe.if(LONG)("installation", () => {
       const joinToken = await third.run("qdfs token create --node | grep -o 'qdfs1-[^ ]*'");
       await fourth.run(cluster("datanode").replace("JOIN_TOKEN", joinToken.trim()));
       await fourth.run(cluster("gateway").replace("GATEWAY_TOKEN", (await third.run("cat /etc/qdfs/gateway-token")).trim()));
-      await eventually(() => removeDead(1));
+      await eventually(removeDead);
       await eventually(() => third.run("qdfs doctor"));
       await eventually(() => network.run(getObjects(bucketAt(4))));
 
       // The disk of the third is replaced.
       await third.run(`systemctl stop qdfs-datanode\nrm -r /var/lib/qdfs/data\n${runbook("new-disk")}`);
-      await eventually(() => removeDead(3));
+      await eventually(removeDead);
       await eventually(() => third.run("qdfs doctor"));
 
       // Two machines are lost. The third has all files, on its new disk, and can change the cluster again.
