@@ -9,7 +9,8 @@ import { LONG } from "../../long.ts";
 
 setDefaultTimeout(3_600_000);
 
-const MAIN = join(import.meta.dir, "../../../src/main.ts");
+/** The executable is faster, but is not worth building for this file alone. */
+const PROGRAM = process.env.QDFS_BIN ? [process.env.QDFS_BIN] : [process.execPath, join(import.meta.dir, "../../../src/main.ts")];
 
 /** New seeds find old bugs, which are no reason to reject a change. So they are a long test. */
 const SEEDS_PER_DAY = 2_000;
@@ -37,7 +38,7 @@ test.if(LONG)("when a copy of the SuperNode wins half of the DataNodes and ends,
 /** Runs these seeds in a process of their own. @returns what it printed if one failed */
 async function failuresOf(first: number, seeds: number): Promise<readonly string[]> {
   const args = ["sim", "--seed", `${first}`, "--seeds", `${seeds}`, "--recipe", "all"];
-  const child = Bun.spawn([process.execPath, MAIN, ...args], { stdout: "pipe", stderr: "pipe" });
+  const child = Bun.spawn([...PROGRAM, ...args], { stdout: "pipe", stderr: "pipe" });
   const said = await Promise.all([new Response(child.stdout).text(), new Response(child.stderr).text()]);
   return (await child.exited) === 0 ? [] : [`qdfs ${args.join(" ")}\n${said.join("\n")}`];
 }
