@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { BUSY_HEDGE_MS } from "../../src/client/files/mutate.ts";
-import { HEDGE_MS } from "../../src/limits.ts";
+import { HEDGE_MS, UNAVAILABLE_TIMEOUT_MS } from "../../src/limits.ts";
 import { mutated, refused, silence, testCluster, testMap } from "./fakes.ts";
 
 const bytes = new TextEncoder().encode("hello");
@@ -262,6 +262,26 @@ test("after a stale configuration the map is fetched, and nothing counts as sent
     [3, 1],
   ]);
   expect(client.map.version).toBe(2);
+});
+
+test("slow replicas that all answer with a newer configuration are asked again, even after the retry timeout", async () => {
+  let map = testMap();
+  const c = testCluster(() => map);
+  const newer = testMap({ version: 2 }, { number: 3, sets: [{ nodes: [3, 2, 1], w: 2, r: 2 }] });
+  const client = await c.client();
+  const woken = new Promise((resolve) => c.runtime.timers.after(UNAVAILABLE_TIMEOUT_MS + 1, resolve));
+  for (const node of [1, 2, 3]) {
+    c.control.maps.set(`n${node}:1`, () => newer);
+    c.sessions.states.set(node, "silent");
+    c.sessions.scripts.set(node, async ({ mutate }) => {
+      if (map === newer) return mutated(mutate, 1);
+      await woken;
+      map = newer;
+      throw new QdfsError("CONFIGURATION_STALE", "newer map here");
+    });
+  }
+  expect(await c.run(client.put("/f", bytes))).toMatchObject({ version: 1 });
+  expect(c.sessions.mutations).toHaveLength(4);
 });
 
 test("an acknowledgement by fewer than W replicas is labelled as such", async () => {

@@ -314,10 +314,13 @@ class Mutating {
     const { holder, router, runtime } = this.#ports;
     if (code === "CONFIGURATION_STALE") await holder.refresh(nodeOf(holder.map, node).grpc);
     else if (code === "NODE_UNREACHABLE" || code === "NODE_SILENT") void holder.refresh();
-    const replicas = router.writeOrder(replicasOf(await holder.configurationOf(this.#mutation.path)));
+    const configuration = await holder.configurationOf(this.#mutation.path);
+    const replicas = router.writeOrder(replicasOf(configuration));
     const free = replicas.filter((replica) => !this.#pendingAt.has(replica));
     if (free.some((replica) => !this.#tries.has(replica))) return await this.#send();
-    const busy = code === "CONFLICT" || code === "OVERLOADED";
+    // Replicas that refuse an outdated configuration are available, and have not been asked with the new one yet.
+    const wasOutdated = code === "CONFIGURATION_STALE" && configuration.number > (this.#configuration?.number ?? 0);
+    const busy = code === "CONFLICT" || code === "OVERLOADED" || wasOutdated;
     this.#lacking ||= !busy && (isInformative(code) || this.#attempts.pending === 0);
     if (!busy && this.#isRetryTimeOver()) {
       if (this.#attempts.pending === 0) throw this.#ended(code, "no replica could carry it out");
