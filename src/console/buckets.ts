@@ -62,9 +62,13 @@ export async function changeBucket(asked: UncheckedRequest, name: string): Promi
   const named = Object.entries(needs).filter(([field]) => query.has(field));
   if (query.has("quota") && !rights.isManager) throw notManager();
   const [first = onBucket("GetBucketLocation", name), ...others] = named.flatMap(([, need]) => need ?? []);
-  const { buckets, by } = await asked.permit(first, ...others);
+  const { buckets, policies, by } = await asked.permit(first, ...others);
   const context = rights.authorizerFor(toPublish)?.context;
-  if (context && query.get("public") === "read") requireMayGrant(context, [{ action: "GetObject", bucket: name }]);
+  if (context && query.get("public") === "read") {
+    requireMayGrant(context, [{ action: "GetObject", bucket: name }]);
+    // A Deny that names the user does not stop its unsigned requests.
+    requireMayRemove(context, await policies.of(name));
+  }
   const changes = named.map(
     ([field]) => [field, parseField(field, () => parseOptions({ [field]: query.get(field) ?? "" }))] as const,
   );

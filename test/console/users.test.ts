@@ -81,6 +81,14 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect(await read(inOffice, "/guarded/open")).toBe("ACCESS_DENIED");
   });
 
+  test("a user cannot get around a Deny by making the bucket public", async () => {
+    const Statement = { ...deny(["GetObject"], ["small/secret"]), Principal: { AWS: "writer" } };
+    expect((await served.s3.send("PUT", "/small?policy", JSON.stringify({ Statement }))).status).toBe(204);
+    const { text } = await (await served.signIn("writer")).call("POST change-bucket", { name: "small", public: "read" });
+    expect(text).toContain("has a Deny for writer");
+    expect((await served.buckets.requireCurrent("small")).publicRead).toBe(false);
+  });
+
   test("each version is judged by its own tags, and a replaced file is not served on the old decision", async () => {
     const path = "/homes/tagged";
     await served.s3.send("PUT", path, "private");
