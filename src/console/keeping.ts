@@ -7,6 +7,7 @@ import { statusOf } from "../buckets/versions.ts";
 import type { PutResult } from "../client/types.ts";
 import { tombstoneGraceMs } from "../cluster/retention.ts";
 import { mustStay } from "../register/head.ts";
+import { counted } from "../s3/gateway/quota.ts";
 import type { Version } from "../wire/messages.ts";
 import type { ConsoleRequest } from "./call.ts";
 import type { Keeping } from "./file-model.ts";
@@ -63,9 +64,20 @@ export async function atStake(store: Store, path: string): Promise<AtStake> {
 
 /** Enforces the bucket's quota. @throws BucketError QuotaExceeded */
 export async function requireRoom(store: Store, path: string, sizeBytes: number): Promise<void> {
+  (await quotaCheck(store, path))?.(sizeBytes);
+}
+
+/** Returns the request's body. It is counted as it arrives, because it may have no Content-Length. @throws as `requireRoom` */
+export async function withinQuota(asked: ConsoleRequest, path: string): Promise<ConsoleRequest["body"]> {
+  const check = await quotaCheck(asked, path);
+  check?.(asked.sizeBytes);
+  return check === undefined ? asked.body : counted(asked.body, check);
+}
+
+async function quotaCheck(store: Store, path: string): Promise<((sizeBytes: number) => void) | undefined> {
   const bucket = bucketOf(path);
-  if (bucket === undefined || (await settingsOf(store, path))?.quotaBytes === undefined) return;
-  (await store.buckets.quotaCheck(bucket, path.slice(`/${bucket}/`.length)))?.(sizeBytes);
+  if (bucket === undefined || (await settingsOf(store, path))?.quotaBytes === undefined) return undefined;
+  return await store.buckets.quotaCheck(bucket, path.slice(`/${bucket}/`.length));
 }
 
 /** The headers that give a new version the default retention of its bucket. Empty if there is none. */

@@ -8,12 +8,12 @@ import type { MultipartUpload } from "../client/files/multipart.ts";
 import type { PutResult } from "../client/types.ts";
 import { PARTS_MAX } from "../limits.ts";
 import type { ConsoleRequest } from "./call.ts";
-import { confirmed, defaultLock, requireRoom } from "./keeping.ts";
+import { confirmed, defaultLock, requireRoom, withinQuota } from "./keeping.ts";
 
 /** Stores a file that has arrived in one piece. With `ifAbsent`, it does not replace a file. */
 export async function put(asked: ConsoleRequest, path: string): Promise<PutResult> {
-  const { client, query, body, sizeBytes, by } = asked;
-  await requireRoom(asked, path, sizeBytes);
+  const { client, query, sizeBytes, by } = asked;
+  const body = await withinQuota(asked, path);
   const lock = await defaultLock(asked, path);
   const locked = Object.keys(lock).length > 0 && { headers: () => lock };
   const options = { ...typeIn(query), ...locked, ifAbsent: query.has("ifAbsent"), by, sizeHintBytes: sizeBytes };
@@ -22,10 +22,11 @@ export async function put(asked: ConsoleRequest, path: string): Promise<PutResul
 
 /** Stores one part. A request without an `upload` id starts the upload, and the reply has the id for the later parts. */
 export async function putPart(asked: ConsoleRequest, path: string): Promise<object> {
-  const { client, query, body, sizeBytes, by } = asked;
+  const { client, query, sizeBytes, by } = asked;
   const number = parseCount(query.get("number") ?? "", "number", 1, PARTS_MAX);
   const isFirst = !query.has("upload");
   if (isFirst) await requireRoom(asked, path, parseCount(query.get("totalBytes") ?? "0", "totalBytes", 0));
+  const body = await withinQuota(asked, path);
   const upload = isFirst ? await client.uploads.begin(path, {}, by) : uploadIn(query, path);
   await client.uploads.put(upload, number, body, { sizeHintBytes: sizeBytes, headers: () => ({}) });
   return { upload: upload.id };

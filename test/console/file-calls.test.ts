@@ -133,6 +133,20 @@ test("a quota holds for moves and restores", async () => {
   expect(failuresIn(await root.call("POST restore-files", {}, [{ path: "/small/deleted" }]))).toEqual(noRoom);
 });
 
+test("a quota holds for a part, and for a body without a Content-Length", async () => {
+  expect((await root.call("PUT part", { path: "/small/part", number: "1" }, "123456")).code).toBe("STORAGE_FULL");
+  const body = new ReadableStream({
+    async pull(controller) {
+      controller.enqueue(Buffer.from("123456"));
+      await Bun.sleep(20); // a stream that has already ended is sent with its length
+      controller.close();
+    },
+  });
+  const headers = { cookie: root.cookie, origin: served.link };
+  expect((await fetch(`${served.link}/api/content?path=/small/chunked`, { method: "PUT", body, headers })).status).toBe(507);
+  expect(await served.s3.client.head("/small/chunked")).toBeUndefined();
+});
+
 test("an upload keeps its content type, and with ifAbsent replaces nothing", async () => {
   const query = { path: "/docs/typed", type: "text/csv", ifAbsent: "" };
   expect([(await anna.call("PUT content", query, "1")).code, (await anna.call("PUT content", query, "2")).code]).toEqual([

@@ -17,7 +17,8 @@ export async function withinQuota({ buckets, request }: Call, { body, sizeBytes 
   return check === undefined || sizeBytes !== undefined ? body : counted(body, check);
 }
 
-async function* counted(body: Payload["body"], check: (sizeBytes: number) => void): AsyncGenerator<Uint8Array> {
+/** Passes a body on, and calls `check` with the size that has arrived so far. */
+export async function* counted(body: Payload["body"], check: (sizeBytes: number) => void): AsyncGenerator<Uint8Array> {
   let sizeBytes = 0;
   for await (const piece of body) {
     sizeBytes += piece.length;
