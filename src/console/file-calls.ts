@@ -10,7 +10,7 @@ import { type Call, type ConsoleRequest, operatorCall, perKeyCall, s3Call, type 
 import { download, preview, view } from "./content.ts";
 import { createFolder, move, remove, restore } from "./file-changes.ts";
 import type { BatchItem, Outcome } from "./file-model.ts";
-import { copies, details, ENTRIES_MAX, folder, folderRights, namesIn, type Page, tree, versions } from "./files.ts";
+import { copies, details, ENTRIES_MAX, folder, folderRights, namesIn, type Page, tree, visibleVersions } from "./files.ts";
 import { atStake, keeping } from "./keeping.ts";
 import { onFolder, onObject, onVersionsOf } from "./needs.ts";
 import { count, own, path, text, version } from "./query.ts";
@@ -36,7 +36,7 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
     "GET versions",
     s3Call(
       (query) => [onVersionsOf(path(query))],
-      ({ client, query }) => versions(client, path(query), query.has("below") ? count(query, "below") : undefined),
+      (asked) => visibleVersions(asked, path(asked.query), asked.query.has("below") ? count(asked.query, "below") : undefined),
     ),
   ],
   ["GET content", versionCall((asked, file) => download(asked, file, version(asked.query)))],

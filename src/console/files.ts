@@ -13,8 +13,9 @@ import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../s3/attributes.ts";
 import type { ListEntry, NameEntry } from "../wire/messages.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
 import { mediaOf } from "./content.ts";
+import { isOfEarlierBucket } from "./earlier-bucket.ts";
 import { ALL_RIGHTS, type FileDetails, type FolderRights, VERSIONS_MAX } from "./file-model.ts";
-import { isLostForGood } from "./keeping.ts";
+import { isLostForGood, settingsOf } from "./keeping.ts";
 import type { CopiesByPath, Copy, Entry, FileVersion, Folder } from "./model.ts";
 import { type Need, onFolder, onObject } from "./needs.ts";
 
@@ -125,6 +126,15 @@ export async function versions(client: Client, path: string, below?: number): Pr
   return found.map(({ version, tombstone, sizeBytes, writtenAtMs, by, checksum }) => {
     return { version, isDeletion: tombstone, sizeBytes, writtenAtMs, by, checksum };
   });
+}
+
+/** Like `versions`, but a user does not see those of an earlier bucket of the same name. */
+export async function visibleVersions(asked: ConsoleRequest, path: string, below?: number): Promise<readonly FileVersion[]> {
+  const settings = asked.rights.isOperator ? undefined : await settingsOf(asked, path);
+  const found = await versions(asked.client, path, below);
+  for (const [index, version] of found.entries())
+    if (await isOfEarlierBucket(asked, settings, path, version)) return found.slice(0, index);
+  return found;
 }
 
 /** What each replica of these files holds now. */

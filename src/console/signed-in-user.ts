@@ -20,6 +20,7 @@ import { nameOf } from "../s3/gateway/target.ts";
 import { type KnownUser, UserDirectory } from "../s3/gateway/user-directory.ts";
 import { S3Error } from "../s3/s3-error.ts";
 import { notManager, type OwnGateway, type PermittedAccess, type Rights } from "./call.ts";
+import { isOfEarlierBucket } from "./earlier-bucket.ts";
 import type { Need, Needs } from "./needs.ts";
 import type { Principal } from "./principal.ts";
 
@@ -114,9 +115,11 @@ export class SignedInUser implements Principal {
       return { access: await authorizer.permit(), authorizer, permission };
     }
     const { nobody } = this.#parts.authority.owners;
-    const [kept] = await keptVersions(nobody, nameOf({ bucket, key }), { below: version + 1, limit: 1 });
-    const stored = kept?.version === version ? kept : undefined;
-    const versionId = stored === undefined ? NULL : idOf((await nobody.buckets.settings(bucket))?.versioned ?? [], stored);
+    const [path, settings] = [nameOf({ bucket, key }), await nobody.buckets.settings(bucket)];
+    const [kept] = await keptVersions(nobody, path, { below: version + 1, limit: 1 });
+    const exists = kept?.version === version && !(isRead(action) && (await isOfEarlierBucket(nobody, settings, path, kept)));
+    const stored = exists ? kept : undefined;
+    const versionId = stored === undefined ? NULL : idOf(settings?.versioned ?? [], stored);
     const permission = permissionFor(action, { bucket, key, versionId });
     const authorizer = this.#authorizer(caller, permission);
     // Several stored versions can have the ID "null", so the authorizer is told whose tags count.

@@ -4,6 +4,7 @@ import { QdfsError } from "../base/errors.ts";
 import { ifFound } from "../base/if-found.ts";
 import { several } from "../base/parallel.ts";
 import { ROOT } from "../base/path.ts";
+import { markerOf } from "../base/register-name.ts";
 import { formatMany } from "../base/units.ts";
 import { hasBegun, keptVersions, storedId, storedVersions } from "../buckets/versions.ts";
 import { isLocked } from "../cluster/locks.ts";
@@ -13,6 +14,7 @@ import { FILES_IN_FLIGHT } from "../limits.ts";
 import { mustStay } from "../register/head.ts";
 import type { ListEntry } from "../wire/messages.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
+import { predatesBucket } from "./earlier-bucket.ts";
 import type { TrashEntry, TrashPage } from "./file-model.ts";
 import { type Page, shownEntry } from "./files.ts";
 import { settingsOf } from "./keeping.ts";
@@ -30,6 +32,7 @@ export async function trash(asked: UncheckedRequest, path: string, page: Page): 
     const found = await trashBelow(await asked.permit(listing(marker)), marker, rest);
     entries.push(...found.entries);
     incomplete ||= found.incomplete;
+    if (found.next !== "") return { entries, next: found.next, incomplete };
     if (entries.length === page.limit) return { entries, next: entries.at(-1)?.path ?? "", incomplete };
   }
   return { entries, next: "", incomplete };
@@ -43,12 +46,14 @@ async function trashBelow(asked: ConsoleRequest, path: string, { after, limit }:
   const listed = asked.client.trash(path, { after, limit: limit + 1 });
   const found = await Array.fromAsync(listed);
   const graceMs = tombstoneGraceMs(asked.client.map.policy);
+  const settings = asked.rights.isOperator ? undefined : await settingsOf(asked, markerOf(path));
+  const shown = found.slice(0, limit).filter(({ writtenAtMs }) => !predatesBucket(settings, writtenAtMs));
   const entries: TrashEntry[] = [];
-  await several(found.slice(0, limit).entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
+  await several(shown.entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
     const expiresAtMs = (await isKeptByVersioning(asked, entry)) ? null : entry.writtenAtMs + graceMs;
     entries[index] = { ...shownEntry(entry), changedAtMs: entry.writtenAtMs, expiresAtMs };
   });
-  return { entries, next: found.length > limit ? (entries.at(-1)?.path ?? "") : "", incomplete: listed.incomplete };
+  return { entries, next: found.length > limit ? (found[limit - 1]?.path ?? "") : "", incomplete: listed.incomplete };
 }
 
 /** A deleted file does not expire while versioning keeps any of its versions. */

@@ -108,6 +108,23 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect(() => permitted?.requireJudged(path, version)).toThrow("has just been replaced");
   });
 
+  test("a user sees nothing of what was deleted before its bucket was created", async () => {
+    const { client } = served.s3;
+    for (const path of ["/reused/a", "/reused/b"]) await client.put(path, Buffer.from("earlier")).then(() => client.remove(path));
+    await served.buckets.create("reused", "test");
+    await client.put("/reused/b", Buffer.from("later")).then(() => client.remove("/reused/b"));
+    const [writer, root] = [await served.signIn("writer"), await served.signIn(ROOT_KEY.accessKey)];
+    const first = (await writer.call("GET trash", { path: "/reused", limit: "1" })).json;
+    const { entries } = (await writer.call("GET trash", { path: "/reused", after: first.next })).json;
+    expect([first.entries, entries]).toMatchObject([[], [{ path: "/reused/b" }]]);
+    expect((await writer.call("GET versions", { path: "/reused/b" })).json).toMatchObject([{ version: 4 }, { version: 3 }]);
+    expect((await writer.call("GET content", { path: "/reused/b", version: "1" })).code).toBe("NOT_FOUND");
+    expect((await writer.call("GET content", { path: "/reused/b", version: "3" })).text).toBe("later");
+    expect((await writer.call("POST restore", { path: "/reused/a" })).code).toBe("NOT_FOUND");
+    expect((await writer.call("POST purge-files", {}, entries)).json).toEqual([{ path: "/reused/b" }]);
+    expect((await root.call("GET content", { path: "/reused/a", version: "1" })).text).toBe("earlier");
+  });
+
   test("the rights of a folder rule a change out only if no file below it allows it", async () => {
     const rightsOf = async (name: string, path: string) => {
       const { json } = await (await served.signIn(name)).call("GET folder-rights", { path });
