@@ -8,10 +8,13 @@ import { bindsCaller } from "../buckets/policy/decide.ts";
 import { type Grant, mayAllowAnywhere, mayHold } from "../buckets/policy/user-rights.ts";
 import type { Change } from "../buckets/users/changes.ts";
 import { idOf, keptVersions, NULL } from "../buckets/versions.ts";
+import type { FileVersion } from "../client/types.ts";
 import { userAuthor } from "../cluster/user-authors.ts";
 import type { Clock } from "../ports.ts";
+import { PUBLIC_ACL } from "../s3/attributes.ts";
 import { Authorizer } from "../s3/gateway/authorize.ts";
 import { type Arrival, type CallerContext, contextFor } from "../s3/gateway/condition-values.ts";
+import { versionIfAny } from "../s3/gateway/find-version.ts";
 import { type GatewayAuthority, refuseIfCopy } from "../s3/gateway/gateway.ts";
 import { isManager, mayManageOwnServiceAccounts } from "../s3/gateway/managing.ts";
 import { permissionFor, type RequiredPermission } from "../s3/gateway/needs.ts";
@@ -123,7 +126,7 @@ export class SignedInUser implements Principal {
     const permission = permissionFor(action, { bucket, key, versionId });
     const authorizer = this.#authorizer(caller, permission);
     // Several stored versions can have the ID "null", so the authorizer is told whose tags count.
-    if (stored !== undefined) await authorizer.allowsFor(stored, permission);
+    if (stored !== undefined) await authorizer.allowsFor(await asJudged(nobody, permission, stored), permission);
     const access = await authorizer.permit();
     // A version that is written after this check has not been judged.
     if (stored === undefined) throw new QdfsError("NOT_FOUND", `${key} has no version ${version}`);
@@ -156,4 +159,11 @@ export class SignedInUser implements Principal {
       return change(users, context);
     };
   }
+}
+
+/** An object stops being public when it is deleted or replaced, so the ACL of a version that S3 no longer shows does not count. */
+async function asJudged(store: ClusterAccess, target: RequiredPermission, version: FileVersion): Promise<FileVersion> {
+  const { [PUBLIC_ACL]: acl, ...headers } = version.headers;
+  const isPublic = acl !== undefined && (await versionIfAny(store, target))?.version === version.version;
+  return isPublic ? version : { ...version, headers };
 }

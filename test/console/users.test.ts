@@ -125,6 +125,15 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect((await root.call("GET content", { path: "/reused/a", version: "1" })).text).toBe("earlier");
   });
 
+  test("a public ACL ends when its object is deleted", async () => {
+    await served.s3.send("PUT", "/guarded/published", "text", { "x-amz-acl": "public-read" });
+    const anna = await served.signIn("anna");
+    const read = async () => (await anna.call("GET content", { path: "/guarded/published", version: "1" })).code;
+    expect(await read()).toBe("OK");
+    await served.s3.send("DELETE", "/guarded/published");
+    expect(await read()).toBe("ACCESS_DENIED");
+  });
+
   test("the rights of a folder rule a change out only if no file below it allows it", async () => {
     const rightsOf = async (name: string, path: string) => {
       const { json } = await (await served.signIn(name)).call("GET folder-rights", { path });
