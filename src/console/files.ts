@@ -7,6 +7,7 @@ import { markerOf, unmarked } from "../base/register-name.ts";
 import { requireComplete } from "../buckets/buckets.ts";
 import { shardsIn } from "../client/admin/file-health.ts";
 import type { Client } from "../client/client.ts";
+import type { Listing } from "../client/files/listing.ts";
 import type { Stat } from "../client/files/stat.ts";
 import { LOCK, retainedUntilMs } from "../cluster/locks.ts";
 import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../s3/attributes.ts";
@@ -34,8 +35,13 @@ export async function folder(asked: UncheckedRequest, path: string, { after, lim
   const { client } = await asked.permit(onFolder("ListBucket", path));
   const listing = client.list(path, { after, limit: limit + 1 });
   const found = await Array.fromAsync(listing);
-  const entries = found.slice(0, limit).map(shownEntry);
+  const entries = permittedEntries(asked, listing, found.slice(0, limit)).map(shownEntry);
   return { entries, next: found.length > limit ? (entries.at(-1)?.path ?? "") : "", incomplete: listing.incomplete };
+}
+
+/** The listing of a path that is a file describes that file. The right to list the prefix `a/` does not cover the object `a`. */
+export function permittedEntries({ rights }: UncheckedRequest, listing: Listing, found: ListEntry[]): readonly ListEntry[] {
+  return listing.prefixIsFile && !rights.isOperator ? [] : found;
 }
 
 /** The entries of a folder whose names begin with `begin`. The others are not read, however many there are. */

@@ -16,7 +16,7 @@ import type { ListEntry } from "../wire/messages.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
 import { predatesBucket } from "./earlier-bucket.ts";
 import type { TrashEntry, TrashPage } from "./file-model.ts";
-import { type Page, shownEntry } from "./files.ts";
+import { type Page, permittedEntries, shownEntry } from "./files.ts";
 import { settingsOf } from "./keeping.ts";
 import { onFolder, onObject } from "./needs.ts";
 
@@ -47,7 +47,9 @@ async function trashBelow(asked: ConsoleRequest, path: string, { after, limit }:
   const found = await Array.fromAsync(listed);
   const graceMs = tombstoneGraceMs(asked.client.map.policy);
   const settings = asked.rights.isOperator ? undefined : await settingsOf(asked, markerOf(path));
-  const shown = found.slice(0, limit).filter(({ writtenAtMs }) => !predatesBucket(settings, writtenAtMs));
+  const shown = permittedEntries(asked, listed, found.slice(0, limit)).filter(
+    ({ writtenAtMs }) => !predatesBucket(settings, writtenAtMs),
+  );
   const entries: TrashEntry[] = [];
   await several(shown.entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
     const expiresAtMs = (await isKeptByVersioning(asked, entry)) ? null : entry.writtenAtMs + graceMs;

@@ -50,6 +50,17 @@ test("a user's root folder and trash consist of its buckets, page by page", asyn
   expect(expiresAtMs - changedAtMs).toBe(7 * 24 * 3_600_000);
 });
 
+test("a user's listing of a folder does not describe the file of that name", async () => {
+  const path = "/docs/only-a-file";
+  await put(path);
+  expect([pathsIn(await anna.call("GET files", { path })), pathsIn(await root.call("GET files", { path }))]).toEqual([
+    [],
+    [path],
+  ]);
+  await served.s3.client.remove(path);
+  expect(pathsIn(await anna.call("GET trash", { path }))).toEqual([]);
+});
+
 test("a new folder is listed, and takes no name that exists", async () => {
   await put("/docs/new/file");
   const create = async (path: string) => (await anna.call("POST create-folder", { path })).code;
