@@ -5,7 +5,7 @@
  * A session is a cookie that is signed with the secret of its key. So every machine of a cluster accepts it without shared
  * state, and it ends when the key is changed, disabled or removed.
  */
-import { createHmac } from "node:crypto";
+import { createHash, createHmac } from "node:crypto";
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { QdfsError } from "../base/errors.ts";
 import { isSameSecret } from "../base/same-secret.ts";
@@ -23,6 +23,8 @@ import { SignedInUser } from "./signed-in-user.ts";
 
 /** How many sessions that were signed out are remembered, so that a copy of their cookie is refused. */
 const SIGNED_OUT_MAX = 10_000;
+/** How many cookies are remembered as already counted by the sign-in limit. */
+const COUNTED_MAX = 20_000;
 /** The access key in base64url, the time of expiry, a random ID, and the signature of those three. */
 const SESSION = /^(([\w-]+)\.(\d{1,15})\.([0-9a-f]+))\.([\w-]+)$/;
 
@@ -39,6 +41,8 @@ export class KeySignIn {
   readonly #limit: SignInLimit;
   /** A bounded set of session IDs. */
   readonly #signedOut = new BoundedCache<string, number>(SIGNED_OUT_MAX);
+  /** A bounded set of the hashes of cookies. */
+  readonly #counted = new BoundedCache<string, number>(COUNTED_MAX);
 
   /** `gateway` has the root key. */
   constructor(gateway: OwnGateway, authority: GatewayAuthority, runtime: Pick<Runtime, "clock" | "random">) {
@@ -65,11 +69,13 @@ export class KeySignIn {
 
   /**
    * Requires a valid session, and returns its user, or undefined for the root key.
-   * @throws QdfsError ACCESS_DENIED with `needsKey`, which makes the web console show its sign-in form
+   * @throws QdfsError ACCESS_DENIED with `needsKey`, which makes the web console show its sign-in form; OVERLOADED
    */
   async check(request: Request, address: string): Promise<SignedInUser | undefined> {
     const cookie = sessionOf(request);
+    const arrival = this.#arrivalOf(request, address);
     const session = await this.#verify(cookie);
+    this.#count(cookie, arrival.address, session !== undefined);
     if (session === undefined) throw notSignedIn();
     const { accessKey, user, secret } = session;
     if (user === undefined) return undefined;
@@ -82,7 +88,7 @@ export class KeySignIn {
     return new SignedInUser({
       authority: this.#authority,
       clock: this.#runtime.clock,
-      arrival: this.#arrivalOf(request, address),
+      arrival,
       caller: user,
       gateway: { endpoint, region, accessKey, secretKey: secret, expiresAtMs: user.serviceAccount?.expiresAtMs },
       current,
@@ -102,7 +108,23 @@ export class KeySignIn {
     const { clock, random } = this.#runtime;
     const untilMs = Math.floor(clock.wallMs()) + SIGNED_IN_MS;
     const claims = [Buffer.from(accessKey).toString("base64url"), untilMs, random.hex(SECRET_DIGITS)].join(".");
-    return `${claims}.${signatureOf(claims, holder)}`;
+    const cookie = `${claims}.${signatureOf(claims, holder)}`;
+    this.#counted.set(hashOf(cookie), 1);
+    return cookie;
+  }
+
+  /**
+   * A cookie is signed with the secret, so trying one is a guess at that secret. Each new cookie therefore counts as a sign-in.
+   * It counts only once, so that an ended session does not use up the limit, and a running one is not stopped by it.
+   * @throws QdfsError OVERLOADED
+   */
+  #count(cookie: string, address: string, isValid: boolean): void {
+    const encodedKey = SESSION.exec(cookie)?.[2];
+    const hash = hashOf(cookie);
+    if (encodedKey === undefined || this.#counted.get(hash)) return;
+    const takeBack = this.#limit.attempt(address, Buffer.from(encodedKey, "base64url").toString());
+    if (isValid) takeBack();
+    this.#counted.set(hash, 1);
   }
 
   /** Only valid sessions are remembered, or anybody could push the others out. The browser always loses its cookie. */
@@ -147,6 +169,10 @@ function signatureOf(claims: string, { user, secret }: Holder): string {
   return createHmac("sha256", secret)
     .update(`web console session\n${user?.sessionBinding ?? ""}\n${claims}`)
     .digest("base64url");
+}
+
+function hashOf(cookie: string): string {
+  return createHash("sha256").update(cookie).digest("base64url");
 }
 
 function notSignedIn(): QdfsError {

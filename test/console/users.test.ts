@@ -240,6 +240,19 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect((await anna.call("GET session")).json.details).toEqual({ needsKey: true });
   });
 
+  test("each new cookie counts once as a sign-in, and the limit does not stop a running session", async () => {
+    const { gateway } = served.s3;
+    const signIn = new KeySignIn(gateway, gateway.authority(), served.runtime);
+    const check = (cookie: string) =>
+      signIn.check(new Request(served.link, { headers: { cookie } }), "10.8.0.1").then(() => "OK", codeOf);
+    const [running, fresh] = [await served.signIn(ROOT_KEY.accessKey), await served.signIn(ROOT_KEY.accessKey)];
+    expect(await check(running.cookie)).toBe("OK");
+    for (let count = 0; count < 2 * FAILURES_PER_KEY; count++)
+      expect(await check(running.cookie + (count % FAILURES_PER_KEY))).toBe("ACCESS_DENIED");
+    const results = [await check(`${running.cookie}x`), await check(fresh.cookie), await check(running.cookie)];
+    expect(results).toEqual(["OVERLOADED", "OVERLOADED", "OK"]);
+  });
+
   test("guessing is stopped for one address, even with the right secret, and does not lock others out", async () => {
     const attempt = async (secret: string, address: string) =>
       (await new Visitor(served.link).trySignIn("anna", secret, { "x-forwarded-for": address })).status;
