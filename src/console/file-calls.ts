@@ -8,7 +8,7 @@ import { downloadZip, prepareZip } from "./archive.ts";
 import { eachItem } from "./batch.ts";
 import { type Call, type ConsoleRequest, operatorCall, perKeyCall, s3Call, type UncheckedRequest } from "./call.ts";
 import { download, preview, view } from "./content.ts";
-import { createFolder, move, remove, restore } from "./file-changes.ts";
+import { createFolder, move, remove, requireNoBucket, restore } from "./file-changes.ts";
 import type { BatchItem, Outcome } from "./file-model.ts";
 import { copies, details, ENTRIES_MAX, folder, folderRights, namesIn, type Page, tree, visibleVersions } from "./files.ts";
 import { atStake, keeping } from "./keeping.ts";
@@ -93,7 +93,9 @@ function batchCall(change: (asked: UncheckedRequest, item: BatchItem) => Promise
 }
 
 async function removeItem(asked: UncheckedRequest, { path: file }: BatchItem): Promise<Omit<Outcome, "path">> {
-  const { isInTrash } = await remove(await asked.permit(onObject("DeleteObject", file)), file, asked.query.has("toTrash"));
+  const permitted = await asked.permit(onObject("DeleteObject", file));
+  requireNoBucket(file, "deleted");
+  const { isInTrash } = await remove(permitted, file, asked.query.has("toTrash"));
   return { isInTrash };
 }
 

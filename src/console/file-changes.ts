@@ -31,7 +31,7 @@ export async function createFolder(asked: ConsoleRequest, path: string): Promise
 }
 
 /** A bucket has settings beside its folder, so the calls for files leave its marker alone. @throws QdfsError BAD_USAGE */
-function requireNoBucket(name: string, done: string): void {
+export function requireNoBucket(name: string, done: string): void {
   if (/^\/[^/]*\/$/.test(name))
     throw new QdfsError("BAD_USAGE", `a top-level folder is a bucket, and cannot be ${done} in the file browser`);
 }
@@ -45,11 +45,11 @@ export async function remove(
   path: string,
   toTrash: boolean,
 ): Promise<ChangeResult & Removed> {
-  requireNoBucket(path, "deleted");
   const { client, by } = asked;
   const current = await client.head(path);
   const isLost = current !== undefined && (await isLostForGood(asked, path, current));
-  if (toTrash && isLost) throw new QdfsError("WRONG_STATE", `${baseName(path)} was not deleted, because there is no trash here`);
+  if (toTrash && isLost !== false)
+    throw new QdfsError("WRONG_STATE", `${baseName(path)} was not deleted, because there is no trash here`);
   const removed = await client.remove(path, { by });
   // A DataNode that has not heard of a new setting yet keeps the content, but only for a moment.
   if (isLost) return { ...removed, isInTrash: false };

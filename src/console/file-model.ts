@@ -22,8 +22,8 @@ export interface TrashEntry extends Entry {
 
 /** The answer to `GET /api/keeping`: what becomes of the files that are deleted in a folder. */
 export interface Keeping {
-  /** `versions`: versioning keeps them. `nothing`: they may be lost at once. */
-  readonly keeps: "versions" | "trash" | "nothing";
+  /** `versions`: versioning keeps them. `nothing`: they may be lost at once. `unknown`: the token cannot tell. */
+  readonly keeps: "versions" | "trash" | "nothing" | "unknown";
   readonly trashMs: number;
 }
 

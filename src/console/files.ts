@@ -120,7 +120,7 @@ export async function details(asked: ConsoleRequest, path: string): Promise<File
     retention: (await may("GetObjectRetention")) ? retention : null,
     hasLegalHold: (await may("GetObjectLegalHold")) ? headers[LOCK.HOLD] === "ON" : null,
     media: mediaOf(path, current)?.kind ?? null,
-    isLostForGood: await isLostForGood(asked, path, current),
+    isLostForGood: (await isLostForGood(asked, path, current)) !== false,
     mayWrite: await may("PutObject"),
     mayDelete: await may("DeleteObject"),
   };

@@ -20,20 +20,25 @@ export function bucketOf(path: string): string | undefined {
   return /^\/([^/]+)\//.exec(path)?.[1];
 }
 
-/** Reads past the cache, because the answer decides whether the user is warned. */
-async function currentSettings({ buckets }: Store, path: string): Promise<BucketSettings | undefined> {
+/** Reads past the cache, because the answer decides whether the user is warned. Null: the token may not read the settings. */
+async function currentSettings({ buckets }: Store, path: string): Promise<BucketSettings | undefined | null> {
   const bucket = bucketOf(path);
-  return bucket === undefined ? undefined : await buckets.readSettings(bucket);
+  return bucket === undefined ? undefined : await unlessDenied(buckets.readSettings(bucket));
 }
 
-/** The cached settings of a file's bucket. A token for only a part of a bucket cannot read them, and gets undefined. */
+/** The cached settings of a file's bucket. Undefined also if the token may not read them. */
 export async function settingsOf({ buckets }: Store, path: string): Promise<BucketSettings | undefined> {
   const bucket = bucketOf(path);
+  return bucket === undefined ? undefined : ((await unlessDenied(buckets.settings(bucket))) ?? undefined);
+}
+
+/** A token for only a part of a bucket cannot read the bucket's settings. */
+async function unlessDenied<Value>(read: Promise<Value>): Promise<Value | null> {
   try {
-    return bucket === undefined ? undefined : await buckets.settings(bucket);
+    return await read;
   } catch (error) {
     if (codeOf(error) !== "ACCESS_DENIED") throw error;
-    return undefined;
+    return null;
   }
 }
 
@@ -43,23 +48,29 @@ function hasTrash({ client }: Store, settings: BucketSettings | undefined): bool
 
 export async function keeping(store: Store, folder: string): Promise<Keeping> {
   const settings = await currentSettings(store, markerOf(folder));
+  const trashMs = tombstoneGraceMs(store.client.map.policy);
+  if (settings === null) return { keeps: "unknown", trashMs };
   const isVersioned = statusOf(settings?.versioned ?? []) === "Enabled";
   const keeps = isVersioned ? "versions" : hasTrash(store, settings) ? "trash" : "nothing";
-  return { keeps, trashMs: tombstoneGraceMs(store.client.map.policy) };
+  return { keeps, trashMs };
 }
 
 /**
  * Whether deleting or replacing the current version would lose it permanently. That is so in a bucket without a trash, or with
- * `--keep-versions 0`, unless the bucket's versioning keeps it.
+ * `--keep-versions 0`, unless the bucket's versioning keeps it. Undefined if the token may not read the bucket's settings.
  */
-export async function isLostForGood(store: Store, path: string, current: Version): Promise<boolean> {
+export async function isLostForGood(store: Store, path: string, current: Version): Promise<boolean | undefined> {
   const settings = await currentSettings(store, path);
+  if (settings === null) return undefined;
   return !hasTrash(store, settings) && !mustStay(settings?.versioned ?? [], current, store.runtime.clock.wallMs());
 }
 
 export async function atStake(store: Store, path: string): Promise<AtStake> {
   const current = await store.client.head(path);
-  return { exists: current !== undefined, isLostForGood: current !== undefined && (await isLostForGood(store, path, current)) };
+  return {
+    exists: current !== undefined,
+    isLostForGood: current !== undefined && (await isLostForGood(store, path, current)) !== false,
+  };
 }
 
 /** Enforces the bucket's quota. @throws BucketError QuotaExceeded */

@@ -172,7 +172,7 @@ export interface FileCopies {
 /** The answer to `GET /api/at-stake`. */
 export interface AtStake {
   readonly exists: boolean;
-  /** The file exists, and its content would be lost permanently if it were deleted or replaced. */
+  /** The file exists, and its content would or might be lost permanently if it were deleted or replaced. */
   readonly isLostForGood: boolean;
 }
 

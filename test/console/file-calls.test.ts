@@ -90,6 +90,9 @@ test("a deletion of several files reports each, and leaves a bucket's own folder
   );
   const failed = (words: string) => ({ failure: expect.stringContaining(words) });
   expect(json).toMatchObject([{ isInTrash: true }, failed("not exist"), failed("is a bucket")]);
+  // The call for one name has always accepted any marker.
+  await served.s3.client.makeDirectory("/top");
+  expect((await root.call("POST remove", { path: "/top/" })).code).toBe("OK");
 });
 
 test("a malformed or oversized batch is refused whole", async () => {

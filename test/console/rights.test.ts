@@ -1,7 +1,9 @@
 /** Every call of the web console refuses whoever lacks one of its rights, and accepts whoever has exactly those. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { addServiceAccount, addToGroup, attachPolicies } from "../../src/buckets/users/changes.ts";
+import { newToken } from "../../src/cli/locations/new-token.ts";
 import { CALLS } from "../../src/console/calls.ts";
+import { serveConsole } from "../../src/console/serve.ts";
 import { RIGHTS_CASES, type RightsCase } from "./rights-cases.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
 
@@ -112,4 +114,21 @@ test("a caller with exactly the rights is not refused, and a user learns nothing
   for (const one of CASES.filter(({ name }) => name.startsWith("GET"))) await check(one);
   await Promise.all(CASES.filter(({ name }) => !name.startsWith("GET")).map(check));
   expect(wrong).toEqual([]);
+});
+
+test("a token for a part of a bucket, which cannot read its settings, can open, replace and delete files", async () => {
+  const account = { name: "partial", role: "writer", prefixes: ["/photos/part"], untilMs: 0 } as const;
+  const { token } = await newToken(served.s3.client, [served.address], account);
+  const { link, drain } = serveConsole({ runtime: served.runtime, addresses: [token], port: 0 });
+  try {
+    const cookie = (await fetch(link, { redirect: "manual" })).headers.get("set-cookie")?.split(";")[0];
+    const [visitor, file] = [new Visitor(new URL(link).origin, cookie), { path: "/photos/part/a" }];
+    expect((await visitor.call("PUT content", file, "a")).code).toBe("OK");
+    expect((await visitor.call("GET file", file)).json).toMatchObject({ sizeBytes: 1 });
+    expect((await visitor.call("GET at-stake", file)).json).toEqual({ exists: true, isLostForGood: true });
+    expect((await visitor.call("GET keeping", { path: "/photos/part" })).json).toMatchObject({ keeps: "unknown" });
+    expect((await visitor.call("POST remove", file)).json).toMatchObject({ isInTrash: true });
+  } finally {
+    await drain();
+  }
 });

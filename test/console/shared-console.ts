@@ -74,12 +74,13 @@ export class SharedConsole implements AsyncDisposable {
   readonly s3: ServedS3;
   readonly buckets: Buckets;
   readonly link: string;
-  readonly #address: string;
+  /** In a secure cluster, this is the token of its administrator. */
+  readonly address: string;
   readonly #servers: (ServedConsole | S3Server)[] = [];
 
   private constructor(s3: ServedS3, address: string) {
     this.s3 = s3;
-    this.#address = address;
+    this.address = address;
     this.buckets = new Buckets(s3.client, this.runtime);
     this.link = this.#serve(s3.gateway);
   }
@@ -121,7 +122,7 @@ export class SharedConsole implements AsyncDisposable {
   }
 
   #serve(gateway: S3Server): string {
-    const served = serveSharedPage({ runtime: this.runtime, addresses: [this.#address], host: "127.0.0.1", port: 0, gateway });
+    const served = serveSharedPage({ runtime: this.runtime, addresses: [this.address], host: "127.0.0.1", port: 0, gateway });
     this.#servers.push(served);
     return served.link;
   }

@@ -89,7 +89,7 @@ function fateOf({ isInTrash }: Outcome): string {
 }
 
 function undoOf(keepings: readonly Keeping[]): string | null {
-  if (keepings.some(({ keeps }) => keeps === "nothing")) return null;
+  if (keepings.some(({ keeps }) => keeps === "nothing" || keeps === "unknown")) return null;
   const trashMs = keepings.find(({ keeps }) => keeps === "trash")?.trashMs;
   if (trashMs === undefined) return "You can restore it from the trash. Versioning keeps it until somebody deletes its versions.";
   return `You can restore it from the trash for ${trashMs % DAY_MS === 0 ? formatMany(trashMs / DAY_MS, "day") : formatDuration(trashMs)}.`;
@@ -103,11 +103,12 @@ function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
   const { answer, failure } = useAnswer("plan", async () => {
     const keepings: Keeping[] = [];
     for (const path of folders) keepings.push(await ask<Keeping>("keeping", { path }, { signal }));
-    return { undo: undoOf(keepings), all: await expanded(entries, signal) };
+    const isUnknown = keepings.some(({ keeps }) => keeps === "unknown");
+    return { undo: undoOf(keepings), isUnknown, all: await expanded(entries, signal) };
   });
   const title = `Delete ${subjectOf(entries)}?`;
   if (answer === undefined) return <Notice title={title} text={failure ?? "Counting the files …"} onClose={onClose} />;
-  const { undo, all } = answer;
+  const { undo, isUnknown, all } = answer;
   const hasBuckets = directory === "/" && entries.some(({ isDirectory }) => isDirectory);
   const aboutBuckets = hasBuckets ? " A bucket is only emptied here, and keeps its settings." : "";
   if (all.length === 0) return <Notice title={title} text={`There are no files to delete.${aboutBuckets}`} onClose={onClose} />;
@@ -126,7 +127,8 @@ function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
     >
       <p>
         This deletes {formatTotal(all)}.{aboutBuckets}
-        {undo === null && (folders.size > 1 ? " Some of the buckets have no trash." : " There is no trash here.")}
+        {isUnknown && " Your token may not read whether the bucket has a trash, so assume that it has none."}
+        {undo === null && !isUnknown && (folders.size > 1 ? " Some of the buckets have no trash." : " There is no trash here.")}
       </p>
     </Confirmation>
   );
