@@ -3,6 +3,7 @@
  * was sent. So the console sends larger files as multipart uploads.
  */
 import { QdfsError } from "../base/errors.ts";
+import { ifFound } from "../base/if-found.ts";
 import { parseCount } from "../base/units.ts";
 import type { MultipartUpload } from "../client/files/multipart.ts";
 import type { PutResult } from "../client/types.ts";
@@ -39,8 +40,10 @@ export async function completeUpload(asked: ConsoleRequest, path: string): Promi
   const count = parseCount(query.get("parts") ?? "", "parts", 1, PARTS_MAX);
   const numbers = Array.from({ length: count }, (_, index) => index + 1);
   const parts = (await client.uploads.parts(upload, numbers)).flatMap((part) => part ?? []);
-  if (parts.length < count)
-    throw new QdfsError("BAD_REQUEST", `${count - parts.length} parts of ${path} are missing; send it again`);
+  // The parts of a cancelled upload stay until they are collected.
+  const missing = (await ifFound(client.uploads.attributes(upload))) === undefined ? count : count - parts.length;
+  if (missing > 0)
+    throw new QdfsError("BAD_REQUEST", `${missing} parts of ${path} are missing; send it again`, { field: "parts" });
   const sizeBytes = parts.reduce((sum, part) => sum + part.version.sizeBytes, 0);
   await requireRoom(asked, path, sizeBytes);
   const attributes = { ...typeIn(query), headers: await defaultLock(asked, path) };

@@ -170,6 +170,14 @@ test("an upload keeps its content type, and with ifAbsent replaces nothing", asy
   expect((await served.s3.client.head(query.path))?.contentType).toBe("text/csv");
 });
 
+test("a cancelled upload cannot be completed", async () => {
+  const path = "/docs/cancelled";
+  const { upload } = (await anna.call("PUT part", { path, number: "1" }, "1")).json;
+  await anna.call("POST abort-upload", { path, upload });
+  expect((await anna.call("POST upload", { path, upload, parts: "1" })).json.details).toEqual({ field: "parts" });
+  expect(await served.s3.client.head(path)).toBeUndefined();
+});
+
 test("the details of a file leave out the tags that the caller may not read", async () => {
   await put("/docs/details", "1", { metadata: { camera: "X" }, headers: () => ({ "x-amz-tagging": "a=b", etag: "e" }) });
   const detailsFor = async (visitor: Visitor) => (await visitor.call("GET file", { path: "/docs/details" })).json;

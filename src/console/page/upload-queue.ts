@@ -146,7 +146,12 @@ async function storeInParts(
     upload.multipart = { upload: answer.upload, parts: number };
   }
   signal.throwIfAborted();
-  await post("upload", { ...last, parts, ...id() });
+  try {
+    await post("upload", { ...last, parts, ...id() });
+  } catch (error) {
+    if (error instanceof Refusal && error.field === "parts") upload.multipart = undefined; // so a retry starts again
+    throw error;
+  }
 }
 
 /** Sends a body with XMLHttpRequest, because `fetch` does not report its progress. `start`: the body's offset in the file. */
