@@ -86,13 +86,14 @@ async function* selectedIn(
   names: readonly string[],
 ): AsyncGenerator<Selected, undefined> {
   const marker = markerOf(folder);
-  for (const path of names.length === 0 ? [marker] : names.map((name) => marker + name)) {
+  for (const path of names.length === 0 ? [marker] : new Set(names.map((name) => marker + name))) {
     if (!isMarker(path)) {
       yield { path };
       continue;
     }
     let after = "";
     do {
+      if (asked.signal.aborted) throw new QdfsError("INTERRUPTED", "the download was cancelled");
       const { entries, next } = await tree(asked, path, { after, limit: LIST_PAGE_MAX });
       for (const listed of entries) if (listed.path !== marker) yield { path: listed.path, listed };
       after = next;

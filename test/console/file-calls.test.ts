@@ -198,6 +198,11 @@ test("a zip archive has safe names, and lists the files that it lacks", async ()
   });
 });
 
+test("a name that is selected twice counts once", async () => {
+  await put("/docs/twice/a");
+  expect((await anna.call("POST zip", { path: "/docs" }, ["twice/", "twice/"])).json.files).toBe(1);
+});
+
 test("a selection that is too long for a URL is downloaded all the same", async () => {
   const names = Array.from({ length: 20 }, (_, index) => `${index}`.padEnd(1_000, "x"));
   await Promise.all(names.map((name) => put(`/docs/long/${name}`, "")));
