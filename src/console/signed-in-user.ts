@@ -161,7 +161,7 @@ export class SignedInUser implements Principal {
   }
 }
 
-/** An object stops being public when it is deleted or replaced, so the ACL of a version that S3 no longer shows does not count. */
+/** A deleted or replaced object is no longer public, so the ACL of a version that S3 does not show is ignored. */
 async function asJudged(store: ClusterAccess, target: RequiredPermission, version: FileVersion): Promise<FileVersion> {
   const { [PUBLIC_ACL]: acl, ...headers } = version.headers;
   const isPublic = acl !== undefined && (await versionIfAny(store, target))?.version === version.version;
