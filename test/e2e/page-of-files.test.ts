@@ -291,6 +291,36 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     expect(await buttons()).toEqual([]);
   });
 
+  test("an upload that the end of a session has stopped can be retried by the same user, and is hidden from another", async () => {
+    await open("files/docs/session");
+    const interrupt = async (name: string, user: string) => {
+      await page.route(
+        /api\/at-stake/,
+        (route) =>
+          route.fetch().then((response) =>
+            page
+              .context()
+              .clearCookies()
+              .then(() => route.fulfill({ response })),
+          ),
+        { times: 1 },
+      );
+      const refused = page.waitForResponse(/api\/content/);
+      await page.getByLabel("Upload", { exact: true }).setInputFiles({ name, mimeType: "", buffer: Buffer.from(name) });
+      await refused;
+      await page.getByLabel("Access key").fill(user);
+      await page.getByLabel("Secret key").fill(secretOf(user));
+      await press("Sign in");
+      await page.getByTitle(`Signed in as ${user}`).waitFor();
+    };
+    await interrupt("first", "anna");
+    await press("Retry first");
+    await shows("1 of 1 file uploaded.");
+    await interrupt("second", "boris");
+    expect(await page.locator("main").innerText()).not.toContain("second");
+    expect(await namesBelow("/docs/session/")).toEqual(["first"]);
+  });
+
   test("a quota stops an upload, a lock stops emptying the trash, and both say so", async () => {
     await served.buckets.create("limited", "test", true);
     await served.buckets.change("limited", () => ({ quotaBytes: 100 }), "test");

@@ -29,8 +29,10 @@ function Page() {
   useEffect(() => {
     document.title = sentence ?? "qdfs";
   }, [sentence]);
-  // Reloading drops whatever the page still holds of the previous user.
-  if (needsKey) return <SignInForm onSignedIn={answer === undefined ? again : () => location.reload()} />;
+  // The same user gets its unfinished uploads and actions back. For another one, reloading drops all that the page holds.
+  const signedIn = (accessKey: string): void =>
+    answer === undefined || answer.session.user === accessKey ? again() : location.reload();
+  if (needsKey) return <SignInForm onSignedIn={signedIn} />;
   if (answer === undefined)
     return (
       <main class="view">

@@ -2,14 +2,17 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ask, reasonOf } from "./server.ts";
 
-export function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) {
+export function SignInForm({ onSignedIn }: { readonly onSignedIn: (accessKey: string) => void }) {
   const [failure, fail] = useState("");
   const first = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => first.current?.focus(), []);
   const signIn = (form: HTMLFormElement): void => {
     fail("");
     const body = new URLSearchParams([...new FormData(form)].map(([name, value]) => [name, String(value)]));
-    ask("sign-in", {}, { method: "POST", body }).then(onSignedIn, (error: unknown) => fail(reasonOf(error)));
+    ask("sign-in", {}, { method: "POST", body }).then(
+      () => onSignedIn(body.get("accessKey") ?? ""),
+      (error: unknown) => fail(reasonOf(error)),
+    );
   };
   return (
     <main class="sign-in">
