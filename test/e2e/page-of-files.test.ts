@@ -321,6 +321,22 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     expect(await namesBelow("/docs/session/")).toEqual(["first"]);
   });
 
+  test("browses and renames keys with an empty segment, and accepts an address that ends with a slash", async () => {
+    for (const name of ["outer", "/inner", "/sub/deep"]) await put(`/docs/slashes/${name}`);
+    await open("files/docs/slashes/");
+    expect(await page.locator("h1").innerText()).toBe("slashes");
+    await page.getByRole("link", { name: "/", exact: true }).click();
+    await page.getByRole("link", { name: "sub/" }).click();
+    await page.getByRole("link", { name: "(no name)" }).click();
+    await page.getByRole("link", { name: "inner" }).click();
+    await press("Rename");
+    expect([await page.locator("h1").innerText(), await rows()]).toEqual(["(no name)", ["sub/", "inner"]]);
+    await page.getByLabel("New name").fill("renamed");
+    await confirm("Rename");
+    await shows("inner is renamed to renamed.");
+    expect(await namesBelow("/docs/slashes/")).toEqual(["/renamed", "/sub/deep", "outer"]);
+  });
+
   test("a quota stops an upload, a lock stops emptying the trash, and both say so", async () => {
     await served.buckets.create("limited", "test", true);
     await served.buckets.change("limited", () => ({ quotaBytes: 100 }), "test");

@@ -1,7 +1,7 @@
 /** The file browser: a folder's listing, the actions on its entries, and the details of one file beside it. */
 
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { markerOf } from "../../base/register-name.ts";
+import { directoriesAbove, markerOf } from "../../base/register-name.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatCount, formatFiles, formatMany } from "../../base/units.ts";
 import { type FolderRights, LEFT_OUT_NAME, type PreparedZip } from "../file-model.ts";
@@ -14,7 +14,7 @@ import { type Fields, Form, Input } from "./form.tsx";
 import { announce, Jobs } from "./jobs.tsx";
 import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, useListing } from "./listing.ts";
 import { Command } from "./parts.tsx";
-import { directoryOf, nameOf, routeOf } from "./routes.ts";
+import { directoryOf, nameOf, routeOf, titleOf } from "./routes.ts";
 import { addressOf, post, reasonOf } from "./server.ts";
 import { useSession } from "./session.ts";
 import { enqueue } from "./upload-queue.ts";
@@ -72,7 +72,7 @@ export function Files({ path, isFile, need }: FilesProps) {
       <header>
         {directory !== "/" && <Above path={directory} />}
         <div class="row apart">
-          <h1>{nameOf(directory) || "All files"}</h1>
+          <h1>{titleOf(directory)}</h1>
           <div class="row tools">
             <input
               type="search"
@@ -224,19 +224,16 @@ function Selection({ directory, entries, rights: { mayWrite, mayDelete }, isWhol
 
 /** Breadcrumb links to the parent directories. */
 export function Above({ path: inner }: { readonly path: string }) {
-  const parts = inner.split("/").slice(1, -1);
+  const paths = directoriesAbove(inner).filter((path) => path !== inner);
   return (
     <nav aria-label="Breadcrumb" class="row">
       <a href="#/files/">All files</a>
-      {parts.map((name, index) => {
-        const path = `/${parts.slice(0, index + 1).join("/")}`;
-        return (
-          <span class="row" key={path}>
-            <span class="soft">/</span>
-            <a href={routeOf("files", path)}>{name}</a>
-          </span>
-        );
-      })}
+      {paths.map((path) => (
+        <span class="row" key={path}>
+          <span class="soft">/</span>
+          <a href={routeOf("files", path)}>{titleOf(path)}</a>
+        </span>
+      ))}
     </nav>
   );
 }

@@ -1,6 +1,7 @@
 /** The entry point of the web console. A route such as `#/nodes/dn-3` names the view and its subject. */
 import { render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { unmarked } from "../../base/register-name.ts";
 import type { Session, Status } from "../model.ts";
 import { Activity } from "./activity.tsx";
 import { Buckets, OneBucket } from "./buckets.tsx";
@@ -78,7 +79,7 @@ function useLook(): () => Promise<Look> {
 const BELOW: Readonly<Record<string, string>> = { file: "files", trash: "files", explain: "files" };
 
 function View({ status, view, about }: { readonly status: Status | undefined; readonly view: string; readonly about: string }) {
-  const path = `/${about}`;
+  const path = unmarked(`/${about}`);
   const need = status === undefined ? 0 : Math.max(status.quorum.w, status.quorum.r);
   if (view === "files" || view === "file")
     return <Files path={path} isFile={view === "file"} need={need} key={`/${view === "file" ? directoryOf(path) : path}`} />;
