@@ -407,6 +407,7 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     await shows(`a${width} is restored.`);
     await press("Empty trash");
     await shows("This cannot be undone.");
+    await shows("Disk space is freed later");
     await confirm("Delete permanently");
     await shows(`b${width} is permanently deleted.`);
     await shows("The trash is empty.");

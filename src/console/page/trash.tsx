@@ -15,6 +15,7 @@ import { when } from "./times.ts";
 import { UploadQueue } from "./uploads.tsx";
 
 const SHOWN_STEP = 100;
+const ABOUT_SPACE = "Disk space is freed later, in the background. An administrator can free it at once with qdfs purge.";
 
 function restore(entries: readonly TrashEntry[]): void {
   startJob({ call: "restore-files", items: entries.map(({ path }) => ({ path })), doing: "Restoring", done: () => "restored" });
@@ -114,6 +115,7 @@ function Deleted({ entry, rights }: { readonly entry: TrashEntry; readonly right
             onConfirm={() => purge([entry])}
           >
             <p>This deletes all its versions, except for those that object lock protects.</p>
+            <p class="soft">{ABOUT_SPACE}</p>
           </ConfirmButton>
         )}
       </div>
@@ -157,6 +159,7 @@ function WholeTrash({ path, action, onClose }: WholeTrashProps) {
   return (
     <Confirmation title={title} action="Delete permanently" undo={null} onConfirm={confirm} onClose={onClose}>
       <p>This deletes {formatTotal(chosen)} with all earlier versions, except for those that object lock protects.</p>
+      <p class="soft">{ABOUT_SPACE}</p>
       {versioned.length > 0 && (
         <label class="check">
           <input type="checkbox" checked={withVersioned} onChange={() => setWithVersioned(!withVersioned)} />
