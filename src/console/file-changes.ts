@@ -8,6 +8,7 @@ import { storedId, storedVersions } from "../buckets/versions.ts";
 import type { VersionId } from "../client/objects.ts";
 import type { ChangeResult, FileVersion, RestoreResult } from "../client/types.ts";
 import { PUBLIC_ACL, TAGGING } from "../s3/attributes.ts";
+import { isPublicObject } from "../s3/gateway/canned-acl.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
 import { bucketOf, confirmed, defaultLock, isLostForGood, requireRoom, settingsOf } from "./keeping.ts";
 import type { Removed } from "./model.ts";
@@ -114,6 +115,9 @@ async function permitInherited(
 ): Promise<void> {
   if (source.headers[TAGGING]) await asked.permit(onObject("GetObjectTagging", from.path, from.version));
   if (source.headers[TAGGING] || source.headers[PUBLIC_ACL]) await asked.permit(onCopyTo(to, source));
+  const settings = asked.rights.isOperator ? undefined : await settingsOf(asked, to);
+  if (settings?.publicAccessBlock?.blockPublicAcls && isPublicObject(settings, source))
+    throw new QdfsError("ACCESS_DENIED", "This file is public, and the public access block of the bucket forbids a public ACL.");
 }
 
 /** A moved or restored version has no lock, so it gets the default retention of its bucket afterwards. */

@@ -134,6 +134,18 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     expect(await read()).toBe("ACCESS_DENIED");
   });
 
+  test.if(LONG)("a move or a restore publishes nothing in a bucket that blocks public ACLs", async () => {
+    await served.s3.send("PUT", "/blocked");
+    for (const key of ["moved", "restored"]) await served.s3.send("PUT", `/blocked/${key}`, "x", { "x-amz-acl": "public-read" });
+    await served.s3.send("DELETE", "/blocked/restored");
+    const block = "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls></PublicAccessBlockConfiguration>";
+    expect((await served.s3.send("PUT", "/blocked?publicAccessBlock", block)).status).toBe(200);
+    const writer = await served.signIn("writer");
+    const moved = await writer.call("POST move-files", {}, [{ path: "/blocked/moved", to: "/blocked/new" }]);
+    const restored = await writer.call("POST restore", { path: "/blocked/restored" });
+    for (const { text } of [moved, restored]) expect(text).toContain("forbids a public ACL");
+  });
+
   test("the rights of a folder rule a change out only if no file below it allows it", async () => {
     const rightsOf = async (name: string, path: string) => {
       const { json } = await (await served.signIn(name)).call("GET folder-rights", { path });
