@@ -337,6 +337,26 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     expect(await namesBelow("/docs/slashes/")).toEqual(["/renamed", "/sub/deep", "outer"]);
   });
 
+  test("a move neither creates a bucket nor gives a file and a folder the same name", async () => {
+    const names = ["file", "folder/a", "other/file/b"];
+    for (const name of names) await put(`/docs/clash/${name}`);
+    await open("files/docs/clash", 1366, ROOT_KEY.accessKey);
+    const isRefused = async (action: string, label: string, typed: string, message: string) => {
+      await press(action);
+      await page.getByLabel(label).fill(typed);
+      await confirm(action);
+      await shows(message);
+      await confirm("Cancel");
+    };
+    await select("file");
+    await isRefused("Move", "Destination folder", "archive", "There is no bucket called archive.");
+    await isRefused("Move", "Destination folder", "/docs/clash/other", "There is already a folder called file.");
+    await isRefused("Rename", "New name", "folder", "There is already a folder called folder.");
+    for (const name of ["file", "folder/"]) await select(name);
+    await isRefused("Rename", "New name", "file", "There is already a file called file.");
+    expect(await namesBelow("/docs/clash/")).toEqual(names);
+  });
+
   test("a quota stops an upload, a lock stops emptying the trash, and both say so", async () => {
     await served.buckets.create("limited", "test", true);
     await served.buckets.change("limited", () => ({ quotaBytes: 100 }), "test");

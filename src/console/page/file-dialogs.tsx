@@ -1,7 +1,7 @@
 /** The dialogs that create a folder, and delete, rename or move files and folders. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { isMarker, markerOf } from "../../base/register-name.ts";
+import { isMarker, markerOf, unmarked } from "../../base/register-name.ts";
 import { hasControls } from "../../base/text.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../base/units.ts";
 import type { Keeping, Outcome } from "../file-model.ts";
@@ -183,6 +183,30 @@ interface MoveProps extends ActionProps {
   readonly onMoved?: (path: string) => void;
 }
 
+/** Undefined if the caller may not list there, or the listing fails. The move then reports its own errors. */
+function ifListed<Result>(listing: Promise<Result>): Promise<Result | undefined> {
+  return listing.catch((error: unknown) => (error instanceof Refusal ? undefined : Promise.reject(error)));
+}
+
+/** An operator may write anywhere, so a mistyped path would create a bucket, without the old one's settings. @throws Refusal */
+async function requireBucket(folder: string, signal: AbortSignal): Promise<void> {
+  const [, bucket = ""] = folder.split("/");
+  if (bucket === "") return;
+  const found = await ifListed(ask<Folder>("tree", { path: `/${bucket}`, limit: 1 }, { signal }));
+  if (found?.entries.length === 0)
+    throw new Refusal(`There is no bucket called ${bucket}. The destination must begin with the name of a bucket.`);
+}
+
+/** S3 allows a file and a folder of the same name, but a mount shows only one of them. `names` are in one folder. @throws Refusal */
+async function requireNoClash(names: readonly string[], signal: AbortSignal): Promise<void> {
+  const [first = ""] = names;
+  const query = { path: directoryOf(first), begin: names.length === 1 ? nameOf(unmarked(first)) : "" };
+  const taken = new Set((await ifListed(wholeListing({ call: "names", query }, signal)))?.entries.map(storedName));
+  const clash = names.find((name) => !taken.has(name) && taken.has(isMarker(name) ? unmarked(name) : markerOf(name)));
+  if (clash !== undefined)
+    throw new Refusal(`There is already a ${isMarker(clash) ? "file" : "folder"} called ${nameOf(unmarked(clash))}.`, "name");
+}
+
 /** `newName` gives the new stored name of a selected entry. @throws Refusal */
 async function startMove(props: MoveProps, signal: AbortSignal, done: string, newName: (entry: Entry) => string): Promise<void> {
   const { directory, entries, onStart, onMoved } = props;
@@ -192,6 +216,7 @@ async function startMove(props: MoveProps, signal: AbortSignal, done: string, ne
     if (isMarker(from) && to.startsWith(from)) throw new Refusal("A folder cannot be moved into itself.");
     if (isMarker(to) && to.indexOf("/", 1) === to.length - 1) throw new Refusal("A folder must stay inside a bucket.");
   }
+  await requireNoClash([...targets.values()], signal);
   const items = (await expanded(entries, signal)).map(({ path }) => {
     const selected = path.slice(0, path.indexOf("/", markerOf(directory).length) + 1 || undefined);
     return { path, to: targets.get(selected) + path.slice(selected.length) };
@@ -241,6 +266,7 @@ function MoveDialog(props: MoveProps) {
     const segments = typed.trim().split("/").filter(Boolean);
     const target = typed === browsed ? browsed : `/${segments.map((one) => checkedSegment(one)).join("/")}`;
     const newName = (entry: Entry): string => markerOf(target) + storedName(entry).slice(markerOf(directory).length);
+    await requireBucket(target, signal);
     await startMove(props, signal, `moved to ${target}`, newName);
   };
   const folders = answer?.entries.filter(({ isDirectory }) => isDirectory) ?? [];
