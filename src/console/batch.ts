@@ -53,7 +53,7 @@ export async function eachItem(
       const error = asConsoleError(thrown);
       if (codeOf(error) === undefined) throw error;
       if (codeOf(error) === "ACCESS_DENIED") refusals.push(error);
-      outcomes[index] = { path: item.path, failure: messageOf(error) };
+      outcomes[index] = { path: item.path, failure: messageOf(error), isUnknown: codeOf(error) === "OUTCOME_UNKNOWN" };
     }
   });
   if (refusals.length === items.length) throw refusals[0];

@@ -72,6 +72,8 @@ export interface Outcome {
   readonly path: string;
   /** Why the change failed, or succeeded only in part. Undefined if it succeeded. */
   readonly failure?: string;
+  /** True if the change may have been made in spite of the failure. */
+  readonly isUnknown?: boolean;
   /** For a deletion, as in Removed. */
   readonly isInTrash?: boolean | null;
 }

@@ -357,6 +357,17 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     expect(await namesBelow("/docs/clash/")).toEqual(names);
   });
 
+  test("does not call a deletion failed if a proxy has lost its answer", async () => {
+    await put("/docs/lost/a");
+    await open("files/docs/lost");
+    await page.route(/api\/remove-files/, (route) => route.fetch().then(() => route.fulfill({ status: 504, body: "<html>" })));
+    await select("a");
+    await press("Delete");
+    await confirm("Move to trash");
+    await shows("Deleting may or may not have succeeded for 1 file.");
+    expect(await namesBelow("/docs/lost/")).toEqual([]);
+  });
+
   test("a quota stops an upload, a lock stops emptying the trash, and both say so", async () => {
     await served.buckets.create("limited", "test", true);
     await served.buckets.change("limited", () => ({ quotaBytes: 100 }), "test");

@@ -59,7 +59,7 @@ async function run(job: Job): Promise<void> {
     } catch (error) {
       const isRefused = error instanceof Refusal;
       const failure = isRefused ? error.message : "The server did not answer, so the outcome is unknown.";
-      outcomes.push(...batch.map(({ path }) => ({ path, failure })));
+      outcomes.push(...batch.map(({ path }) => ({ path, failure, isUnknown: !isRefused })));
       if (!isRefused) job.state = "stopping";
     }
     changed.now();
@@ -93,11 +93,11 @@ function summaryOf({ task, outcomes }: Job): string {
   });
   const failed = outcomes.filter(({ failure }) => failure !== undefined);
   if (outcomes.length < task.items.length) sentences.push(`Stopped before ${formatItems(task.items.slice(outcomes.length))}.`);
-  if (failed.length > 0) {
+  for (const [isUnknown, alike] of Map.groupBy(failed, (one) => one.isUnknown === true)) {
     // Folders are counted too, because the list of failures shows them.
-    const kinds = Map.groupBy(failed, ({ path }) => isMarker(path));
+    const kinds = Map.groupBy(alike, ({ path }) => isMarker(path));
     const counts = [kinds.get(false), kinds.get(true)].flatMap((some) => (some === undefined ? [] : [formatItems(some)]));
-    sentences.push(`${task.doing} failed for ${counts.join(" and ")}.`);
+    sentences.push(`${task.doing} ${isUnknown ? "may or may not have succeeded" : "failed"} for ${counts.join(" and ")}.`);
   }
   return sentences.join(" ");
 }
