@@ -86,7 +86,7 @@ async function* selectedIn(
   names: readonly string[],
 ): AsyncGenerator<Selected, undefined> {
   const marker = markerOf(folder);
-  for (const path of names.length === 0 ? [marker] : new Set(names.map((name) => marker + name))) {
+  for (const path of names.length === 0 ? [marker] : new Set(names.map((name) => marker + name).sort())) {
     if (!isMarker(path)) {
       yield { path };
       continue;
@@ -108,12 +108,15 @@ async function* entriesOf(
   names: readonly string[],
 ): AsyncGenerator<ZipEntry, undefined> {
   const lines: string[] = [];
+  const files = new Set<string>();
   let missing = 0;
   for await (const { path, listed } of selectedIn(asked, folder, names)) {
-    const name = nameInZip(folder, path);
+    const plain = nameInZip(folder, path);
+    const name = besideFiles(plain, files);
     const found = isMarker(path)
       ? { name, sizeBytes: 0, modifiedAtMs: listed?.changedAtMs ?? 0, content: [] }
       : await read(asked, path, name);
+    if (typeof found !== "string" && !isMarker(name)) files.add(plain);
     if (typeof found !== "string") yield found;
     else if (++missing <= LEFT_OUT_LISTED_MAX) lines.push(`${JSON.stringify(name)}: ${found}\n`);
   }
@@ -143,4 +146,12 @@ function nameInZip(folder: string, path: string): string {
   return name
     .replace(/\\|(?<=^|\/)\/|(?<=^[a-z]):/gi, encodeURIComponent)
     .replace(/(?<=^|\/)\.{1,2}(?=\/|$)/g, (dots) => "%2E".repeat(dots.length));
+}
+
+/**
+ * S3 allows a file and a folder of the same name, but a disk does not. The folder then gets "%2F" appended. Names arrive in
+ * sorted order, so `files` has the file by then.
+ */
+function besideFiles(name: string, files: ReadonlySet<string>): string {
+  return name.replace(/\//g, (slash, at: number) => (files.has(name.slice(0, at)) ? "%2F/" : slash));
 }

@@ -198,6 +198,12 @@ test("a zip archive has safe names, and lists the files that it lacks", async ()
   });
 });
 
+test("a folder in a zip archive does not get the name of a file", async () => {
+  for (const name of ["x", "x-y", "x/a", "x/a/b"]) await put(`/docs/both/${name}`, name);
+  for (const names of [[], ["x/", "x", "x-y"]])
+    expect(await zipOf(anna, "/docs/both", names)).toEqual({ x: "x", "x-y": "x-y", "x%2F/a": "x/a", "x%2F/a%2F/b": "x/a/b" });
+});
+
 test("a name that is selected twice counts once", async () => {
   await put("/docs/twice/a");
   expect((await anna.call("POST zip", { path: "/docs" }, ["twice/", "twice/"])).json.files).toBe(1);
@@ -206,7 +212,7 @@ test("a name that is selected twice counts once", async () => {
 test("a selection that is too long for a URL is downloaded all the same", async () => {
   const names = Array.from({ length: 20 }, (_, index) => `${index}`.padEnd(1_000, "x"));
   await Promise.all(names.map((name) => put(`/docs/long/${name}`, "")));
-  expect(Object.keys(await zipOf(anna, "/docs/long", names))).toEqual(names);
+  expect(Object.keys(await zipOf(anna, "/docs/long", names))).toEqual(names.toSorted());
 });
 
 test("no stored file is sent as a page that could run scripts, and a video is sent in ranges", async () => {

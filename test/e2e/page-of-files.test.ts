@@ -114,10 +114,10 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
       const { name, bytes } = await downloaded(() => press("Download zip"));
       expect([name, ...unzip(bytes, 1_000).keys()]).toEqual([
         `${width}.zip`,
+        "a9.txt",
         "old/b.txt",
         "old/deep/c.txt",
         "old/protected.txt",
-        "a9.txt",
       ]);
 
       await press("Move");
