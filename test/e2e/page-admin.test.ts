@@ -340,6 +340,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
       "": /room for about .* of files/,
       nodes: "Add a node",
       "nodes/dn-1": "^Impact if it fails$",
+      [`files/${LONG_NAME}`]: `A mirror keeps this bucket as a copy of ${source}`,
     };
     for (const [place, text] of Object.entries(places)) {
       await page.goto(`${served.link}/#/${place}`);

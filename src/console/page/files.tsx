@@ -28,9 +28,11 @@ interface FilesProps {
   readonly isFile: boolean;
   /** How many copies of a file a read or a write needs. It is 0 for users, who see nothing of the cluster. */
   readonly need: number;
+  /** The source of the mirror that fills this bucket. Only operators know it, and only they can change such a bucket. */
+  readonly copyOf: string | undefined;
 }
 
-export function Files({ path, isFile, need }: FilesProps) {
+export function Files({ path, isFile, need, copyOf }: FilesProps) {
   const directory = isFile ? directoryOf(path) : path;
   const { isOperator } = useSession();
   const rights = useFolderRights(directory);
@@ -93,6 +95,11 @@ export function Files({ path, isFile, need }: FilesProps) {
         </div>
       </header>
       {isCreating && <NewFolderDialog directory={directory} entries={listed?.entries ?? []} onClose={() => setCreating(false)} />}
+      {copyOf !== undefined && (
+        <p class="banner warning">
+          A mirror keeps this bucket as a copy of {copyOf}. Make changes there, because the mirror may undo changes to the copy.
+        </p>
+      )}
       {failure !== undefined && <p class="banner warning">{failure}</p>}
       {failure !== undefined && listed === undefined && !isOperator && !isFile && <OpenFolder inside={directory} />}
       {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}

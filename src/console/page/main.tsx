@@ -81,8 +81,17 @@ const BELOW: Readonly<Record<string, string>> = { file: "files", trash: "files",
 function View({ status, view, about }: { readonly status: Status | undefined; readonly view: string; readonly about: string }) {
   const path = unmarked(`/${about}`);
   const need = status === undefined ? 0 : Math.max(status.quorum.w, status.quorum.r);
+  const copyOf = status?.mirrors?.find(({ bucket }) => bucket === about.split("/")[0])?.source;
   if (view === "files" || view === "file")
-    return <Files path={path} isFile={view === "file"} need={need} key={`/${view === "file" ? directoryOf(path) : path}`} />;
+    return (
+      <Files
+        path={path}
+        isFile={view === "file"}
+        need={need}
+        copyOf={copyOf}
+        key={`/${view === "file" ? directoryOf(path) : path}`}
+      />
+    );
   if (view === "trash") return <Trash path={path} key={path} />;
   if (view === "buckets") return about === "" ? <Buckets /> : <OneBucket name={about} key={about} />;
   if (view === "keys") return <KeysView />;
