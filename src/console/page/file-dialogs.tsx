@@ -197,7 +197,7 @@ async function requireBucket(folder: string, signal: AbortSignal): Promise<void>
     throw new Refusal(`There is no bucket called ${bucket}. The destination must begin with the name of a bucket.`);
 }
 
-/** S3 allows a file and a folder of the same name, but a mount shows only one of them. `names` are in one folder. @throws Refusal */
+/** S3 allows a file and a folder of one name, but a mount shows only one of them. `names` share a folder. @throws Refusal */
 async function requireNoClash(names: readonly string[], signal: AbortSignal): Promise<void> {
   const [first = ""] = names;
   const query = { path: directoryOf(first), begin: names.length === 1 ? nameOf(unmarked(first)) : "" };
