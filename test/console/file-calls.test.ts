@@ -170,6 +170,18 @@ test("an upload keeps its content type, and with ifAbsent replaces nothing", asy
   expect((await served.s3.client.head(query.path))?.contentType).toBe("text/csv");
 });
 
+test("the ETag of an upload in parts depends on its content", async () => {
+  const etagOf = async (path: string, content: string) => {
+    const { upload } = (await anna.call("PUT part", { path, number: "1" }, content)).json;
+    await anna.call("POST upload", { path, upload, parts: "1" });
+    return (await served.s3.send("HEAD", path)).headers.get("etag");
+  };
+  const [first, same, other] = await Promise.all(["1", "1", "2"].map((content, at) => etagOf(`/docs/etag-${at}`, content)));
+  expect(first).toMatch(/^"[0-9a-f]{16}-1"$/);
+  expect(same).toBe(first);
+  expect(other).not.toBe(first);
+});
+
 test("a cancelled upload cannot be completed", async () => {
   const path = "/docs/cancelled";
   const { upload } = (await anna.call("PUT part", { path, number: "1" }, "1")).json;
