@@ -2,11 +2,11 @@
  * Uploads from the web console. A server accepts bodies of up to 64 MiB, and browsers report only afterwards how much of a body
  * was sent. So the console sends larger files as multipart uploads.
  */
-import { checksumOf } from "../base/checksum.ts";
 import { QdfsError } from "../base/errors.ts";
 import { ifFound } from "../base/if-found.ts";
 import { parseCount } from "../base/units.ts";
-import type { MultipartUpload, Part } from "../client/files/multipart.ts";
+import { etagOfPieces } from "../client/files/chunk-upload.ts";
+import type { MultipartUpload } from "../client/files/multipart.ts";
 import type { PutResult } from "../client/types.ts";
 import { PARTS_MAX } from "../limits.ts";
 import type { ConsoleRequest } from "./call.ts";
@@ -47,17 +47,12 @@ export async function completeUpload(asked: ConsoleRequest, path: string): Promi
     throw new QdfsError("BAD_REQUEST", `${missing} parts of ${path} are missing; send it again`, { field: "parts" });
   const sizeBytes = parts.reduce((sum, part) => sum + part.version.sizeBytes, 0);
   await requireRoom(asked, path, sizeBytes);
-  const attributes = { ...typeIn(query), headers: { ...(await defaultLock(asked, path)), etag: etagOfParts(parts) } };
+  const etag = etagOfPieces(parts.map(({ version }) => version));
+  const attributes = { ...typeIn(query), headers: { ...(await defaultLock(asked, path)), etag } };
   return await confirmed(
     asked,
     await client.uploads.complete(upload, parts, attributes, { ifAbsent: query.has("ifAbsent"), by }),
   );
-}
-
-/** A file of parts has no checksum of the whole, from which its ETag could be derived. This one does not look like an MD5. */
-function etagOfParts(parts: readonly Part[]): string {
-  const checksum = checksumOf(Buffer.from(parts.map(({ version }) => version.checksum).join()));
-  return `${checksum.replace("xxh3:", "")}-${parts.length}`;
 }
 
 /** Discards the parts of a cancelled upload. */

@@ -118,7 +118,7 @@ export class ChunkUpload {
       throw new QdfsError("BAD_USAGE", message, { path, extents: extents.length } satisfies DetailsOf<"BAD_USAGE">);
     }
     if (checksum === "" || extents.length > 1) await requireFeature(ports, "objects", `${path} can be changed in place`);
-    const headers = checksum === "" ? () => ({ ...options.headers?.(), etag: etagOf(chunks) }) : options.headers;
+    const headers = checksum === "" ? () => ({ ...options.headers?.(), etag: etagOfPieces(chunks) }) : options.headers;
     await checkPut(ports, path, options);
     const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.sizeBytes, 0);
     const uploaded = { sizeBytes, checksum, extents, inline: NO_BYTES };
@@ -244,7 +244,7 @@ export function tooManyChunks(path: Path, chunks: number): QdfsError {
 /**
  * An ETag derived from the chunk checksums, for a version that has no whole-file checksum. S3 clients need one to detect changes.
  */
-function etagOf(chunks: readonly NamedChunk[]): string {
+export function etagOfPieces(chunks: readonly { readonly checksum: string }[]): string {
   const checksums = new TextEncoder().encode(chunks.map(({ checksum }) => checksum).join(""));
   return `${checksumOf(checksums).replace("xxh3:", "")}-${chunks.length}`;
 }
