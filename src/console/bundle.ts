@@ -1,8 +1,8 @@
-/** Builds the compressed files of the web console: the HTML page, a script, a style sheet and two fonts. */
-import { join } from "node:path";
+/** Builds the compressed files of the web console: the HTML page, its scripts, a style sheet and two fonts. */
+import { basename, join } from "node:path";
 
 export interface Bundled {
-  /** The file name, such as `index.html`. The names of the script and the style sheet contain content hashes. */
+  /** The file name, such as `index.html`. The names of the scripts and the style sheet contain content hashes. */
   readonly name: string;
   readonly packed: Uint8Array<ArrayBuffer>;
 }
@@ -21,9 +21,15 @@ export const PAGE_INPUT = { entrypoints: [join(import.meta.dir, "page/index.html
 
 /** Bundles the web console. `publicPath` is the URL prefix of its assets. The page names them by relative URLs. */
 export async function bundlePage(publicPath: string): Promise<readonly Bundled[]> {
-  const { outputs } = await Bun.build({ ...PAGE_INPUT, minify: true, publicPath: `.${publicPath}` });
+  const { outputs } = await Bun.build({ ...PAGE_INPUT, minify: true, splitting: true });
+  // Bun's own `publicPath` would also prefix the imports between scripts, which are in the same directory.
+  const built = outputs.map(async (output) => {
+    const name = basename(output.path);
+    if (name !== "index.html") return { name, content: output };
+    return { name, content: new Blob([(await output.text()).replaceAll('="./', `=".${publicPath}`)]) };
+  });
   const files = [
-    ...outputs.map((output) => ({ name: output.path.slice(output.path.lastIndexOf("/") + 1), content: output })),
+    ...(await Promise.all(built)),
     ...Object.entries(FONTS).map(([name, path]) => ({ name, content: Bun.file(Bun.resolveSync(path, import.meta.dir)) })),
   ];
   return await Promise.all(

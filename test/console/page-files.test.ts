@@ -4,14 +4,24 @@ import { pageFiles } from "../../src/console/page-files.ts";
 /** The first page may have 100 KB. The rest is for the answers of the server. */
 const PAGE_BYTES_MAX = 90_000;
 
-test("a browser loads less than 90 KB, all of it from this server", async () => {
-  const files = [...(await pageFiles())];
-  const names = ["/", "/page/chunk.css", "/page/chunk.js", "/page/mono.woff2", "/page/next.woff2"];
-  expect(files.map(([path]) => path.replace(/chunk-\w+/, "chunk")).sort()).toEqual(names);
-  expect(files.reduce((sum, [, { packed }]) => sum + packed.length, 0)).toBeLessThan(PAGE_BYTES_MAX);
-  const page = Buffer.from(Bun.gunzipSync(new Map(files).get("/")?.packed ?? new Uint8Array())).toString();
-  expect([...page.matchAll(/(?:src|href)="(?!data:)([^"]+)"/g)].map(([, address]) => address?.slice(0, 7))).toEqual([
-    "./page/",
-    "./page/",
-  ]);
+const files = await pageFiles();
+const matchesIn = (path, pattern) =>
+  [
+    ...Buffer.from(Bun.gunzipSync(files.get(path).packed))
+      .toString()
+      .matchAll(pattern),
+  ].map(([, address]) => address);
+
+test("a browser loads less than 90 KB for the first page, all of it from this server", () => {
+  const linked = matchesIn("/", /(?:src|href)="(?!data:)([^"]+)"/g);
+  expect(linked.map((address) => address.replace(/chunk-\w+/, "chunk"))).toEqual(["./page/chunk.css", "./page/chunk.js"]);
+  expect(matchesIn(linked[1].slice(1), /(?:from|import)"([^"]+)"/g)).toEqual([]);
+  const first = ["/", ...linked.map((address) => address.slice(1)), "/page/mono.woff2", "/page/next.woff2"];
+  expect(first.reduce((sum, path) => sum + files.get(path).packed.length, 0)).toBeLessThan(PAGE_BYTES_MAX);
+});
+
+test("the scripts of the other views are imported from the directory of the first script", () => {
+  const scripts = [...files.keys()].filter((path) => path.endsWith(".js"));
+  const imported = scripts.flatMap((path) => matchesIn(path, /(?:from|import\(?)"([^"]+\.js)"/g));
+  expect(new Set(imported)).toEqual(new Set(scripts.map((path) => path.replace("/page/", "./"))));
 });

@@ -1,25 +1,13 @@
 /** The entry point of the web console. A route such as `#/nodes/dn-3` names the view and its subject. */
 import { render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { unmarked } from "../../base/register-name.ts";
 import type { Session, Status } from "../model.ts";
-import { Activity } from "./activity.tsx";
-import { Buckets, OneBucket } from "./buckets.tsx";
-import { ConnectView } from "./connect.tsx";
-import { Explain } from "./explain.tsx";
-import { Files } from "./files.tsx";
 import { Frame, viewsFor } from "./frame.tsx";
-import { KeysView } from "./keys.tsx";
-import { Nodes, OneNode } from "./nodes.tsx";
-import { Overview } from "./overview.tsx";
-import { QuorumView } from "./quorum.tsx";
-import { directoryOf } from "./routes.ts";
 import { ask, useAnswer } from "./server.ts";
 import { SessionContext } from "./session.ts";
 import { SignInForm } from "./sign-in.tsx";
 import { timeOfDay } from "./times.ts";
-import { Trash } from "./trash.tsx";
-import { UsersView } from "./users.tsx";
+import { View } from "./view.tsx";
 
 const AGAIN_MS = 1_000;
 
@@ -77,33 +65,6 @@ function useLook(): () => Promise<Look> {
 
 /** For each view without a link in the sidebar, the view whose link is highlighted instead. */
 const BELOW: Readonly<Record<string, string>> = { file: "files", trash: "files", explain: "files" };
-
-function View({ status, view, about }: { readonly status: Status | undefined; readonly view: string; readonly about: string }) {
-  const path = unmarked(`/${about}`);
-  const need = status === undefined ? 0 : Math.max(status.quorum.w, status.quorum.r);
-  const copyOf = status?.mirrors?.find(({ bucket }) => bucket === about.split("/")[0])?.source;
-  if (view === "files" || view === "file")
-    return (
-      <Files
-        path={path}
-        isFile={view === "file"}
-        need={need}
-        copyOf={copyOf}
-        key={`/${view === "file" ? directoryOf(path) : path}`}
-      />
-    );
-  if (view === "trash") return <Trash path={path} key={path} />;
-  if (view === "buckets") return about === "" ? <Buckets /> : <OneBucket name={about} key={about} />;
-  if (view === "keys") return <KeysView />;
-  if (view === "users") return <UsersView about={about} key={about} />;
-  if (view === "connect") return <ConnectView />;
-  if (status === undefined) return <h1>Only the root key may see this.</h1>;
-  if (view === "explain") return <Explain path={path} key={path} />;
-  if (view === "activity") return <Activity status={status} />;
-  if (view === "quorum") return <QuorumView status={status} />;
-  if (view === "nodes") return about === "" ? <Nodes status={status} /> : <OneNode status={status} id={about} />;
-  return <Overview status={status} />;
-}
 
 /** An address that somebody has typed may have a bare percent sign. */
 function decoded(part: string): string {
