@@ -149,6 +149,17 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     },
   );
 
+  test("stays open if a file is dropped on a view that takes none", async () => {
+    await open("buckets", 1366);
+    await shows("New bucket");
+    const isLeftToBrowser = await page.evaluate(() => {
+      const dataTransfer = new DataTransfer();
+      dataTransfer.items.add(new File([""], "dropped"));
+      return document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
+    });
+    expect(isLeftToBrowser).toBe(false);
+  });
+
   test("uploads a dropped folder, asks before it replaces, and resumes a failed upload with its last part", async () => {
     using dir = scratch();
     const large = bytesOf(20 * 2 ** 20);

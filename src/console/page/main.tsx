@@ -95,5 +95,11 @@ function useRoute(): readonly string[] {
   return route;
 }
 
+// Outside a folder nothing takes a dropped file. The browser would open it in place of the console, and so end all uploads.
+for (const name of ["dragover", "drop"] as const)
+  addEventListener(name, (event) => {
+    if (event.dataTransfer?.types.includes("Files")) event.preventDefault();
+  });
+
 const app = document.getElementById("app");
 if (app !== null) render(<Page />, app);
