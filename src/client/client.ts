@@ -101,6 +101,7 @@ import type {
   PutResult,
   ReadOptions,
   ReadResult,
+  RestoreOptions,
   RestoreResult,
   VersionsOptions,
   WatchEvent,
@@ -261,7 +262,7 @@ export class Client implements FileClient {
     );
   }
 
-  async restore(path: string, version: number, options: ChangeOptions = {}): Promise<RestoreResult> {
+  async restore(path: string, version: number, options: RestoreOptions = {}): Promise<RestoreResult> {
     return await traced(this.#ports, "restore", path, (ports) => restore(ports, checkedName(path), version, this.#with(options)));
   }
 

@@ -294,6 +294,11 @@ export interface ChangeOptions extends OperationOptions {
   readonly by?: string;
 }
 
+export interface RestoreOptions extends ChangeOptions {
+  /** Restore a numbered version only if this is the current version or deletion. */
+  readonly ifVersion?: ExpectedVersion;
+}
+
 export interface CopyOptions extends ChangeOptions {
   /** The version to copy. 0, the default, means the current version. */
   readonly version?: number;

@@ -4,7 +4,7 @@ import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { ifFound } from "../base/if-found.ts";
 import { baseName } from "../base/path.ts";
 import { checkedName, isMarker, markerOf, unmarked } from "../base/register-name.ts";
-import { storedId, storedVersions } from "../buckets/versions.ts";
+import { keptVersions, storedId, storedVersions } from "../buckets/versions.ts";
 import type { VersionId } from "../client/objects.ts";
 import type { ChangeResult, FileVersion, RestoreResult } from "../client/types.ts";
 import { PUBLIC_ACL, TAGGING } from "../s3/attributes.ts";
@@ -91,12 +91,15 @@ export async function move(unchecked: UncheckedRequest, from: string, to: string
 /** Makes an old version current again. Version 0 is the last one of a deleted file. @throws QdfsError ACCESS_DENIED, NOT_FOUND */
 export async function restore(unchecked: UncheckedRequest, path: string, version: number): Promise<RestoreResult> {
   const writer = await unchecked.permit(onObject("PutObject", path));
+  const [current] = version === 0 ? await keptVersions(writer, path, { limit: 1 }) : [];
   const source = version === 0 ? await lastContent(writer, path) : await writer.client.head(path, { version });
   const asked = await unchecked.permit(onObject("GetObjectVersion", path, source?.version ?? version));
   if (source === undefined) throw new QdfsError("NOT_FOUND", `this version of ${path} is not kept`, { path });
+  if (current?.tombstone === false) throw new QdfsError("BAD_USAGE", `${path} is not deleted, and was left alone`, { path });
   await permitInherited(asked, source, { path, version: source.version }, path);
   await requireRoom(asked, path, source.sizeBytes);
-  const restored = await asked.client.restore(path, version, { by: asked.by });
+  // Exactly the version that was permitted is restored. A file from the trash stays if somebody has written it meanwhile.
+  const restored = await asked.client.restore(path, source.version, { by: asked.by, ifVersion: current && storedId(current) });
   await applyDefaultLock(asked, path, restored);
   return restored;
 }

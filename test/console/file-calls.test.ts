@@ -1,6 +1,7 @@
 /** What the web console's calls for files do. rights.test.ts checks who may make them. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { unzip } from "../../src/base/zip.ts";
+import { Client } from "../../src/client/client.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
 
@@ -116,6 +117,22 @@ test("purging deletes all versions of a deleted file, but none of one that was r
   expect((await client.versions("/docs/purged/a")).map(({ tombstone }) => tombstone)).toEqual([true]);
   expect(await client.versions("/docs/purged/b")).toHaveLength(3);
   expect(pathsIn(await anna.call("GET trash", { path: "/docs/purged" }))).toEqual([]);
+});
+
+test("a restore from the trash leaves a file alone that is written and deleted after its version was permitted", async () => {
+  const { client } = served.s3;
+  const path = "/docs/raced";
+  await put(path);
+  await client.remove(path);
+  const { restore } = Client.prototype;
+  using _ = spyOn(Client.prototype, "restore").mockImplementation(async function (...args) {
+    await put(path);
+    await client.remove(path);
+    return await restore.apply(this, args);
+  });
+  expect((await root.call("POST restore", { path, version: "0" })).code).toBe("VERSION_DIFFERS");
+  await put(path);
+  expect(failuresIn(await root.call("POST restore-files", {}, [{ path }]))).toEqual([expect.stringContaining("left alone")]);
 });
 
 test("uploaded, moved and restored files get the default retention, and purging leaves locked versions", async () => {
