@@ -150,8 +150,9 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
   );
 
   test("stays open if a file is dropped on a view that takes none", async () => {
-    await open("buckets", 1366);
-    await shows("New bucket");
+    await open("files", 1366);
+    await page.getByRole("navigation").getByRole("link", { name: "Connect" }).click();
+    await page.locator(".files").waitFor({ state: "detached" });
     const isLeftToBrowser = await page.evaluate(() => {
       const dataTransfer = new DataTransfer();
       dataTransfer.items.add(new File([""], "dropped"));

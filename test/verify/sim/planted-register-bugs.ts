@@ -205,7 +205,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_009,
+    seed: 50_051,
   },
   {
     name: "listing-without-wait",
