@@ -9,6 +9,7 @@ import { COMPARE_PAUSE_MS, REPAIR_RETRIES_MAX } from "../../src/datanode/repair/
 import { ABSENT } from "../../src/register/ballot.ts";
 import { roleForChunk } from "../../src/register/holdings.ts";
 import { ballot } from "../client/fakes.ts";
+import { LONG } from "../long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 setDefaultTimeout(600_000);
@@ -116,7 +117,7 @@ describe("a replica that lost", () => {
 });
 
 describe("while the steady comparison is busy with other files", () => {
-  test.each([
+  test.if(LONG).each([
     { failingMs: COMPARE_PAUSE_MS, isRepaired: true },
     { failingMs: 2 * REPAIR_RETRIES_MAX * COMPARE_PAUSE_MS, isRepaired: false },
   ])("a repair that has failed is retried a limited number of times: %j", async ({ failingMs, isRepaired }) => {

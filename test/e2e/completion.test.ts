@@ -7,7 +7,7 @@ import { PATIENCE_MS, scratch, startCluster, startSmallCluster } from "./harness
 
 setDefaultTimeout(PATIENCE_MS);
 
-test("commands, flags, nodes and paths in the cluster are completed", async () => {
+test.if(LONG)("commands, flags, nodes and paths in the cluster are completed", async () => {
   await using cluster = await startCluster();
   for (const path of ["/photos/a b.jpg", "/photos/c.jpg", "/plan.txt"])
     await cluster.ok(["put", "-", path], { stdin: Buffer.from("x") });

@@ -104,7 +104,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
-  test("can be used with the keyboard alone, with keys for each view", async () => {
+  test.if(LONG)("can be used with the keyboard alone, with keys for each view", async () => {
     for (const name of ["a", "b"]) await putText(cluster, `/keys/${name}`, name);
     const page = await browser.open(cluster.supernode.ready.http);
     await page.keyboard.type("gq");
@@ -164,7 +164,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
-  test("stores files of any size, and gives back the version that was restored", async () => {
+  test.if(LONG)("stores files of any size, and gives back the version that was restored", async () => {
     using dir = scratch();
     const [small, large] = [join(dir.path, "é.txt"), join(dir.path, "large")];
     await Promise.all([Bun.write(small, "first"), Bun.write(large, bytesOf(LARGE_BYTES))]);
@@ -386,7 +386,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     },
   );
 
-  test("offers no limits for the keys of an open cluster, shows a secret once, and revokes the key", async () => {
+  test.if(LONG)("offers no limits for the keys of an open cluster, shows a secret once, and revokes the key", async () => {
     await using one = await signedIn(false, "keys", { width: 390, colours: "dark" });
     const { s3, page, press, expectUsable, createKey } = one;
     await s3.send("PUT", "/photos");

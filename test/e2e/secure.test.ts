@@ -179,7 +179,7 @@ test("a compromised DataNode is shut out at once", async () => {
   expect((await fails(small, Exit.PRECONDITION, ["token", "revoke", "dn-2"])).stderr).toContain("dn-3 has had no keys");
 });
 
-test("a lost SuperNode is replaced with the recovery key, and all tokens still work", async () => {
+test.if(LONG)("a lost SuperNode is replaced with the recovery key, and all tokens still work", async () => {
   await using small = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", superFlags: ["--secure"] });
   const { recoveryKey = "" } = small.supernode.ready;
   await putText(small, "/a", "kept");

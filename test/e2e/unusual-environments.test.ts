@@ -77,7 +77,7 @@ async function crowd(address: string): Promise<Disposable> {
   return { [Symbol.dispose]: () => void sockets.map((socket) => socket.destroy()) };
 }
 
-test.if(prlimit !== null)(
+test.if(LONG && prlimit !== null)(
   "silent connections do not keep the descriptors of a server, and cost its clients nothing",
   async () => {
     using dir = scratch();

@@ -28,7 +28,7 @@ async function expectServed(server): Promise<void> {
   expect([await statusOf(anonymous, "GET", "dn1/private"), await statusOf(anna, "PUT", "dn1/new")]).toEqual([403, 403]);
 }
 
-test("qdfs server is live but answers 503 while it copies, and then serves MinIO's data", async () => {
+test.if(LONG)("qdfs server is live but answers 503 while it copies, and then serves MinIO's data", async () => {
   const minio = sample();
   const before = hashesIn(minio.root);
   await using server = await launch(minio.root);

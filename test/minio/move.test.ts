@@ -10,6 +10,7 @@ import { Pace } from "../../src/minio/pace.ts";
 import { MoveProgress } from "../../src/minio/progress.ts";
 import { MinioVolume } from "../../src/minio/volume.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { LONG } from "../long.ts";
 import { ServedS3 } from "../s3/served.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
 import { keyOf, send, statusOf } from "./requests.ts";
@@ -90,7 +91,7 @@ test("objects, versions and settings arrive, and no key gains a right", async ()
   expect(await statusOf(gateway, "GET", "super/parts")).toBe(404);
 });
 
-test("obstacles stop the move before anything is copied, and --leave-out copies the rest", async () => {
+test.if(LONG)("obstacles stop the move before anything is copied, and --leave-out copies the rest", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
   minio.bucket("photos", { ReplicationConfigXML: "<ReplicationConfiguration/>" });

@@ -19,7 +19,7 @@ const READS = LONG ? 2_000 : 1_000;
 beforeAll(async () => warmUpChecksums(64));
 
 describe("with one DataNode slowed tenfold", () => {
-  test.each(QUORUMS)(
+  test.if(LONG).each(QUORUMS)(
     "p99 of strong reads stays within twice the healthy cluster's, from the first moment on (n=$n w=$w r=$r)",
     async (quorum) => {
       for (const seed of SEEDS) {

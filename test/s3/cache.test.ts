@@ -31,7 +31,7 @@ async function counts({ gateway }) {
   };
 }
 
-test("content is fetched once, is never stale, and is still there after a restart", async () => {
+test.if(LONG)("content is fetched once, is never stale, and is still there after a restart", async () => {
   const directory = newDir();
   await using s3 = await ServedS3.start({ cache: cacheIn(directory) });
   const [first, second] = [someText(4_300_000), someText()];

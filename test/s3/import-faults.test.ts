@@ -9,6 +9,7 @@ import type { Output } from "../../src/cli/output/output.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { RemoteBucket } from "../../src/s3/import/remote-bucket.ts";
+import { LONG } from "../long.ts";
 import { until } from "../patience.ts";
 import { LAST, MockBucket, md5, refuse } from "./mock-bucket.ts";
 import { ServedS3 } from "./served.ts";
@@ -135,26 +136,32 @@ test("a prefix cuts no name in the middle, and nothing outside it is deleted", a
   expect([failure?.code, names]).toEqual(["BAD_USAGE", expect.arrayContaining([...mock.objects.keys()])]);
 });
 
-test("delete markers that are listed apart from the versions get their place, and an object that they skip is found", async () => {
-  using mock = await MockBucket.start(["a", "b", "c"]);
-  const entry = (kind: string, key: string, second: number, isLatest: boolean) =>
-    `<${kind}><Key>${key}</Key><VersionId>v${second}</VersionId><IsLatest>${isLatest}</IsLatest><Size>12</Size>` +
-    `<ETag>${md5(`content of ${key}`)}</ETag><LastModified>2025-01-01T00:00:0${second}Z</LastModified></${kind}>`;
-  const versions = [entry("Version", "a", 3, true), entry("Version", "a", 1, false), entry("Version", "b", 1, false)];
-  const markers = [entry("DeleteMarker", "a", 2, false), entry("DeleteMarker", "b", 1, true)];
-  mock.intercept = ({ query, isListing }, response) => {
-    if (query.has("versioning"))
-      return response.end("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
-    if (!query.has("versions")) return isListing && response.end(mock.page(["a", "c"]));
-    const entries = query.get("prefix") === "c" ? [entry("Version", "c", 1, true)] : [...versions, ...markers];
-    return response.end(`<ListVersionsResult>${LAST}${entries.join("")}</ListVersionsResult>`);
-  };
-  expect(await imported(mock)).toMatchObject({ failure: undefined, names: ["a", "c"] });
-  expect((await s3.client.versions(`${directoryOf(mock)}/a`)).map(({ tombstone }) => tombstone)).toEqual([false, true, false]);
-  expect((await imported(mock)).closing).toBe("0 copied (0 B), 3 the same, 0 deleted");
-  markers.pop();
-  expect(await imported(mock)).toMatchObject({ failure: { message: expect.stringContaining("current one") }, names: ["a", "c"] });
-});
+test.if(LONG)(
+  "delete markers that are listed apart from the versions get their place, and an object that they skip is found",
+  async () => {
+    using mock = await MockBucket.start(["a", "b", "c"]);
+    const entry = (kind: string, key: string, second: number, isLatest: boolean) =>
+      `<${kind}><Key>${key}</Key><VersionId>v${second}</VersionId><IsLatest>${isLatest}</IsLatest><Size>12</Size>` +
+      `<ETag>${md5(`content of ${key}`)}</ETag><LastModified>2025-01-01T00:00:0${second}Z</LastModified></${kind}>`;
+    const versions = [entry("Version", "a", 3, true), entry("Version", "a", 1, false), entry("Version", "b", 1, false)];
+    const markers = [entry("DeleteMarker", "a", 2, false), entry("DeleteMarker", "b", 1, true)];
+    mock.intercept = ({ query, isListing }, response) => {
+      if (query.has("versioning"))
+        return response.end("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
+      if (!query.has("versions")) return isListing && response.end(mock.page(["a", "c"]));
+      const entries = query.get("prefix") === "c" ? [entry("Version", "c", 1, true)] : [...versions, ...markers];
+      return response.end(`<ListVersionsResult>${LAST}${entries.join("")}</ListVersionsResult>`);
+    };
+    expect(await imported(mock)).toMatchObject({ failure: undefined, names: ["a", "c"] });
+    expect((await s3.client.versions(`${directoryOf(mock)}/a`)).map(({ tombstone }) => tombstone)).toEqual([false, true, false]);
+    expect((await imported(mock)).closing).toBe("0 copied (0 B), 3 the same, 0 deleted");
+    markers.pop();
+    expect(await imported(mock)).toMatchObject({
+      failure: { message: expect.stringContaining("current one") },
+      names: ["a", "c"],
+    });
+  },
+);
 
 function cutAfter(response: ServerResponse, text: string): boolean {
   response.write(text, () => response.socket?.end());

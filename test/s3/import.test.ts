@@ -127,7 +127,7 @@ test("a bucket without objects is imported, too", async () => {
   expect((await s3.send("PUT", "/empty-too/a", "text")).status).toBe(200);
 });
 
-test("an import can keep times, version IDs, the policy, the quota and the tags", async () => {
+test.if(LONG)("an import can keep times, version IDs, the policy, the quota and the tags", async () => {
   const path = "/old/kept";
   const ids = [];
   for (const body of ["one", undefined, "two"])

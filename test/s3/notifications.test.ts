@@ -197,7 +197,7 @@ test("what a webhook refuses is sent again, and a redirection is a refusal", asy
   expect(receiver.events).toEqual(["Put a"]);
 });
 
-test("an object that the webhook refuses holds up no others, survives a restart, and arrives in order", async () => {
+test.if(LONG)("an object that the webhook refuses holds up no others, survives a restart, and arrives in order", async () => {
   receiver.refusedKeys.add("picky/unwanted");
   await s3.send("PUT", "/picky/unwanted", "1");
   await s3.send("PUT", "/picky/unwanted", "22");

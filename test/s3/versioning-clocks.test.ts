@@ -3,10 +3,11 @@ import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { Buckets } from "../../src/buckets/buckets.ts";
 import { idOf, NULL } from "../../src/buckets/versions.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../long.ts";
 
 const WRITES = 20;
 
-test("no version is lost if the clocks of DataNodes are wrong when versioning is turned on or off", async () => {
+test.if(LONG)("no version is lost if the clocks of DataNodes are wrong when versioning is turned on or off", async () => {
   await warmUpChecksums(8);
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
   cluster.skewClock(1, -60_000);

@@ -34,33 +34,36 @@ async function four(quorum?: string): Promise<ScriptedCluster> {
 }
 
 describe("a drain", () => {
-  test("empties the node, despite restarts of the SuperNode and of the node, which is then removed for good", async () => {
-    const cluster = await four();
-    const before = cluster.superNode.map.version;
-    const plan = await leave(cluster, 2, LeaveStep.DRAIN, true);
-    expect([plan.partitions, plan.remaining]).toEqual([held(cluster, 2), [1, 3, 4]]);
-    expect(cluster.superNode.map.version).toBe(before);
+  test.if(LONG)(
+    "empties the node, despite restarts of the SuperNode and of the node, which is then removed for good",
+    async () => {
+      const cluster = await four();
+      const before = cluster.superNode.map.version;
+      const plan = await leave(cluster, 2, LeaveStep.DRAIN, true);
+      expect([plan.partitions, plan.remaining]).toEqual([held(cluster, 2), [1, 3, 4]]);
+      expect(cluster.superNode.map.version).toBe(before);
 
-    await leave(cluster, 2, LeaveStep.DRAIN);
-    expect(await refusal(leave(cluster, 2, LeaveStep.REMOVE))).toContain("wait until it is drained");
-    cluster.restart();
-    await cluster.join(cluster.node(2));
-    expect(standing(cluster, 2)).toBe(Standing.DRAINING);
-    cluster.runtime.advance(MOVED_MS);
-    expect(held(cluster, 2)).toBe(0);
-    const status = await cluster.until(cluster.superNode.status({ eventual: true }));
-    expect(status.nodes[1]).toMatchObject({ partitions: 0, files: 0, node: { standing: Standing.DRAINING } });
+      await leave(cluster, 2, LeaveStep.DRAIN);
+      expect(await refusal(leave(cluster, 2, LeaveStep.REMOVE))).toContain("wait until it is drained");
+      cluster.restart();
+      await cluster.join(cluster.node(2));
+      expect(standing(cluster, 2)).toBe(Standing.DRAINING);
+      cluster.runtime.advance(MOVED_MS);
+      expect(held(cluster, 2)).toBe(0);
+      const status = await cluster.until(cluster.superNode.status({ eventual: true }));
+      expect(status.nodes[1]).toMatchObject({ partitions: 0, files: 0, node: { standing: Standing.DRAINING } });
 
-    await leave(cluster, 2, LeaveStep.REMOVE);
-    expect(cluster.superNode.map.nodes.map(({ number }) => number)).toEqual([1, 3, 4]);
-    expect(await refusal(cluster.superNode.heartbeat(heartbeat(2)))).toContain("DISK_REFUSED");
-    cluster.restart();
-    for (const number of [2, 0])
-      expect(await refusal(cluster.superNode.join({ ...joinRequest(cluster.node(2)), number }))).toContain("DISK_REFUSED");
-    const wiped = cluster.addNode(cluster.node(2).grpc);
-    await cluster.join(wiped);
-    expect(wiped.number).toBe(5);
-  });
+      await leave(cluster, 2, LeaveStep.REMOVE);
+      expect(cluster.superNode.map.nodes.map(({ number }) => number)).toEqual([1, 3, 4]);
+      expect(await refusal(cluster.superNode.heartbeat(heartbeat(2)))).toContain("DISK_REFUSED");
+      cluster.restart();
+      for (const number of [2, 0])
+        expect(await refusal(cluster.superNode.join({ ...joinRequest(cluster.node(2)), number }))).toContain("DISK_REFUSED");
+      const wiped = cluster.addNode(cluster.node(2).grpc);
+      await cluster.join(wiped);
+      expect(wiped.number).toBe(5);
+    },
+  );
 
   test("of two nodes at once is refused for the second one if fewer than n nodes would be left", async () => {
     const cluster = await four();

@@ -42,16 +42,13 @@ async function cluster(mode: "open" | "mixed" | "secure") {
   return { s3, restart, notices, anybody, [Symbol.asyncDispose]: () => s3[Symbol.asyncDispose]() };
 }
 
-test.each(LONG ? ["open", "secure"] : ["secure"])(
-  "a new key of `qdfs up` takes over the policies of the old one (%s)",
-  async (mode) => {
-    await using up = await cluster(mode);
-    await up.s3.send("PUT", "/photos?policy", POLICY);
-    await up.restart(SECOND);
-    expect([await up.anybody(), (await up.s3.send("GET", "/photos?policy")).text]).toEqual([200, POLICY]);
-    expect(up.notices).toEqual([expect.stringContaining("takes over the bucket policies of photos")]);
-  },
-);
+test.if(LONG).each(["open", "secure"])("a new key of `qdfs up` takes over the policies of the old one (%s)", async (mode) => {
+  await using up = await cluster(mode);
+  await up.s3.send("PUT", "/photos?policy", POLICY);
+  await up.restart(SECOND);
+  expect([await up.anybody(), (await up.s3.send("GET", "/photos?policy")).text]).toEqual([200, POLICY]);
+  expect(up.notices).toEqual([expect.stringContaining("takes over the bucket policies of photos")]);
+});
 
 test.if(LONG)("a policy of an open cluster is reported until its key is added to the secure one, and then holds", async () => {
   await using up = await cluster("mixed");
@@ -78,7 +75,7 @@ test.if(LONG)("a policy of an open cluster is reported until its key is added to
   expect([await up.anybody(), await findings()]).toEqual([200, []]);
 });
 
-test.each(["open", "secure"])("an alias works until its gateway ends, and its policy outlasts it (%s)", async (mode) => {
+test.if(LONG).each(["open", "secure"])("an alias works until its gateway ends, and its policy outlasts it (%s)", async (mode) => {
   await using up = await cluster(mode);
   const { s3 } = up;
   const of = FIRST.accessKey;

@@ -15,7 +15,7 @@ async function traceOf(seed: number, keepTrace = true): Promise<string> {
   return trace.join("\n");
 }
 
-test.each([
+test.if(LONG).each([
   ["the SuperNodes have lost their majority", 8, /outage: super.*dn-.*writes fail; 0 of/s],
   ["disks are full", 9, /outage: .*dn-\d is full.*writes fail/s],
   ["DataNodes cannot reach each other", 11, /no DataNode reaches another.*writes fail/s],
