@@ -27,17 +27,17 @@ const PARTS: readonly Part[] = [
   { name: "simulator", minutesMax: 16, tests: ["verify"] },
   { name: "clusters", minutesMax: 23, tests: ["e2e"] },
   { name: "s3", minutesMax: 6, tests: ["s3"] },
-  { name: "mount", minutesMax: 3, tests: ["mount"] },
+  { name: "mount", minutesMax: 4, tests: ["mount"] },
   // This part's duration varies most, from five to nine minutes.
-  { name: "power", minutesMax: 9, tests: ["power"] },
+  { name: "power", minutesMax: 7, tests: ["power"] },
   // This part compiles qdfs five times, downloads a Debian system, and waits for Kubernetes.
-  { name: "install", minutesMax: 20, tests: ["install"] },
+  { name: "install", minutesMax: 16, tests: ["install"] },
   { name: "fuzz", minutesMax: 7, tests: ["fuzz"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutesMax: 4,
+  minutesMax: 9,
   tests: readdirSync(join(ROOT, "test")).filter((name) => !PARTS.some(({ tests }) => tests.includes(name))),
 };
 
