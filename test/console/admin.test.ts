@@ -102,18 +102,19 @@ describe.concurrent.each(LONG ? (["secure", "open"] as const) : (["secure"] as c
     expect(codes).toEqual(Array(4).fill("ACCESS_DENIED"));
   });
 
-  test.if(kind === "open")("a console without a gateway stores a policy in the name of the gateway's key", async () => {
-    const own = serveConsole({ runtime: served.runtime, addresses: served.s3.client.map.supernodes, port: 0 });
-    try {
-      const cookie = (await fetch(own.link, { redirect: "manual" })).headers.get("set-cookie")?.split(";")[0];
-      const visitor = new Visitor(new URL(own.link).origin, cookie);
-      expect((await visitor.call("POST bucket-policy", { name: "unsigned" }, { text: policyOf("unsigned") })).code).toBe("OK");
-      expect(await anonymously("/unsigned/a")).toBe(200);
-      expect((await visitor.call("GET bucket-policy", { name: "unsigned" })).json.hasLapsed).toBe(false);
-    } finally {
-      await own.drain();
-    }
-  });
+  if (kind === "open")
+    test("a console without a gateway stores a policy in the name of the gateway's key", async () => {
+      const own = serveConsole({ runtime: served.runtime, addresses: served.s3.client.map.supernodes, port: 0 });
+      try {
+        const cookie = (await fetch(own.link, { redirect: "manual" })).headers.get("set-cookie")?.split(";")[0];
+        const visitor = new Visitor(new URL(own.link).origin, cookie);
+        expect((await visitor.call("POST bucket-policy", { name: "unsigned" }, { text: policyOf("unsigned") })).code).toBe("OK");
+        expect(await anonymously("/unsigned/a")).toBe(200);
+        expect((await visitor.call("GET bucket-policy", { name: "unsigned" })).json.hasLapsed).toBe(false);
+      } finally {
+        await own.drain();
+      }
+    });
 
   test("a new user can do what the check says, and its secret is in no other answer", async () => {
     const manager = await served.signIn("manager");

@@ -153,13 +153,14 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect([await status(undefined, get), await status(world.keys.root, get)]).toEqual([403, 200]);
   });
 
-  test.if(kind === "open")("a key from `qdfs key create` is no manager, so it cannot add users that outlast it", async () => {
-    const [{ client }, runtime] = [world.served, realRuntime("quiet")];
-    const added = await new S3Keys(client, runtime).create({ name: "app", role: "writer", prefixes: ["/"], untilMs: 0 });
-    const { keys } = await openKeys(client, runtime, undefined);
-    const manages = ({ accessKey }) => isManager({ signer: { caller: keys.get(accessKey) }, nowMs: Date.now() });
-    expect([added, world.keys.root].map(manages)).toEqual([false, true]);
-  });
+  if (kind === "open")
+    test("a key from `qdfs key create` is no manager, so it cannot add users that outlast it", async () => {
+      const [{ client }, runtime] = [world.served, realRuntime("quiet")];
+      const added = await new S3Keys(client, runtime).create({ name: "app", role: "writer", prefixes: ["/"], untilMs: 0 });
+      const { keys } = await openKeys(client, runtime, undefined);
+      const manages = ({ accessKey }) => isManager({ signer: { caller: keys.get(accessKey) }, nowMs: Date.now() });
+      expect([added, world.keys.root].map(manages)).toEqual([false, true]);
+    });
 
   test("policies have MinIO's wider meanings, except where that would destroy versions", async () => {
     const { bucket, object, get } = await scene();
