@@ -94,7 +94,7 @@ export function formatShardsLacking(status: StatusReply): string {
   // The command does not wait for a full disk, so some of these chunks may only be waiting for their turn.
   const lack =
     full.length > 0
-      ? `${formatMany(thin, "chunk")} may still lack shards. Those that belong on ${andList(full)} wait until there is room, and any others are being rebuilt`
+      ? `${formatMany(thin, "chunk")} may still lack shards. Those that belong on ${andList(full)} wait until there is room. \`qdfs storage\` shows the progress`
       : `the shards of ${formatMany(thin, "chunk")} cannot be completed until ${otherwise}`;
   const lacking = [
     ...(unreadable > 0 ? [`${formatMany(unreadable, "chunk")} cannot be read (see \`qdfs doctor\`)`] : []),

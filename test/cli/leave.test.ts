@@ -68,7 +68,7 @@ test("a replacement does not wait for shards that a full disk cannot take, and n
   const stuck = waitingFor("dn-1, dn-2");
   expect(await endOf(replaced(4), [...Array(4).fill(waitingFor("dn-1")), stuck])).toBe(stuck);
   expect(formatShardsLacking(stuck)).toBe(
-    ", but 7 chunks may still lack shards. Those that belong on dn-2 wait until there is room, and any others are being rebuilt",
+    ", but 7 chunks may still lack shards. Those that belong on dn-2 wait until there is room. `qdfs storage` shows the progress",
   );
 });
 
