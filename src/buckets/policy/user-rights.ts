@@ -26,13 +26,12 @@ export interface Ruling {
 }
 
 /**
- * Undefined: the policies neither allow nor forbid the request, so the bucket may still grant it. `alsoAllowedBy`: another action
- * whose Allow is enough, unless the action itself is denied.
+ * Undefined: the policies neither allow nor forbid the request, so the bucket may still grant it. `otherwise`: the question
+ * that decides in a policy which has no statement about the first one.
  */
-export function ruleOn({ granting, limiting }: UserRights, question: Question, alsoAllowedBy?: Action): Ruling | undefined {
+export function ruleOn({ granting, limiting }: UserRights, question: Question, otherwise?: Question): Ruling | undefined {
   const find = ({ statements }: AttachedPolicy): Statement | undefined =>
-    decidingStatement(statements, question) ??
-    (alsoAllowedBy && decidingStatement(statements, { ...question, action: alsoAllowedBy }));
+    decidingStatement(statements, question) ?? (otherwise && decidingStatement(statements, otherwise));
   let ruling: Ruling | undefined;
   for (const policy of granting) {
     const statement = find(policy);

@@ -205,10 +205,12 @@ export class Authorizer {
     if (isChange && signer?.session !== undefined) return { grantor: undefined, title: "A temporary session" };
     const policy = bucket === "" ? undefined : await this.#policyOf(bucket);
     const needsTags = need.key !== "" && (policy?.needsTags || user.needsTags || signer?.session?.needsTags);
-    const question = this.#questionFor(need, needsTags ? await this.#loadVersionOnce(need) : undefined);
+    const version = needsTags ? await this.#loadVersionOnce(need) : undefined;
+    const question = this.#questionFor(need, version);
 
     const comesWithObject = action === "PutObjectTagging" && operation.action === "PutObject";
-    const ruling = ruleOn(userRightsOf(user, signer?.session), question, comesWithObject ? "PutObject" : undefined);
+    const asPut = comesWithObject ? this.#questionFor({ ...need, action: "PutObject" }, version) : undefined;
+    const ruling = ruleOn(userRightsOf(user, signer?.session), question, asPut);
     if (ruling?.isAllowed === false) return { ...ruling, grantor: undefined };
     const deny = policy && decidingStatement(policy.denies, question);
     if (deny !== undefined) return { grantor: undefined, title: BUCKET_POLICY, statement: deny };

@@ -179,6 +179,21 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     expect(await status(home, { method: "PUT", path: `/${bucket}/${user.accessKey}/a` })).toBe(403);
   });
 
+  test("the tags of a new object are allowed under the conditions of s3:PutObject", async () => {
+    const { bucket } = await scene();
+    const when = (operator) => ({ Condition: { [operator]: { "s3:x-amz-storage-class": "STANDARD_IA" } } });
+    const put = (headers) => ({ method: "PUT", path: `/${bucket}/a`, headers: { "x-amz-tagging": "a=b", ...headers } });
+    const allowed = allow("s3:PutObject", `${bucket}/*`);
+    for (const policy of [
+      [{ ...allowed, ...when("StringEquals") }],
+      [allowed, { ...deny("s3:PutObject", `${bucket}/*`), ...when("StringNotEquals") }],
+    ]) {
+      const user = await world.user(policy);
+      expect(await status(user, put({ "x-amz-storage-class": "STANDARD_IA" }))).toBe(200);
+      expect(await status(user, put({}))).toBe(403);
+    }
+  });
+
   test("a user cannot widen its rights with a bucket policy, an ACL or the public access block", async () => {
     const { bucket, get } = await scene();
     const open = policyOf(bucket, { ...allow("s3:GetObject", `${bucket}/*`), Principal: "*" });
