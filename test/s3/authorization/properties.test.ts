@@ -205,6 +205,8 @@ async function explore(seed, { rounds, callersPerRound }) {
         for (const anyOf of revealed(answer, scene, {}))
           if (!anyOf.some(has)) report(`3: the answer reveals what needs ${anyOf[0].action}`);
         if (answer.status < 300 && !["GET", "HEAD"].includes(request.method) && verdictOf(answer) === "granted") {
+          // A copy has the source's marker, but rights of its own. A later listing would seem to reveal the source.
+          if (name === "CopyObject") await world.removeLatestVersion(bucket, scene.object.key);
           if (isOfObject) Object.assign(scene, { object: await world.putObject(bucket, "public"), uploadId: undefined });
           else await restoreSettings?.();
         }
@@ -221,6 +223,7 @@ async function explore(seed, { rounds, callersPerRound }) {
         if (again.verdict === "granted") again.report("1: an input that the operation does not use turns a refusal into a grant");
       }
     }
+    await world.removeUsers();
   }
 
   for (const name of NAMES) await round(name, true);

@@ -3,6 +3,7 @@ import { sign } from "aws4";
 import { bucketName } from "../../../src/base/register-name.ts";
 import { S3Keys } from "../../../src/buckets/s3-keys.ts";
 import * as changes from "../../../src/buckets/users/changes.ts";
+import { NO_USERS } from "../../../src/buckets/users/model.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { connect } from "../../../src/client/connect.ts";
@@ -57,6 +58,7 @@ export class World {
   #skippedMs = 0;
   #objects = 0;
   #users = 0;
+  #removedUsers = 0;
 
   /** An open cluster has only the key `root`. */
   static async start({ isSecure = true } = {}) {
@@ -161,6 +163,12 @@ export class World {
     return { key, marker, versionId: `${version}-${operation.random}` };
   }
 
+  async removeLatestVersion(bucket, key) {
+    const [{ client }, path] = [this.served, `/${bucket}/${key}`];
+    const [{ version, operation }] = await client.versions(path);
+    await client.removeVersion(path, { version, random: operation.random }, { bypass: true });
+  }
+
   async beginUpload(bucket, key) {
     return (await this.served.client.uploads.begin(`/${bucket}/${key}`, { contentType: "", metadata: {}, headers: {} }, "")).id;
   }
@@ -186,6 +194,13 @@ export class World {
       ...attach({ group }, `of-${group}`, ofGroup),
     );
     return key;
+  }
+
+  /** Each change rewrites all users, so a long test stays fast only if it removes those that it no longer needs. */
+  async removeUsers() {
+    if (this.#users === this.#removedUsers) return;
+    this.#removedUsers = this.#users;
+    await this.changeUsers(({ serial }) => ({ ...NO_USERS, serial }));
   }
 
   async serviceAccount(user, statements = undefined) {
