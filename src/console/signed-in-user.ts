@@ -5,7 +5,7 @@
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { isRead } from "../buckets/policy/actions.ts";
 import { bindsCaller } from "../buckets/policy/decide.ts";
-import { type Grant, mayAllowAnywhere, mayHold } from "../buckets/policy/user-rights.ts";
+import { type Grant, mayCreateAnyBucket, mayHold } from "../buckets/policy/user-rights.ts";
 import type { Change } from "../buckets/users/changes.ts";
 import { idOf, keptVersions, NULL } from "../buckets/versions.ts";
 import type { FileVersion } from "../client/types.ts";
@@ -60,7 +60,7 @@ export class SignedInUser implements Principal {
       isOperator: false,
       isManager: isManager(context),
       mayManageOwnServiceAccounts: mayManageOwnServiceAccounts(context),
-      mayCreateBuckets: mayAllowAnywhere(caller.policies, "CreateBucket"),
+      mayCreateBuckets: mayCreateAnyBucket(caller.policies),
       user: caller.name,
       allows: (need) => this.#allows(need),
       mayChangeBelow: (action, bucket, prefix) => this.#mayChangeBelow({ action, bucket, prefix }),

@@ -30,6 +30,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     await served.changeUsers(
       userWith("anna", ...HOME),
       userWith("writer", allow(["*"])),
+      userWith("tenant", allow(["*"], ["homes/tenant/*"])),
       userWith("in-office", allow(["GetObject"], ["*"], { IpAddress: { "aws:SourceIp": "10.1.0.0/16" } })),
       userWith("by-tag", allow(["GetObject*"], ["*"], { StringEquals: { "s3:ExistingObjectTag/open": "yes" } })),
       userWith("never-opens", allow(["*"]), deny(["PutObject"], ["*"], { StringEquals: { "s3:RequestObjectTag/open": "yes" } })),
@@ -59,6 +60,11 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
       expect([path, (await anna.call("GET files", { path })).code]).toEqual([path, "ACCESS_DENIED"]);
     expect((await anna.call("GET content", { path: "/homes/boris/b" })).code).toBe("ACCESS_DENIED");
     expect((await anna.call("GET content", { path: "/homes/anna/../boris/b" })).code).toBe("NOT_FOUND");
+  });
+
+  test("only a user whose rights can name a bucket is offered a new one", async () => {
+    for (const [user, mayCreateBuckets] of Object.entries({ anna: false, tenant: false, writer: true }))
+      expect((await (await served.signIn(user)).call("GET session")).json).toMatchObject({ user, mayCreateBuckets });
   });
 
   test("a user with every S3 right cannot leave the buckets, or create one by uploading", async () => {

@@ -2,7 +2,7 @@
 import { type Action, isOfObjects } from "./actions.ts";
 import { type Caller, coversResource, decidingStatement, type Question } from "./decide.ts";
 import type { Statement } from "./parse.ts";
-import { matchesAllBelow, mayMatchBelow } from "./pattern.ts";
+import { matchesAllBelow, mayMatchBelow, type Pattern } from "./pattern.ts";
 
 export interface AttachedPolicy {
   /** Names the policy at the beginning of a sentence, as in `The policy "photos" of the group "staff"`. */
@@ -50,10 +50,14 @@ export function isDenied({ granting, limiting }: UserRights, question: Question)
   return [...granting, ...limiting].some(({ statements }) => decidingStatement(statements, question)?.effect === "Deny");
 }
 
-/** False only if the policies allow the action on no resource at all. */
-export function mayAllowAnywhere({ granting, limiting }: UserRights, action: Action): boolean {
+/** False only if the policies allow the creation of no bucket at all. A resource with a slash names only objects. */
+export function mayCreateAnyBucket({ granting, limiting }: UserRights): boolean {
+  const mayNameBucket = (pattern: Pattern): boolean => !pattern.some((part) => typeof part === "string" && part.includes("/"));
   const allows = ({ statements }: AttachedPolicy): boolean =>
-    statements.some(({ effect, actions }) => effect === "Allow" && actions.has(action));
+    statements.some(
+      ({ effect, actions, resources, isNotResource }) =>
+        effect === "Allow" && actions.has("CreateBucket") && (isNotResource || resources.some(mayNameBucket)),
+    );
   return granting.some(allows) && limiting.every(allows);
 }
 
