@@ -79,6 +79,12 @@ export async function currentVersion(store: WithClient, path: Path): Promise<Fil
   return current?.tombstone ? undefined : current;
 }
 
+/** The newest stored version that is not a deletion. */
+export async function lastContent(store: WithClient, path: Path): Promise<FileVersion | undefined> {
+  for await (const version of storedVersions(store, path)) if (!version.tombstone) return version;
+  return undefined;
+}
+
 /** All stored versions, newest first, with deletions. `below`: only those with a lower number. */
 export async function* storedVersions(store: WithClient, path: Path, below?: number): AsyncGenerator<FileVersion, undefined> {
   let from = below;

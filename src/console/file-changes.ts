@@ -4,7 +4,7 @@ import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { ifFound } from "../base/if-found.ts";
 import { baseName } from "../base/path.ts";
 import { checkedName, isMarker, markerOf, unmarked } from "../base/register-name.ts";
-import { keptVersions, storedId, storedVersions } from "../buckets/versions.ts";
+import { keptVersions, lastContent, storedId } from "../buckets/versions.ts";
 import type { VersionId } from "../client/objects.ts";
 import type { ChangeResult, FileVersion, RestoreResult } from "../client/types.ts";
 import { PUBLIC_ACL, TAGGING } from "../s3/attributes.ts";
@@ -102,11 +102,6 @@ export async function restore(unchecked: UncheckedRequest, path: string, version
   const restored = await asked.client.restore(path, source.version, { by: asked.by, ifVersion: current && storedId(current) });
   await applyDefaultLock(asked, path, restored);
   return restored;
-}
-
-async function lastContent(asked: ConsoleRequest, path: string): Promise<FileVersion | undefined> {
-  for await (const version of storedVersions(asked, path)) if (!version.tombstone) return version;
-  return undefined;
 }
 
 /** A moved or restored version keeps its tags and its public ACL, so the caller needs the rights to set them. */

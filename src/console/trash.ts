@@ -6,7 +6,7 @@ import { several } from "../base/parallel.ts";
 import { ROOT } from "../base/path.ts";
 import { markerOf } from "../base/register-name.ts";
 import { formatMany } from "../base/units.ts";
-import { hasBegun, keptVersions, storedId, storedVersions } from "../buckets/versions.ts";
+import { hasBegun, keptVersions, lastContent, storedId, storedVersions } from "../buckets/versions.ts";
 import { isLocked } from "../cluster/locks.ts";
 import { tombstoneGraceMs } from "../cluster/retention.ts";
 import { isKept } from "../cluster/versioning.ts";
@@ -53,7 +53,9 @@ async function trashBelow(asked: ConsoleRequest, path: string, { after, limit }:
   const entries: TrashEntry[] = [];
   await several(shown.entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
     const expiresAtMs = (await isKeptByVersioning(asked, entry)) ? null : entry.writtenAtMs + graceMs;
-    entries[index] = { ...shownEntry(entry), changedAtMs: entry.writtenAtMs, expiresAtMs };
+    // The listed version precedes the deletion. If it is another delete marker, a restore brings back an older version.
+    const sizeBytes = entry.sizeBytes || ((await lastContent(asked, entry.path))?.sizeBytes ?? 0);
+    entries[index] = { ...shownEntry(entry), sizeBytes, changedAtMs: entry.writtenAtMs, expiresAtMs };
   });
   return { entries, next: found.length > limit ? (found[limit - 1]?.path ?? "") : "", incomplete: listed.incomplete };
 }

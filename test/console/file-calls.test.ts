@@ -119,6 +119,15 @@ test("purging deletes all versions of a deleted file, but none of one that was r
   expect(pathsIn(await anna.call("GET trash", { path: "/docs/purged" }))).toEqual([]);
 });
 
+test("the trash shows the size that a restore brings back, also after two delete markers", async () => {
+  const path = "/vault/twice/a";
+  await put(path, "12345");
+  for (const _ of [1, 2]) await served.s3.client.remove(path, { always: true });
+  expect((await root.call("GET trash", { path: "/vault/twice" })).json.entries).toMatchObject([{ path, sizeBytes: 5 }]);
+  await root.call("POST restore-files", {}, [{ path }]);
+  expect(await textOf(path)).toBe("12345");
+});
+
 test("a restore from the trash leaves a file alone that is written and deleted after its version was permitted", async () => {
   const { client } = served.s3;
   const path = "/docs/raced";
