@@ -1,19 +1,12 @@
 /** Reports against reality (src/verify/reports). Eight consecutive seeds cover every kind of outage and every command. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { warmUpChecksums } from "../../../src/base/checksum.ts";
-import { planOf } from "../../../src/verify/sim/plan.ts";
-import { simulate } from "../../../src/verify/sim/run.ts";
 import { LONG } from "../../long.ts";
+import { sim } from "./program.ts";
 
 setDefaultTimeout(600_000);
 
 /** Resolves with the trace of the run, which must have no violation. */
-async function traceOf(seed: number, keepTrace = true): Promise<string> {
-  await warmUpChecksums(32);
-  const { violations, trace } = simulate(planOf({ seed, recipe: "reports" }), keepTrace);
-  expect(violations, `again: qdfs sim --recipe reports --seed ${seed} --trace`).toEqual([]);
-  return trace.join("\n");
-}
+const traceOf = (seed: number): Promise<string> => sim({ recipe: "reports", seed }, "--trace");
 
 test.if(LONG).each([
   ["the SuperNodes have lost their majority", 8, /outage: super.*dn-.*writes fail; 0 of/s],
@@ -31,5 +24,6 @@ test.each([
 });
 
 test.if(LONG)("reports and commands are true in 200 seeds", async () => {
-  for (let seed = 1; seed <= 200; seed += 1) await traceOf(seed, false);
+  const result = JSON.parse(await sim({ recipe: "reports", seed: 1, seeds: 200 }, "--json"));
+  expect(result).toMatchObject({ seeds: 200, violations: 0 });
 });
