@@ -300,6 +300,26 @@ describe("heads", () => {
     expect(await alarms(cluster, client)).toEqual([]);
   });
 
+  test("that fewer than W replicas have accepted are not learned as chosen (P6)", async () => {
+    const cluster = new MemoryCluster({ n: 3, w: 3, r: 1 }, 1, "scrub");
+    await cluster.until((await cluster.client()).put(PATH, bytesOf("one")));
+    cluster.runtime.advance(2_000);
+    cluster.crash(3);
+    const { store } = cluster.member(1);
+    const { head, ballot: last } = store.register(PATH);
+    const [ballot, operationId] = [{ ...last, counter: last.counter + 1 }, decodeHeld(head).current.operation.random];
+    const accept = { path: PATH, ballot, head, operationId, content: bytesOf("one"), chosen: false };
+    await cluster.until(store.commit(writes({ accepts: [accept] })));
+    cluster.crash(1);
+    cluster.restart(1);
+    cluster.runtime.advance(1_000);
+
+    const behind = cluster.member(2);
+    await cluster.until(behind.node.repairs.reconciler.takeFrom(1, PATH));
+    expect(cluster.member(1).store.register(PATH)).toMatchObject({ ballot, chosen: false });
+    expect(behind.store.register(PATH)).toMatchObject({ ballot: last });
+  });
+
   test("that decode to a wrong value are outvoted in a repair", async () => {
     const { cluster, client } = await made();
     const good = headAt(cluster.member(3));

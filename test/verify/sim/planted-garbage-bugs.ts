@@ -14,7 +14,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_011,
+    seed: 50_032,
   },
   {
     name: "erased-without-a-floor",
@@ -27,7 +27,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 7,
+    seed: 14,
   },
   {
     name: "erasing-forgets-nothing",
@@ -41,7 +41,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_011,
+    seed: 50_076,
   },
   {
     name: "chunks-deleted-without-a-settle",
@@ -55,7 +55,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 1,
+    seed: 5,
   },
   {
     name: "doomed-chunks-confirmed",
@@ -81,7 +81,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 1,
+    seed: 3,
   },
   {
     name: "bytes-deleted-with-one-of-two-owners",

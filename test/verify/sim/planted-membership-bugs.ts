@@ -37,7 +37,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow",
-    seed: 50_101,
+    seed: 50_036,
   },
   {
     name: "chunks-left-behind",
@@ -156,7 +156,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "flap",
-    seed: 1,
+    seed: 4,
   },
   {
     name: "held-back-for-ever",
@@ -169,7 +169,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "flap",
-    seed: 1,
+    seed: 4,
   },
   {
     name: "moved-to-one-that-flaps",
@@ -182,7 +182,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "flap",
-    seed: 21,
+    seed: 50_072,
   },
   {
     name: "no-barrier",

@@ -9,7 +9,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "open-without-head",
     "an open trusts what the mount knows of the file",
-    1,
+    2,
     "mount/open-files.ts",
     "let inline = await tree.refresh(node, calledMs, true);",
     "let inline = node.file?.draft.inline;",
@@ -67,7 +67,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "commit-without-condition",
     "a commit overwrites what another writer has stored meanwhile",
-    4,
+    5,
     "mount/commit.ts",
     "{ ...attributesOf(node), ...condition, by",
     "{ ...attributesOf(node), by",
@@ -115,7 +115,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rival-overlooked",
     "a file and a directory both get a name (P55)",
-    4,
+    50_012,
     "client/files/one-winner.ts",
     "if (!(await hasRival(registers, name))) return true;",
     "if (registers) return true;",
@@ -123,7 +123,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rename-without-claim",
     "two mounts that rename one file both copy it (P47)",
-    7,
+    17,
     "client/files/move.ts",
     "const claimed = steps.hasClaims ? await this.#claim(source) : source;",
     "const claimed = source;",
@@ -131,7 +131,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "short-listing-accepted",
     "a listing that may lack files is taken for complete",
-    114,
+    50_015,
     "mount/catalogue.ts",
     'if (page.incomplete === "") return page;',
     "if (page.entries.length >= 0) return page;",
@@ -147,7 +147,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "old-slices-become-holes",
     "the slices of a changed chunk that were not written are stored as zeros",
-    1,
+    4,
     "client/files/draft-block.ts",
     'this.#hasOldBytes ? "copied" : "zeros"',
     '"zeros"',

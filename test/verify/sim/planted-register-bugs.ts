@@ -28,7 +28,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "lossy",
-    seed: 50_007,
+    seed: 50_011,
   },
   {
     name: "read-without-write-back",
@@ -89,7 +89,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 1,
+    seed: 7,
   },
   {
     name: "chosen-mark-before-w",
@@ -179,20 +179,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 50_009,
-  },
-  {
-    name: "unchosen-value-learned",
-    wrong: "catching up learns a value as chosen although only one peer may hold it (P6)",
-    edits: [
-      {
-        file: "src/datanode/reconciler/reconciler.ts",
-        find: "if (!held.chosen || !intact) await",
-        replace: "if (!intact) await",
-      },
-    ],
-    recipe: "swarm",
-    seed: 50_152,
+    seed: 50_014,
   },
   {
     name: "settle-kept-for-ever",
@@ -296,7 +283,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_024,
+    seed: 50_076,
   },
   {
     name: "forgets-quietly",
@@ -324,7 +311,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_011,
+    seed: 50_012,
   },
   {
     name: "settled-without-its-bytes",
@@ -350,7 +337,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 1,
+    seed: 4,
   },
   {
     name: "one-holder-too-few",
@@ -376,7 +363,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 5,
+    seed: 8,
   },
   {
     name: "stale-stamp-applied",

@@ -76,7 +76,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 5,
+    seed: 9,
   },
   {
     name: "kept-versions-left-out",
@@ -121,7 +121,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "divergence",
-    seed: 11,
+    seed: 19,
   },
   {
     name: "values-not-compared",
@@ -130,7 +130,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       { file: "src/datanode/repair/anti-entropy.ts", find: "if (own.equals(range))", replace: "if (own.count === range.count)" },
     ],
     recipe: "divergence",
-    seed: 11,
+    seed: 19,
   },
   {
     name: "descends-into-the-first-part",
@@ -143,14 +143,14 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "divergence",
-    seed: 6,
+    seed: 7,
   },
   {
     name: "chunks-not-compared",
     wrong: "files are compared, but chunks are not",
     edits: [{ file: "src/datanode/repair/anti-entropy.ts", find: "if (position.chunks) break;", replace: "break;" }],
     recipe: "divergence",
-    seed: 1,
+    seed: 4,
   },
   {
     name: "lateness-is-an-alarm",
@@ -163,6 +163,6 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "crashes",
-    seed: 3,
+    seed: 10,
   },
 ];

@@ -16,7 +16,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_177,
+    seed: 50_114,
   },
   {
     name: "folded-base-unchecked",
@@ -42,7 +42,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_016,
+    seed: 50_044,
   },
   {
     name: "next-not-promised",
@@ -55,14 +55,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_050,
+    seed: 50_016,
   },
   {
     name: "next-used-twice",
     wrong: "the next promise serves more than one value (P7)",
     edits: [{ file: "src/datanode/coordinator/file-queue.ts", find: "this.#handed.delete(path);", replace: "" }],
     recipe: "duels",
-    seed: 1,
+    seed: 8,
   },
   {
     name: "next-before-chosen",
@@ -76,14 +76,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 40,
+    seed: 47,
   },
   {
     name: "folded-with-three-promises",
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_056,
+    seed: 50_064,
   },
   {
     name: "combined-before-chosen",

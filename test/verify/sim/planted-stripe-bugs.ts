@@ -73,7 +73,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
       ),
     ],
     recipe: "shard-moves",
-    seed: 3,
+    seed: 4,
   },
   {
     name: "holder-left-empty",

@@ -46,6 +46,6 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "versions",
-    seed: 1,
+    seed: 4,
   },
 ];

@@ -41,7 +41,7 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe,
-    seed: 15,
+    seed: 18,
   },
   {
     name: "voters-changed-at-once",
