@@ -13,31 +13,33 @@ import { BINARY, ROOT } from "./repository.ts";
 
 const MINUTE_MS = 60_000;
 const ALL_MINUTES_MAX = 88;
+/** A part may delay later ones until it has taken this many times its share. So a hang leaves time for them. */
+const OVERRUN_MAX = 2;
 
 interface Part {
   readonly name: string;
-  /** The part's time limit on two otherwise idle CPUs. It may also use time that other parts left unused. */
-  readonly minutesMax: number;
+  /** The part's share of the time, on two otherwise idle CPUs. */
+  readonly minutes: number;
   /** Directories and files in test/. */
   readonly tests: readonly string[];
 }
 
 const PARTS: readonly Part[] = [
   // The parts that a change is most likely to break come first.
-  { name: "simulator", minutesMax: 16, tests: ["verify"] },
-  { name: "clusters", minutesMax: 23, tests: ["e2e"] },
-  { name: "s3", minutesMax: 6, tests: ["s3"] },
-  { name: "mount", minutesMax: 4, tests: ["mount"] },
+  { name: "simulator", minutes: 16, tests: ["verify"] },
+  { name: "clusters", minutes: 23, tests: ["e2e"] },
+  { name: "s3", minutes: 6, tests: ["s3"] },
+  { name: "mount", minutes: 4, tests: ["mount"] },
   // This part's duration varies most, from five to nine minutes.
-  { name: "power", minutesMax: 7, tests: ["power"] },
+  { name: "power", minutes: 7, tests: ["power"] },
   // This part compiles qdfs five times, downloads a Debian system, and waits for Kubernetes.
-  { name: "install", minutesMax: 16, tests: ["install"] },
-  { name: "fuzz", minutesMax: 7, tests: ["fuzz"] },
+  { name: "install", minutes: 16, tests: ["install"] },
+  { name: "fuzz", minutes: 7, tests: ["fuzz"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutesMax: 9,
+  minutes: 9,
   tests: readdirSync(join(ROOT, "test")).filter((name) => !PARTS.some(({ tests }) => tests.includes(name))),
 };
 
@@ -75,7 +77,7 @@ interface Outcome extends Readonly<Counts> {
 }
 
 /** Runs a part to its end, or until the limit. */
-async function run({ name, minutesMax, tests }: Part, limitMs: number): Promise<Outcome> {
+async function run({ name, minutes, tests }: Part, limitMs: number): Promise<Outcome> {
   const flags = [`--timeout=${Math.ceil(limitMs)}`, "--timings=test/timings.json", `--parallel=${2 * availableParallelism()}`];
   const command = [process.execPath, "test", ...flags, ...tests.map((path) => `test/${path}`)];
   // With CI=true, tests that lack a prerequisite fail instead of being skipped. QDFS_BIN saves each file the check
@@ -116,15 +118,15 @@ async function run({ name, minutesMax, tests }: Part, limitMs: number): Promise<
   const { pass, fail, skip } = tally.counts;
   // Something other than a test failed: there was an uncaught error, or the run ended before all tests had finished.
   const others = fail === 0 && child.exitCode !== 0 ? 1 : 0;
-  const minutes = ((performance.now() - beganMs) / MINUTE_MS).toFixed(1);
+  const tookMinutes = ((performance.now() - beganMs) / MINUTE_MS).toFixed(1);
   const end = isLate ? "; it was ended, and some tests had not run" : "";
-  return { pass, fail: fail + others, skip, took: `${name}: ${minutes} of ${minutesMax} minutes${end}` };
+  return { pass, fail: fail + others, skip, took: `${name}: ${tookMinutes} of ${minutes} minutes${end}` };
 }
 
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => process.exit(1));
 
 const all = [...PARTS, OTHERS];
-const minutesOf = (parts: readonly Part[]): number => parts.reduce((sum, { minutesMax }) => sum + minutesMax, 0);
+const minutesOf = (parts: readonly Part[]): number => parts.reduce((sum, { minutes }) => sum + minutes, 0);
 assert(minutesOf(all) <= ALL_MINUTES_MAX, "the shares of the parts fit into the whole");
 const names = process.argv.slice(2);
 const unknown = names.filter((name) => !all.some((part) => part.name === name));
@@ -135,8 +137,10 @@ if (unknown.length > 0) {
 const chosen = all.filter(({ name }) => names.length === 0 || names.includes(name));
 const outcomes: Outcome[] = [];
 for (const [index, part] of chosen.entries()) {
-  const leftMinutes = ALL_MINUTES_MAX - minutesOf(chosen.slice(index + 1));
-  outcomes.push(await run(part, leftMinutes * MINUTE_MS - performance.now()));
+  const leftMinutes = ALL_MINUTES_MAX - performance.now() / MINUTE_MS;
+  const spareMinutes = leftMinutes - minutesOf(chosen.slice(index + 1));
+  const limitMinutes = Math.min(leftMinutes, Math.max(spareMinutes, OVERRUN_MAX * part.minutes));
+  outcomes.push(await run(part, Math.max(1, limitMinutes * MINUTE_MS)));
 }
 const total = (what: keyof Counts): number => outcomes.reduce((sum, outcome) => sum + outcome[what], 0);
 const counted = `${total("pass")} passed, ${total("fail")} failed, ${total("skip")} could not run`;
