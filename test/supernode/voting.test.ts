@@ -339,6 +339,13 @@ describe("removing", () => {
     expectOneChain(cluster);
   });
 
+  test("a member can be removed in favour of one that has joined a moment ago", async () => {
+    const cluster = await MembersCluster.of(3);
+    await cluster.start(cluster.addMember(), { join: ["s1:1"] });
+    expect(await remove(cluster, cluster.leader(), 3)).toMatchObject({ voters: [1, 2, 4] });
+    expectOneChain(cluster);
+  });
+
   test("a member that is down can be removed, but not in favour of one that is down", async () => {
     const cluster = await MembersCluster.of(2);
     const [first, second] = cluster.members;

@@ -1,6 +1,8 @@
 /** The leader admits and removes SuperNodes, and changes the voters to match (P29). */
 import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { deadline } from "../../base/retry.ts";
+import { sleep } from "../../base/sleep.ts";
 import { andList } from "../../base/text.ts";
 import { parseAddress } from "../../base/units.ts";
 import { levelFor } from "../../cluster/features.ts";
@@ -35,10 +37,12 @@ import {
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { retentionIn } from "./join.ts";
-import type { Peers } from "./peers.ts";
+import { LEAD_MS, type Peers } from "./peers.ts";
 
 /** A member that is silent for this long is reported as down in the event log. A normal restart takes less time. */
 const DOWN_MS = 5_000;
+/** How long a removal waits for a new member. It leaves enough of CONTROL_CALL_MS for the removal itself. */
+const FIRST_ANSWER_MS = 2_000;
 const ADDRESS_LENGTH_MAX = 300;
 
 export interface MembersParts {
@@ -161,6 +165,7 @@ export class Members {
    */
   async remove({ number, dryRun }: RemoveSuperNodeRequest): Promise<RemoveSuperNodeReply> {
     const { maps, peers, tellAll } = this.#parts;
+    await this.#awaitNewcomers(number);
     const { planned } = await maps.change((map) => {
       const planned = this.#leaving(map, number);
       return { map: dryRun ? map : planned, planned };
@@ -173,6 +178,15 @@ export class Members {
       throw refusal(`${superNodeName(number)} is removed as soon as enough other SuperNodes answer`);
     await tellAll();
     return { remaining, voters };
+  }
+
+  /** A member that has just joined counts as down until it answers its first heartbeat, so a removal waits for that. */
+  async #awaitNewcomers(removed: number): Promise<void> {
+    const { peers, runtime } = this.#parts;
+    const isNew = ({ number }: SuperNodeMember): boolean =>
+      number !== removed && !peers.isUp(number) && peers.lastReply(number) === undefined;
+    const isLate = deadline(runtime.clock, FIRST_ANSWER_MS);
+    while (peers.others().some(isNew) && !isLate()) await sleep(runtime.timers, LEAD_MS / 5);
   }
 
   /** @throws QdfsError NOT_FOUND, WRONG_STATE */
