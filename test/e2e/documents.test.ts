@@ -35,6 +35,8 @@ test.if(LONG)(
     await using guide = await TypedDocument.open("docs/operations/separate-servers.md");
     for (const name of ["first", "others", "datanodes", "clients"]) await guide.type(name);
     await guide.run("echo hello | qdfs put - /a --wait 1m");
+    // If the first three DataNodes have placed the partitions, two copies are in the first rack until they have moved.
+    await guide.run(`until qdfs status --json | grep '"rebalance":null'; do sleep 0.5; done`);
     for (const directory of ["/var/lib/qdfs/super", "/disk1/qdfs"]) await guide.kill(directory);
     expect(await guide.run("qdfs token ls; qdfs ls /; qdfs cat /a")).toMatch(/admin .*\ba\b.*hello/s);
   },
