@@ -1,12 +1,17 @@
 /** Space can be had back: purges, discarded versions, and buckets without a trash. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { bucketName } from "../../src/base/register-name.ts";
+import { sleep } from "../../src/base/sleep.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
+import { isReplica } from "../../src/cluster/map.ts";
 import { ChunkCollector } from "../../src/datanode/garbage/chunk-collector.ts";
+import { PurgeService } from "../../src/datanode/garbage/purge-service.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
 import { absentHead } from "../../src/register/head.ts";
 import { headCodec } from "../../src/wire/codec.ts";
+import { LeaveStep, PurgeStep } from "../../src/wire/messages.ts";
+import { NOTHING_PURGED } from "../../src/wire/purge.ts";
 import { Workers } from "../../src/workers/workers.ts";
 import { LONG } from "../long.ts";
 import { codeFrom } from "../refusal.ts";
@@ -157,6 +162,32 @@ test("a replica that is down is named: the others free their space, and no tombs
   expect(await until(client.purge("/", ALL))).toMatchObject({ waitingTombstones: 0, failures: 0, absent: [] });
   expect([chunks(), await trash()]).toEqual([0, []]);
   for (const path of paths) expect(await until(codeFrom(client.read(path)))).toBe("NOT_FOUND");
+});
+
+test("a purge misses no file whose partition moves meanwhile", async () => {
+  const { cluster, client, until, put, trash } = await start(4);
+  const paths = Array.from({ length: 12 }, (_, at) => `/f${at}`);
+  for (const path of paths) {
+    await put(path, SMALL);
+    await until(client.remove(path));
+  }
+  // dn-1 looks at its files only after it has lost them to DataNodes that have already finished.
+  const { answer } = PurgeService.prototype;
+  let slow: PurgeService | undefined;
+  using _ = spyOn(PurgeService.prototype, "answer").mockImplementation(async function (request) {
+    slow ??= this;
+    const isWaiting = request.step === PurgeStep.HEADS && cluster.map.partitions.some((one) => isReplica(one, 1));
+    if (this !== slow || !isWaiting) return await answer.call(this, request);
+    await sleep(cluster.runtime.timers, 1_000);
+    return { ...NOTHING_PURGED, done: false, skipped: [], causes: [] };
+  });
+  const scope = { ...ALL, id: "0".repeat(16), prefix: "/", beforeMs: 0, uploads: false, versioned: [], dryRun: true };
+  await until(cluster.member(1).node.purge({ ...scope, step: PurgeStep.BEGIN, absent: [] })); // makes it the slow one
+  const purging = client.purge("/", ALL);
+  await until(sleep(cluster.runtime.timers, 5_000));
+  await until(client.leave({ node: 1, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
+  expect(await until(purging)).toMatchObject({ trashFiles: paths.length, failures: 0, waitingTombstones: 0, absent: [] });
+  expect(await trash()).toEqual([]);
 });
 
 test("a purge works on full disks, also for files whose current version is small", async () => {

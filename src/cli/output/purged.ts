@@ -15,12 +15,13 @@ export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "
 }
 
 /** @throws QdfsError NODE_UNREACHABLE, QUORUM_UNAVAILABLE: the purge is not complete. The message says who holds it up */
-export function requirePurged({ absent, waitingTombstones, failures, causes }: Purged): void {
-  if (absent.length + waitingTombstones + failures === 0) return;
+export function requirePurged({ absent, waitingTombstones, failures, causes, movingPartitions }: Purged): void {
+  if (absent.length + waitingTombstones + failures + movingPartitions === 0) return;
   const reasons = absent.map(({ node, why }) => `${node} did not take part, and keeps its copies: ${why}`);
   if (waitingTombstones > 0)
     reasons.push(`the trash lists ${formatMany(waitingTombstones, "purged file")} until all replicas can erase it`);
   if (failures > 0) reasons.push(`${formatMany(failures, "file")} could not be purged`);
+  if (movingPartitions > 0) reasons.push(`${formatMany(movingPartitions, "partition")} kept moving between DataNodes`);
   const hint = "run `qdfs purge` again when all DataNodes are up; `qdfs doctor` says what to do about one that stays away";
   const code = absent.length > 0 ? "NODE_UNREACHABLE" : "QUORUM_UNAVAILABLE";
   const message = `the purge is not complete: ${[...reasons, ...causes].join("; ")}`;

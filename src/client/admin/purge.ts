@@ -7,13 +7,15 @@ import { sleep } from "../../base/sleep.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
 import { RETRY_MAX_MS } from "../../limits.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
-import type { PurgeCounts, PurgeScope } from "../../wire/purge.ts";
+import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { clocks } from "./examine.ts";
 
 /** Keep-alive interval for a DataNode that has finished a step, so that it does not abandon the purge while others work. */
 const KEEP_ALIVE_MS = 2_000;
 const TRIES_MAX = 3;
+/** A move changes a partition twice, so one of these passes usually finds it at rest. */
+const PASSES_MAX = 4;
 
 export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "beforeMs">> {
   /** Only what was deleted, replaced or begun at least this long ago. */
@@ -30,23 +32,55 @@ export interface Purged extends PurgeCounts {
   readonly absent: readonly { readonly node: string; readonly why: string }[];
   /** Why some tombstones wait, and why some files could not be purged. */
   readonly causes: readonly string[];
+  /** Partitions whose replicas changed during every pass. Some of their files may have been missed. */
+  readonly movingPartitions: number;
 }
+
+type Pass = Omit<Purged, "movingPartitions">;
 
 /** Permanently deletes the selected data below `prefix`. Throws ACCESS_DENIED; other failures are in the result. */
 export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOptions): Promise<Purged> {
-  const { holder, runtime } = ports;
+  const { holder } = ports;
   const { olderMs = 0, trash = false, versions = false, uploads = false, versioned = [], dryRun = false } = options;
   await holder.refresh();
   // Each DataNode timestamps versions with its own clock. For `olderMs`, use the slowest clock, so that skew purges nothing
   // early.
   const { slowestMs, fastestMs } = await clocks(ports);
   const beforeMs = Math.max(0, Math.min(olderMs === 0 ? fastestMs : slowestMs - olderMs, options.untilMs ?? Infinity));
-  const scope = { id: runtime.random.hex(16), prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
+  const scope = { prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
+
+  // Each file is purged by its first replica. If that changes during a pass, both DataNodes may leave the file to the other.
+  let moving = [...holder.map.partitions.keys()];
+  let earlier = NOTHING_PURGED;
+  for (let passes = 1; ; passes += 1) {
+    const before = holder.map.partitions;
+    const pass = await purgeOnce(ports, scope, (counts) => options.onProgress?.(continued(earlier, counts)));
+    const purged = { ...pass, ...continued(earlier, pass) };
+    if (dryRun || pass.absent.length > 0) return { ...purged, movingPartitions: 0 };
+    await holder.refreshAnew();
+    moving = moving.filter((at) => holder.map.partitions[at]?.number !== before[at]?.number);
+    if (moving.length === 0 || passes === PASSES_MAX) return { ...purged, movingPartitions: moving.length };
+    earlier = purged;
+  }
+}
+
+/** What was deleted adds up over the passes. Only the latest pass says what is left. */
+function continued(earlier: PurgeCounts, latest: PurgeCounts): PurgeCounts {
+  const { lockedVersions, unfinishedBytes, waitingTombstones, failures } = latest;
+  const sum = sumOf([earlier, latest]);
+  // A file whose tombstone has waited is counted again.
+  const trashFiles = Math.max(latest.trashFiles, sum.trashFiles - earlier.waitingTombstones);
+  return { ...sum, trashFiles, lockedVersions, unfinishedBytes, waitingTombstones, failures };
+}
+
+async function purgeOnce(ports: ReadPorts, scope: PurgeScope, onProgress: (counts: PurgeCounts) => void): Promise<Pass> {
+  const { holder, runtime } = ports;
+  const id = runtime.random.hex(16);
   const nodes = [...new Set(holder.map.partitions.flatMap(replicasOf))].sort((a, b) => a - b);
   const replies = new Map<NodeNumber, PurgeReply>();
   const absent = new Map<NodeNumber, string>();
   for (const step of Object.values(PurgeStep)) {
-    const request = { ...scope, step, absent: [...absent.keys()] };
+    const request = { ...scope, id, step, absent: [...absent.keys()] };
     const working = new Set(nodes.filter((node) => !absent.has(node)));
     const { promise: allDone, resolve } = withResolver();
     const follow = async (node: NodeNumber): Promise<void> => {
@@ -54,7 +88,7 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
         const reply = await ask(ports, node, request);
         if (typeof reply === "string") absent.set(node, reply);
         else replies.set(node, reply);
-        options.onProgress?.(sumOf([...replies.values()]));
+        onProgress(sumOf([...replies.values()]));
         if (typeof reply === "string" || reply.done) working.delete(node);
         if (working.size === 0) resolve();
         if (absent.has(node) || (step === PurgeStep.TOMBSTONES && !working.has(node))) return;
