@@ -26,12 +26,18 @@ interface File {
 interface Open {
   readonly file: File;
   readonly isSync: boolean;
+  readonly isReadOnly?: boolean;
   readonly isOnSecondMount?: boolean;
+}
+
+interface Mapping {
+  readonly open: Open;
+  readonly isShared: boolean;
 }
 
 interface Process {
   readonly fds: Map<string, { open: Open; closesOnExec: boolean }>;
-  readonly mappings: Map<string, Open>;
+  readonly mappings: Map<string, Mapping>;
 }
 
 /** What a small change may cost beside its own bytes. */
@@ -59,7 +65,7 @@ export class History {
       if (/^\d/.test(result)) this.#follow(process, call, args, Number.parseInt(result, 10));
       const inUse = [...this.#processes.values()].flatMap(({ fds, mappings }) => [
         ...fds.values().map(({ open }) => open.file),
-        ...mappings.values().map(({ file }) => file),
+        ...mappings.values().map(({ open }) => open.file),
       ]);
       for (const name of NAMES.filter((one) => this.#files.has(one))) {
         const file = this.#files.get(name);
@@ -81,7 +87,8 @@ export class History {
     } else if (call === "open") fds.set(args[0], { open: this.#open(args[1], args[2]), closesOnExec: /CLOEXEC/.test(args[2]) });
     else if (call === "dup") fds.set(args[1], { open, closesOnExec: false });
     else if (call === "close") fds.delete(args[0]);
-    else if (call === "mmap") mappings.set(args[0], fds.get(args[1]).open);
+    else if (call === "mmap") mappings.set(args[0], { ...fds.get(args[1]), isShared: args.includes("MAP_SHARED") });
+    else if (call === "msync") this.#syncMapping(mappings.get(args[0]));
     else if (call === "munmap") mappings.delete(args[0]);
     else if (call === "fsync" || call === "fdatasync") this.#sync(open);
     else if (call === "ftruncate" || call === "fallocate") this.#change(open, 0);
@@ -89,7 +96,7 @@ export class History {
     else if (call === "unlink") this.#remove(args[0]);
     else if (call === "rename" && args[0] !== args[1]) this.#rename(args[0], args[1]);
     else if (call === "store" && result > 0) {
-      const { file } = mappings.get(args[0]);
+      const { file } = mappings.get(args[0]).open;
       file.isMapped = true;
       // The kernel writes the pages through any descriptor, and at any time.
       this.#change({ file, isSync: false }, result);
@@ -103,7 +110,12 @@ export class History {
     const name = path.replace("@", "");
     const isNew = !this.#files.has(name);
     if (isNew) this.#files.set(name, { isExclusive: /EXCL/.test(flags), isMapped: false, changedChunks: new Set() });
-    const open = { file: this.#files.get(name), isSync: /SYNC/.test(flags), isOnSecondMount: path !== name };
+    const open = {
+      file: this.#files.get(name),
+      isSync: /SYNC/.test(flags),
+      isReadOnly: /RDONLY/.test(flags),
+      isOnSecondMount: path !== name,
+    };
     if (isNew || /TRUNC/.test(flags)) this.#change(open, 0);
     return open;
   }
@@ -126,6 +138,11 @@ export class History {
     if (file.saver !== undefined && Boolean(file.saver.isOnSecondMount) !== isOnSecondMount) return;
     file.saver = undefined;
     if (!file.isMapped) this.#keep(file);
+  }
+
+  /** Linux turns `msync` into an `fsync` only for a shared mapping of a file that is open for writing. */
+  #syncMapping({ open, isShared }: Mapping): void {
+    if (isShared && !open.isReadOnly) this.#sync(open);
   }
 
   #keep(file: File): void {
