@@ -132,6 +132,7 @@ export class FileLocks {
         const blocked = await this.#acquire(node, request, calledMs);
         if (blocked !== undefined) return blocked;
       }
+      if (!this.isLocal) await this.#ports.content.alignSplitProtected(node);
       this.table.set(lock);
       if (isDowngrade) await this.#unlocked();
       return undefined;

@@ -129,6 +129,18 @@ export class LockedContent {
     }
   }
 
+  /**
+   * A protected file has two nodes if another mount changed it between two opens on this one. Nodes share no pages, so programs
+   * see each other's writes only through the cluster, like programs on different mounts.
+   */
+  async alignSplitProtected(node: Node): Promise<void> {
+    const byName = Map.groupBy(this.protectedBy(node), ({ name }) => name);
+    for (const nodes of byName.values().filter(({ length }) => length > 1)) {
+      for (const one of nodes) await this.store(one);
+      for (const one of nodes) await this.show(one);
+    }
+  }
+
   /** Makes the kernel write back pages that were changed through memory mappings, and drop its cached pages of the file. */
   async fetchMappedPages({ id, file }: Node): Promise<void> {
     if (file?.handles.values().some(({ writes }) => writes)) await this.#tree.ports.kernel.invalidate(id, true);

@@ -44,8 +44,9 @@ def start(work, *inputs):
         try:
             work(*inputs)
             os._exit(0)
-        except BaseException:
+        except BaseException as error:
             traceback.print_exc()
+            print(getattr(error, "sqlite_errorname", ""), file=sys.stderr, flush=True)
             os._exit(1)
     return pid
 
@@ -177,6 +178,31 @@ def rollback_journals():
 def write_ahead_log():
     for synchronous in "full", "normal", "off":
         database("wal", synchronous)
+
+
+def opened_around_a_change():
+    """Two descriptors of one mount get different inodes if another mount changes the file between their opens."""
+    for name in "db", "db-wal":
+        os.close(os.open(f"{A}/{name}", os.O_WRONLY | os.O_CREAT))
+    first = [os.open(f"{B}/{name}", os.O_RDWR) for name in ("db", "db-wal")]
+    for name in "db", "db-wal":
+        with open(f"{A}/{name}", "ab") as file:
+            file.write(b"old")
+    second = [os.open(f"{B}/{name}", os.O_RDWR) for name in ("db", "db-wal")]
+    index = os.open(f"{B}/db-shm", os.O_RDWR | os.O_CREAT)
+    fcntl.lockf(index, fcntl.LOCK_SH, 1, 128)
+    for size, (writers, readers) in enumerate([(first, second), (second, first)] * 2, start=1):
+        content = str(size).encode() * 5000 * size
+        fcntl.lockf(index, fcntl.LOCK_EX, 1, 120)
+        for fd in writers:
+            os.pwrite(fd, content, 0)
+        fcntl.lockf(index, fcntl.LOCK_UN, 1, 120)
+        fcntl.lockf(index, fcntl.LOCK_SH, 1, 124)
+        same([os.pread(fd, 30_000, 0) == content for fd in readers], [True, True])
+        fcntl.lockf(index, fcntl.LOCK_UN, 1, 124)
+    for fd in index, *first, *second:
+        os.close(fd)
+    same(sorted(os.listdir(A)), ["db", "db-shm", "db-wal"])
 
 
 def new_database():

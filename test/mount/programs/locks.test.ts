@@ -35,6 +35,7 @@ describe.if(await canRun("python3"))("locks on two real mounts", () => {
   test("a lock stays with its file through a rename and a removal", () => run("names"));
   test("SQLite loses no commit with a rollback journal", () => run("rollback_journals"));
   test("SQLite loses no commit with a write-ahead log", () => run("write_ahead_log"));
+  test("SQLite's connections on one mount agree, whenever they have opened its files", () => run("opened_around_a_change"));
   test("SQLite can create one database on both mounts", () => run("new_database"));
 
   test.each(["local_locks", "ro"])("stay within a mount that has the option %s", async (option) => {
