@@ -2,23 +2,25 @@
  * Runs command lines through the executable's own entry point, one after another. There is no network: anything that would
  * connect, listen or start a process fails. The parent talks to it over IPC.
  */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
-/** Modules that would reach outside the process or take long, with the functions that they export. */
-const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
-  "verify/sim/sweep.ts": ["sweep"],
-  "client/connect.ts": ["connect"],
-  "supernode/serve.ts": ["serveSuperNode"],
-  "datanode/serve.ts": ["serveDataNode"],
-  "transport/http/health-check.ts": ["statusAt"],
-  "console/serve.ts": ["serveConsole"],
-  "cli/mount/run-mount.ts": ["runMount"],
-  "cli/mount/background.ts": ["startInBackground"],
-};
-/** Classes that start processes. */
+/** Modules that would reach outside the process or take long. Everything that they export is replaced. */
+const OUTSIDE = [
+  "verify/sim/sweep.ts",
+  "client/connect.ts",
+  "supernode/serve.ts",
+  "datanode/serve.ts",
+  "transport/http/health-check.ts",
+  "console/serve.ts",
+  "cli/mount/run-mount.ts",
+  "cli/mount/background.ts",
+];
+/** Classes that start processes or listen. */
 const STARTERS: Readonly<Record<string, string>> = {
   "supervisor/up-cluster.ts": "UpCluster",
+  "supervisor/machines/machine.ts": "Machine",
+  "cli/machines/machine-front.ts": "MachineFront",
   "verify/chaos/processes/chaos-run.ts": "ChaosRun",
 };
 const SOURCES = resolve(import.meta.dir, "../../src");
@@ -52,11 +54,13 @@ function cutOff(): void {
   Bun.plugin({
     name: "no network",
     setup(build) {
-      for (const [file, names] of Object.entries(OUTSIDE)) {
-        build.onLoad({ filter: only(file) }, () => ({ contents: unreachable(names), loader: "ts" }));
+      for (const file of OUTSIDE) {
+        const exportsOf = (path: string) => new Bun.Transpiler({ loader: "ts" }).scan(readFileSync(path)).exports;
+        build.onLoad({ filter: only(file) }, ({ path }) => ({ contents: unreachable(exportsOf(path)), loader: "ts" }));
       }
       for (const [file, name] of Object.entries(STARTERS)) {
-        const methods = "start() { return start(); } run() { return start(); } async stop() {} kill() {} [Symbol.dispose]() {}";
+        const failing = ["start", "run", "standBy"].map((method) => `${method}() { return start(); }`).join(" ");
+        const methods = `${failing} async stop() {} kill() {} [Symbol.dispose]() {}`;
         const contents = `${unreachable(["start"])}\nexport class ${name} { ${methods} }`;
         build.onLoad({ filter: only(file) }, () => ({ contents, loader: "ts" }));
       }

@@ -1,5 +1,5 @@
 /** Every command, with any arguments and any environment, through the executable's own entry point. */
-import { afterAll, beforeAll, describe, expect } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -165,7 +165,7 @@ const environment = fc.record(
 function expectManners({ argv }: Pick<CommandLine, "argv">, { exit, stdout, stderr }: CommandEnd): void {
   expect(stderr).not.toContain("    at ");
   expect(Object.values(Exit) as number[]).toContain(exit);
-  expect(exit).not.toBe(Exit.BUG);
+  expect(exit, stderr).not.toBe(Exit.BUG);
   if (exit === Exit.DONE) return;
   expect(stdout).toBe("");
   const last = stderr.trimEnd().split("\n");
@@ -184,6 +184,14 @@ describe("a command line", () => {
     commandLine,
     async (argv) => expectManners({ argv }, await run({ argv, env: {} })),
     { runs: 120 },
+  );
+
+  test.each([".", "missing sub/new", "file file"])(
+    "server %s starts nothing here, and ends with a known exit code",
+    async (list) => {
+      const argv = ["server", ...list.split(" ")];
+      expectManners({ argv }, await run({ argv, env: {} }));
+    },
   );
 
   fuzz(
