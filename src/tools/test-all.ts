@@ -26,20 +26,20 @@ interface Part {
 
 const PARTS: readonly Part[] = [
   // The parts that a change is most likely to break come first.
-  { name: "simulator", minutes: 16, tests: ["verify"] },
-  { name: "clusters", minutes: 23, tests: ["e2e"] },
-  { name: "s3", minutes: 6, tests: ["s3"] },
-  { name: "mount", minutes: 4, tests: ["mount"] },
+  { name: "simulator", minutes: 13, tests: ["verify"] },
+  { name: "clusters", minutes: 30, tests: ["e2e"] },
+  { name: "s3", minutes: 8, tests: ["s3"] },
+  { name: "mount", minutes: 2, tests: ["mount"] },
   // This part's duration varies most, from five to nine minutes.
-  { name: "power", minutes: 7, tests: ["power"] },
+  { name: "power", minutes: 6, tests: ["power"] },
   // This part compiles qdfs five times, downloads a Debian system, and waits for Kubernetes.
   { name: "install", minutes: 16, tests: ["install"] },
-  { name: "fuzz", minutes: 7, tests: ["fuzz"] },
+  { name: "fuzz", minutes: 5, tests: ["fuzz"] },
 ];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
-  minutes: 9,
+  minutes: 8,
   tests: readdirSync(join(ROOT, "test")).filter((name) => !PARTS.some(({ tests }) => tests.includes(name))),
 };
 
