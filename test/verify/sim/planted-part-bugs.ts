@@ -11,18 +11,6 @@ import { VOTING_PART_BUGS } from "./planted-voting-bugs.ts";
 
 export const PART_BUGS: readonly PartBug[] = [
   {
-    name: "unchosen-value-learned",
-    wrong: "catching up learns a value as chosen although only one peer may hold it (P6)",
-    edits: [
-      {
-        file: "src/datanode/reconciler/reconciler.ts",
-        find: "if (!held.chosen || !intact) await",
-        replace: "if (!intact) await",
-      },
-    ],
-    test: "test/datanode/repair.test.ts",
-  },
-  {
     name: "promised-above-the-ceiling",
     wrong: "a promise is answered before the ceiling on disk is above it (P3); runs are too short to reach a ceiling",
     edits: [
@@ -38,6 +26,18 @@ export const PART_BUGS: readonly PartBug[] = [
       },
     ],
     test: "test/datanode/replica.test.ts",
+  },
+  {
+    name: "unchosen-value-learned",
+    wrong: "catching up learns a value as chosen although only one peer may hold it (P6)",
+    edits: [
+      {
+        file: "src/datanode/reconciler/reconciler.ts",
+        find: "if (!held.chosen || !intact) await",
+        replace: "if (!intact) await",
+      },
+    ],
+    test: "test/datanode/repair.test.ts",
   },
   {
     name: "collected-twice-at-once",
