@@ -3,6 +3,8 @@ import { expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { bucketName } from "../../src/base/register-name.ts";
 import { sleep } from "../../src/base/sleep.ts";
+import { requirePurged } from "../../src/cli/output/purged.ts";
+import { MapHolder } from "../../src/client/cluster/map-holder.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
 import { isReplica } from "../../src/cluster/map.ts";
 import { ChunkCollector } from "../../src/datanode/garbage/chunk-collector.ts";
@@ -188,6 +190,13 @@ test("a purge misses no file whose partition moves meanwhile", async () => {
   await until(client.leave({ node: 1, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }));
   expect(await until(purging)).toMatchObject({ trashFiles: paths.length, failures: 0, waitingTombstones: 0, absent: [] });
   expect(await trash()).toEqual([]);
+});
+
+test("a purge that cannot find out whether partitions have moved does not report success", async () => {
+  const { client, until } = await start();
+  using _ = spyOn(MapHolder.prototype, "refreshAnew").mockResolvedValue(false);
+  const purged = await until(client.purge("/", ALL));
+  expect(() => requirePurged(purged)).toThrow("not complete: 64 partitions may have moved");
 });
 
 test("a purge works on full disks, also for files whose current version is small", async () => {

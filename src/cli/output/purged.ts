@@ -21,8 +21,12 @@ export function requirePurged({ absent, waitingTombstones, failures, causes, mov
   if (waitingTombstones > 0)
     reasons.push(`the trash lists ${formatMany(waitingTombstones, "purged file")} until all replicas can erase it`);
   if (failures > 0) reasons.push(`${formatMany(failures, "file")} could not be purged`);
-  if (movingPartitions > 0) reasons.push(`${formatMany(movingPartitions, "partition")} kept moving between DataNodes`);
-  const hint = "run `qdfs purge` again when all DataNodes are up; `qdfs doctor` says what to do about one that stays away";
+  if (movingPartitions > 0)
+    reasons.push(`${formatMany(movingPartitions, "partition")} may have moved between DataNodes meanwhile`);
+  const hint =
+    movingPartitions > 0
+      ? "run `qdfs purge` again when `qdfs status` shows no more moves"
+      : "run `qdfs purge` again when all DataNodes are up; `qdfs doctor` says what to do about one that stays away";
   const code = absent.length > 0 ? "NODE_UNREACHABLE" : "QUORUM_UNAVAILABLE";
   const message = `the purge is not complete: ${[...reasons, ...causes].join("; ")}`;
   throw new QdfsError(code, message, { nodes: absent.map(({ node }) => node), hint });

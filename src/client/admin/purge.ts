@@ -32,7 +32,7 @@ export interface Purged extends PurgeCounts {
   readonly absent: readonly { readonly node: string; readonly why: string }[];
   /** Why some tombstones wait, and why some files could not be purged. */
   readonly causes: readonly string[];
-  /** Partitions whose replicas changed during every pass. Some of their files may have been missed. */
+  /** Partitions that no pass found at rest. Some of their files may have been missed. */
   readonly movingPartitions: number;
 }
 
@@ -57,8 +57,8 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
     const pass = await purgeOnce(ports, scope, (counts) => options.onProgress?.(continued(earlier, counts)));
     const purged = { ...pass, ...continued(earlier, pass) };
     if (dryRun || pass.absent.length > 0) return { ...purged, movingPartitions: 0 };
-    await holder.refreshAnew();
-    moving = moving.filter((at) => holder.map.partitions[at]?.number !== before[at]?.number);
+    // Without a fresh map, it is unknown whether any partition was at rest.
+    if (await holder.refreshAnew()) moving = moving.filter((at) => holder.map.partitions[at]?.number !== before[at]?.number);
     if (moving.length === 0 || passes === PASSES_MAX) return { ...purged, movingPartitions: moving.length };
     earlier = purged;
   }
