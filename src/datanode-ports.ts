@@ -148,6 +148,8 @@ export interface Followed {
   readonly incarnation: string;
   /** Its address, HOST:PORT. Until it issues a map, no other source has it. */
   readonly supernode: string;
+  /** True if it is recovering the map, and asks for a new generation. Otherwise it has started again within one (P36). */
+  readonly isRecovery?: boolean;
 }
 
 /** Inline bytes of a version that a file's head names. This is not an accept, and adds no entry to the change log. */

@@ -31,15 +31,23 @@ export function followedText({ generation, incarnation, supernode }: Followed): 
 }
 
 /**
+ * Marks the followed SuperNode as a recovery. Earlier releases accept no further word in `followedText`, so the mark is stored
+ * apart. It repeats that text, so that it no longer applies when such a release has followed another SuperNode.
+ */
+export function recoveryText(followed: Followed): string {
+  return followed.isRecovery ? followedText(followed) : "";
+}
+
+/**
  * Parses the stored record of the SuperNode that this DataNode follows. Undefined if none is stored.
  * @throws QdfsError DATA_DIR_UNUSABLE
  */
-export function followedIn(value: unknown, database: string): Followed | undefined {
+export function followedIn(value: unknown, recovery: unknown, database: string): Followed | undefined {
   if (value === undefined) return undefined;
   const [, generation, incarnation, supernode] = FOLLOWED.exec(String(value)) ?? [];
   if (generation === undefined || incarnation === undefined || supernode === undefined)
     throw damaged(database, `it follows ${String(value).slice(0, 80)}`);
-  return { generation: Number(generation), incarnation, supernode };
+  return { generation: Number(generation), incarnation, supernode, ...(recovery === value && { isRecovery: true }) };
 }
 
 const INCARNATION = /^(\S+):(\d{1,16})$/;

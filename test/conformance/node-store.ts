@@ -252,12 +252,19 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("the generation that a node follows is stored, and a later one replaces it", () =>
       using(async ({ store, reopen }) => {
-        await store.commit(writes({ followed: { generation: 2, incarnation: "one", supernode: "h:1" } }));
+        await store.commit(writes({ followed: { generation: 2, incarnation: "one", supernode: "h:1", isRecovery: true } }));
         const followed = { generation: 3, incarnation: "two", supernode: "[::1]:7000" };
         await store.commit(writes({ followed }));
         await store.commit(writes({ ceiling: 5 }));
         expect(store.diskState.followed).toEqual(followed);
         if (reopen !== undefined) expect(reopen().diskState.followed).toEqual(followed);
+      }));
+
+    test("a store remembers that the followed SuperNode is a recovery", () =>
+      using(async ({ store, reopen }) => {
+        const followed = { generation: 2, incarnation: "one", supernode: "h:1", isRecovery: true };
+        await store.commit(writes({ followed }));
+        expect((reopen?.() ?? store).diskState.followed).toEqual(followed);
       }));
 
     test("ceiling, map, cursors and chunks are stored", () =>

@@ -89,7 +89,7 @@ test("a map counts only once it is durable (P16)", async () => {
 
 const life = { generation: 2, incarnation: "one", supernode: "new:1" };
 
-test("a node that follows a generation takes no older map, and no map of another incarnation in that generation (P17)", async () => {
+test("a node that follows a generation takes no older map, and follows no other recovery in that generation (P17)", async () => {
   const written: object[] = [];
   const maps = new AdoptedMap(1, FORMING, {
     diskId: "d1",
@@ -101,7 +101,7 @@ test("a node that follows a generation takes no older map, and no map of another
     follow: async (claim) => void written.push(claim),
   });
   expect(await maps.follow(life)).toBe(FORMING);
-  expect(written).toEqual([life]);
+  expect(written).toEqual([{ ...life, isRecovery: true }]);
   await maps.adopt({ ...FORMING, version: 3, partitions });
   expect(maps.map).toBe(FORMING);
   const refused = await maps.follow({ ...life, incarnation: "two" }).catch((error: unknown) => error);
@@ -123,6 +123,31 @@ test("a node follows the same generation after a restart", async () => {
   expect(maps.map).toBe(FORMING);
   expect(maps.generation).toBe(2);
   expect(await codeFrom(maps.follow({ ...life, incarnation: "two" }))).toBe("SUPERSEDED");
+});
+
+const OPENED_BY_TWO = withNewIncarnation({ ...FORMING, generation: 2, partitions, supernodes: ["two:1"] }, "two");
+
+test("a promise to a recovery passes to the SuperNode that has opened the generation instead (P17)", async () => {
+  const written: object[] = [];
+  const maps = new AdoptedMap(1, FORMING, { ...QUICK, follow: async (claim) => void written.push(claim) });
+  await maps.follow(life);
+  expect([maps.generation, maps.incarnation]).toEqual([2, ""]);
+  await maps.adopt(OPENED_BY_TWO);
+  expect([maps.map, maps.incarnation]).toEqual([OPENED_BY_TWO, "two"]);
+  expect(written.at(-1)).toEqual({ generation: 2, incarnation: "two", supernode: "two:1" });
+  expect(await codeFrom(maps.follow(life))).toBe("SUPERSEDED");
+});
+
+test("a promise to a recovery does not stop the SuperNode of that generation from starting again (P36)", async () => {
+  const maps = new AdoptedMap(1, FORMING, QUICK, { ...life, isRecovery: true });
+  const restarted = withNewIncarnation(OPENED_BY_TWO, "three");
+  await maps.follow({ ...life, incarnation: "three" }, restarted.lives);
+  // This promise is to an incarnation, so it excludes earlier ones and copies, although the node has no map of them yet.
+  await maps.adopt(OPENED_BY_TWO);
+  await maps.adopt(withNewIncarnation(OPENED_BY_TWO, "copy"));
+  expect(maps.map).toBe(FORMING);
+  await maps.adopt(restarted);
+  expect(maps.map).toBe(restarted);
 });
 
 test("adopting a map also means following its generation", async () => {

@@ -141,6 +141,29 @@ test.if(LONG)(
   },
 );
 
+test.if(LONG)("a DataNode that follows a failed recovery, and is down during the next one, returns by itself", async () => {
+  await using cluster = await startCluster();
+  await putText(cluster, "/a", "x");
+  await waitForMaps(cluster);
+  for (const server of [cluster.supernode, cluster.node(1), cluster.node(2)]) await server.stop("SIGKILL");
+  const flags = ["--port", "0", "--http-port", "0", "--data", join(cluster.dir, "failed"), "--timeout", "1s"];
+  const failed = await fails(cluster, Exit.UNAVAILABLE, ["supernode", ...flags, "--recover-from", cluster.node(0).ready.grpc]);
+  expect(failed.stderr).toContain("2 are needed, and 1 follows");
+  await cluster.node(0).stop("SIGKILL");
+  await Promise.all([cluster.node(1).start(), cluster.node(2).start()]);
+
+  await using rebuilt = new OtherSuperNode(cluster, "rebuilt", "--recover-from", cluster.node(1).ready.grpc);
+  await rebuilt.start();
+  await cluster.node(0).start();
+  await cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.every((node) => node.state === "up"));
+  // A restart asks all DataNodes to follow, and ends if one of them refuses.
+  await rebuilt.stop("SIGTERM");
+  await using again = new OtherSuperNode(cluster, "rebuilt");
+  await again.start();
+  await cluster.node(1).stop("SIGKILL");
+  expect(await textOf(cluster, "/a")).toBe("x");
+});
+
 /** Other findings are ignored, because nodes come and go in this test. */
 async function doctorOf(
   cluster: LocalCluster,

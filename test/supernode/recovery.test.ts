@@ -57,6 +57,19 @@ test("a member that follows the same generation of a lost SuperNode is not left 
   expect(last?.map.generation).toBe(3);
 });
 
+test("a member that follows a failed recovery, and is down during the next one, takes that one's map", async () => {
+  const world = members();
+  world.away.add("n1:1").add("n2:1");
+  expect(await world.refusal(["n3:1"], { life: "failed" })).toStartWith("QUORUM_UNAVAILABLE");
+  world.away.clear();
+  world.away.add("n3:1");
+  const map = await world.recover(["n1:1"]);
+  const last = world.adopted.get("n3:1")?.maps;
+  expect([last?.generation, map.generation]).toEqual([2, 2]);
+  await last?.adopt(map);
+  expect(last?.map).toBe(map);
+});
+
 test("the formats that are in force when a DataNode has the newest map stay in force, whatever the backup says", async () => {
   const backup = testMap({ version: 5, nextNode: 4 });
   const recovered = await members(testMap({ version: 7, format: 2 })).recover([], { backup });

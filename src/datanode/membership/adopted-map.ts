@@ -5,9 +5,8 @@
  * Which maps may be adopted:
  * * In a secure cluster, only maps that the SuperNode has signed. So another DataNode can pass on a map, but not invent one.
  * * Only newer maps, and none with a lower store level (P45).
- * * No map of an older generation than the one that this node follows. Within that generation, only maps of the SuperNode
- * incarnation
- *   that it follows (P17). The promise to follow counts once it is on disk.
+ * * No map of an older generation than the one that this node follows (P17). Within that generation, only maps of the SuperNode
+ *   incarnation that it follows (P36). The promise to follow counts once it is on disk.
  * * No map that lists another disk under this node's number. It can happen when a SuperNode admits this node and is lost, and its
  *   successor assigns the number again. Two disks with one number would issue the same ballots (I3).
  *
@@ -60,8 +59,12 @@ export function isAhead({ generation, incarnation }: Followed, map: ClusterMap |
 /**
  * The SuperNode incarnation that a node with this map and this promise follows (P36). Empty if there is none, or if the map comes
  * from a version without incarnations.
+ *
+ * A recovery that has no map yet is no incarnation. Only one recovery can open a generation (P17), so if another one has done so,
+ * the recovery that this node follows has failed for good, and the node may take the other one's maps.
  */
 export function followedIncarnation(map: ClusterMap | undefined, followed: Followed | undefined): string {
+  if (followed?.isRecovery && followed.generation > (map?.generation ?? 0)) return "";
   if (followed !== undefined && isAhead(followed, map)) return followed.incarnation;
   return map?.lives?.at(-1)?.id ?? followed?.incarnation ?? "";
 }
@@ -125,8 +128,10 @@ export class AdoptedMap {
       }
       refuseOlderServer(this.#map, "this SuperNode", storeLevel);
       if (dryRun) return this.#map;
-      if (!again || claim.supernode !== this.#followed?.supernode) await this.#disk.follow(claim);
-      this.#followed = claim;
+      if (again && claim.supernode === this.#followed?.supernode) return this.#map;
+      const promise = incarnations.length === 0 ? { ...claim, isRecovery: true } : claim;
+      await this.#disk.follow(promise);
+      this.#followed = promise;
       return this.#map;
     });
   }
@@ -188,14 +193,15 @@ export class AdoptedMap {
   }
 
   /**
-   * A map lists only the latest incarnations. If it no longer lists the one that this node has promised to follow, that promise
-   * would look like one to a rival of the map (`isAhead`). So it passes to the incarnation that has issued the map.
+   * A map may not list the SuperNode that this node has promised to follow: it lists only the latest incarnations, and no
+   * recovery that has failed. That promise would look like one to a rival of the map (`isAhead`). So it passes to the
+   * incarnation that has issued the map.
    */
   async #followOn(map: ClusterMap): Promise<void> {
     const followed = this.#followed;
     if (followed?.generation !== map.generation || !isAnotherIncarnation(map, followed.incarnation)) return;
     const claim = {
-      ...followed,
+      generation: map.generation,
       incarnation: followedIncarnation(map, undefined),
       supernode: map.supernodes[0] ?? followed.supernode,
     };

@@ -19,6 +19,7 @@ import {
   incarnationsText,
   isCount,
   movedText,
+  recoveryText,
   storedCount,
   storedMap,
 } from "../stored-values.ts";
@@ -39,7 +40,7 @@ export class NodeMeta {
     this.#committed = {
       ceiling: storedCount(meta("ceiling") ?? 0, "ceiling", database.path),
       map: map === undefined ? undefined : storedMap(map, database.path),
-      followed: followedIn(meta("followed"), database.path),
+      followed: followedIn(meta("followed"), meta("recovery"), database.path),
       scrub: typeof scrub === "string" ? scrub : undefined,
       unloggedCommits: storedCount(meta("facts") ?? 0, "count of commits", database.path),
       incarnations: incarnationsIn(meta("runs"), meta("moved"), database.path),
@@ -74,7 +75,10 @@ export class NodeMeta {
       this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
       this.#database.markStoreLevel(storeLevelOf(writes.map));
     }
-    if (writes.followed !== undefined) this.#sql.putMeta.run("followed", followedText(writes.followed));
+    if (writes.followed !== undefined) {
+      this.#sql.putMeta.run("followed", followedText(writes.followed));
+      this.#sql.putMeta.run("recovery", recoveryText(writes.followed));
+    }
     for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
     if (writes.scrub !== undefined) this.#sql.putMeta.run("scrub", writes.scrub);
     if (writes.heard !== undefined) this.#sql.putMeta.run("heard", heardText(writes.heard));

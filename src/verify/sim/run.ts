@@ -274,6 +274,7 @@ class Run {
     let sinceMs = clock.monotonicMs();
     while (!workload.done && clock.monotonicMs() - sinceMs < ENDING_MS) {
       this.#runtime.advanceUntil(() => workload.done, CONVERGENCE_LOOK_MS);
+      if (this.#several === undefined) this.#faults.superNode.watchAlarms();
       if (clock.monotonicMs() < endMs && waitsForReplicas(this.#view)) sinceMs = clock.monotonicMs();
     }
     return workload.done;

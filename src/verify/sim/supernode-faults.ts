@@ -1,6 +1,6 @@
 /** A SuperNode that dies, loses its state, runs twice, or goes back to an older state, and what its operator does then. */
 import { ignoreFailure } from "../../base/errors.ts";
-import type { DataHost, Death, SimCluster } from "./cluster.ts";
+import type { Death, SimCluster } from "./cluster.ts";
 import type { CopiedDisks } from "./copied-disks.ts";
 import type { Heal, Inject, NetworkFaults } from "./network-faults.ts";
 import type { PlannedFault } from "./plan.ts";
@@ -136,18 +136,28 @@ export class SuperNodeFaults {
    * replaces it with a new one. This is called at the end of the faults, and again when no DataNode can still begin to follow.
    */
   replaceBrokenOff(): void {
-    const { superHosts, superHost, dataHosts } = this.#cluster;
-    // the recovering SuperNode will choose a generation above all that it finds
-    if (superHosts.some(({ proc, superNode }) => proc !== undefined && superNode === undefined)) return;
-    const { generation = 0, lives = [] } = superHost.maps.map ?? {};
-    const isElsewhere = ({ disk }: DataHost): boolean => {
-      const followed = disk.store.diskState.followed;
-      if (followed === undefined || followed.generation < generation) return false;
-      return followed.generation > generation || !lives.some(({ id }) => id === followed.incarnation);
-    };
-    if (!dataHosts.some(isElsewhere)) return;
-    for (const host of superHosts) if (host.proc !== undefined) this.#cluster.kill(host, "kill");
+    if (!this.#isFollowerStranded()) return;
+    for (const host of this.#cluster.superHosts) if (host.proc !== undefined) this.#cluster.kill(host, "kill");
     this.#cluster.replaceSuperNode(this.#addresses());
+  }
+
+  /** Operations may wait for a DataNode that was down during the last recovery, and follows a higher generation. */
+  watchAlarms(): void {
+    if (this.#isFollowerStranded()) void this.#readAlarms();
+  }
+
+  /** Whether a DataNode refuses the maps of the current SuperNode, and no recovery is in progress that could change this. */
+  #isFollowerStranded(): boolean {
+    const { superHosts, superHost, dataHosts } = this.#cluster;
+    if (superHosts.some(({ proc, superNode }) => proc !== undefined && superNode === undefined)) return false;
+    const { generation = 0, lives = [] } = superHost.maps.map ?? {};
+    return dataHosts.some(({ disk }) => {
+      const { map, followed } = disk.store.diskState;
+      if (followed === undefined || followed.generation < generation) return false;
+      if (followed.generation > generation) return true;
+      if (followed.isRecovery && (map?.generation ?? 0) < generation) return false; // it takes any map of this generation (P17)
+      return !lives.some(({ id }) => id === followed.incarnation);
+    });
   }
 
   #addresses(): readonly string[] {

@@ -491,6 +491,18 @@ export const PART_BUGS: readonly PartBug[] = [
     test: "test/datanode/versions.test.ts",
   },
   {
+    name: "restart-taken-for-a-recovery",
+    wrong: "a DataNode without a map of its generation takes that of any incarnation, whichever it has promised to follow (P36)",
+    edits: [
+      {
+        file: "src/datanode/membership/adopted-map.ts",
+        find: "incarnations.length === 0 ? { ...claim, isRecovery: true } : claim;",
+        replace: "{ ...claim, isRecovery: true };",
+      },
+    ],
+    test: "test/datanode/adopted-map.test.ts",
+  },
+  {
     name: "store-level-falls",
     wrong: "a DataNode adopts a map with a lower store level (P45)",
     edits: [
