@@ -1,24 +1,27 @@
 /**
  * Uploads from the web console. A server accepts bodies of up to 64 MiB, and browsers report only afterwards how much of a body
- * was sent. So the console sends larger files as multipart uploads.
+ * was sent. So the console sends larger files as multipart uploads. A file gets the ETag that the same upload through S3 would
+ * give it, because sync tools compare that with the MD5 of their copy.
  */
+import { createHash } from "node:crypto";
 import { QdfsError } from "../base/errors.ts";
 import { ifFound } from "../base/if-found.ts";
 import { parseCount } from "../base/units.ts";
-import { etagOfPieces } from "../client/files/chunk-upload.ts";
 import type { MultipartUpload } from "../client/files/multipart.ts";
 import type { PutResult } from "../client/types.ts";
 import { PARTS_MAX } from "../limits.ts";
+import { etagOf, PARTS, partsHeader } from "../s3/attributes.ts";
+import { hashed, multipartEtag } from "../s3/checksums.ts";
 import type { ConsoleRequest } from "./call.ts";
 import { confirmed, defaultLock, requireRoom, withinQuota } from "./keeping.ts";
 
 /** Stores a file that has arrived in one piece. With `ifAbsent`, it does not replace a file. */
 export async function put(asked: ConsoleRequest, path: string): Promise<PutResult> {
   const { client, query, sizeBytes, by } = asked;
-  const body = await withinQuota(asked, path);
+  const { body, etag } = withEtag(await withinQuota(asked, path));
   const lock = await defaultLock(asked, path);
-  const locked = Object.keys(lock).length > 0 && { headers: () => lock };
-  const options = { ...typeIn(query), ...locked, ifAbsent: query.has("ifAbsent"), by, sizeHintBytes: sizeBytes };
+  const headers = () => ({ ...lock, etag: etag() });
+  const options = { ...typeIn(query), headers, ifAbsent: query.has("ifAbsent"), by, sizeHintBytes: sizeBytes };
   return await confirmed(asked, await client.put(path, body, options));
 }
 
@@ -28,9 +31,9 @@ export async function putPart(asked: ConsoleRequest, path: string): Promise<obje
   const number = parseCount(query.get("number") ?? "", "number", 1, PARTS_MAX);
   const isFirst = !query.has("upload");
   if (isFirst) await requireRoom(asked, path, parseCount(query.get("totalBytes") ?? "0", "totalBytes", 0));
-  const body = await withinQuota(asked, path);
+  const { body, etag } = withEtag(await withinQuota(asked, path));
   const upload = isFirst ? await client.uploads.begin(path, {}, by) : uploadIn(query, path);
-  await client.uploads.put(upload, number, body, { sizeHintBytes: sizeBytes, headers: () => ({}) });
+  await client.uploads.put(upload, number, body, { sizeHintBytes: sizeBytes, hasEtag: true, headers: () => ({ etag: etag() }) });
   return { upload: upload.id };
 }
 
@@ -47,8 +50,9 @@ export async function completeUpload(asked: ConsoleRequest, path: string): Promi
     throw new QdfsError("BAD_REQUEST", `${missing} parts of ${path} are missing; send it again`, { field: "parts" });
   const sizeBytes = parts.reduce((sum, part) => sum + part.version.sizeBytes, 0);
   await requireRoom(asked, path, sizeBytes);
-  const etag = etagOfPieces(parts.map(({ version }) => version));
-  const attributes = { ...typeIn(query), headers: { ...(await defaultLock(asked, path)), etag } };
+  const etag = multipartEtag(parts.map(({ version }) => etagOf(version)));
+  const sizes = partsHeader(parts.map(({ version }) => version.sizeBytes));
+  const attributes = { ...typeIn(query), headers: { ...(await defaultLock(asked, path)), etag, [PARTS]: sizes } };
   return await confirmed(
     asked,
     await client.uploads.complete(upload, parts, attributes, { ifAbsent: query.has("ifAbsent"), by }),
@@ -59,6 +63,12 @@ export async function completeUpload(asked: ConsoleRequest, path: string): Promi
 export async function abortUpload({ client, query }: ConsoleRequest, path: string): Promise<object> {
   await client.uploads.abort(uploadIn(query, path));
   return {};
+}
+
+/** `etag` returns the MD5 of the body, once all of it has been read. */
+function withEtag(body: ConsoleRequest["body"]): { readonly body: AsyncIterable<Uint8Array>; readonly etag: () => string } {
+  const md5 = createHash("md5");
+  return { body: hashed(body, md5), etag: () => md5.copy().digest("hex") };
 }
 
 /** The content type that the browser has given the file. @throws QdfsError BAD_REQUEST */

@@ -1,5 +1,6 @@
 /** What the web console's calls for files do. rights.test.ts checks who may make them. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { createHash } from "node:crypto";
 import { unzip } from "../../src/base/zip.ts";
 import { Client } from "../../src/client/client.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
@@ -196,16 +197,19 @@ test("an upload keeps its content type, and with ifAbsent replaces nothing", asy
   expect((await served.s3.client.head(query.path))?.contentType).toBe("text/csv");
 });
 
-test("the ETag of an upload in parts depends on its content", async () => {
-  const etagOf = async (path: string, content: string) => {
-    const { upload } = (await anna.call("PUT part", { path, number: "1" }, content)).json;
-    await anna.call("POST upload", { path, upload, parts: "1" });
-    return (await served.s3.send("HEAD", path)).headers.get("etag");
-  };
-  const [first, same, other] = await Promise.all(["1", "1", "2"].map((content, at) => etagOf(`/docs/etag-${at}`, content)));
-  expect(first).toMatch(/^"[0-9a-f]{16}-1"$/);
-  expect(same).toBe(first);
-  expect(other).not.toBe(first);
+test("an upload gets the ETag that it would get through S3", async () => {
+  const md5 = (content: string | Buffer) => createHash("md5").update(content).digest();
+  const headersOf = async (path: string) => (await served.s3.send("HEAD", path)).headers;
+  for (const content of ["", "small", "in chunks".repeat(20_000)]) {
+    await anna.call("PUT content", { path: "/docs/etag" }, content);
+    expect((await headersOf("/docs/etag")).get("etag")).toBe(`"${md5(content).toString("hex")}"`);
+  }
+  const path = "/docs/etag-of-parts";
+  const { upload } = (await anna.call("PUT part", { path, number: "1" }, "first")).json;
+  await anna.call("PUT part", { path, number: "2", upload }, "second");
+  await anna.call("POST upload", { path, upload, parts: "2" });
+  expect((await headersOf(path)).get("etag")).toBe(`"${md5(Buffer.concat([md5("first"), md5("second")])).toString("hex")}-2"`);
+  expect((await headersOf(`${path}?partNumber=2`)).get("content-length")).toBe("6");
 });
 
 test("a cancelled upload cannot be completed", async () => {

@@ -244,7 +244,7 @@ export function tooManyChunks(path: Path, chunks: number): QdfsError {
 /**
  * An ETag derived from the chunk checksums, for a version that has no whole-file checksum. S3 clients need one to detect changes.
  */
-export function etagOfPieces(chunks: readonly { readonly checksum: string }[]): string {
+function etagOfPieces(chunks: readonly { readonly checksum: string }[]): string {
   const checksums = new TextEncoder().encode(chunks.map(({ checksum }) => checksum).join(""));
   return `${checksumOf(checksums).replace("xxh3:", "")}-${chunks.length}`;
 }
