@@ -3,6 +3,7 @@
 import { QdfsError } from "../base/errors.ts";
 import { markerOf } from "../base/register-name.ts";
 import { parseCount } from "../base/units.ts";
+import type { PutResult } from "../client/types.ts";
 import { LIST_PAGE_MAX } from "../limits.ts";
 import { downloadZip, prepareZip } from "./archive.ts";
 import { eachItem } from "./batch.ts";
@@ -12,7 +13,7 @@ import { createFolder, move, remove, requireNoBucket, restore } from "./file-cha
 import type { BatchItem, Outcome } from "./file-model.ts";
 import { copies, details, ENTRIES_MAX, folder, folderRights, namesIn, type Page, tree, visibleVersions } from "./files.ts";
 import { atStake, keeping } from "./keeping.ts";
-import { onFolder, onObject, onVersionsOf } from "./needs.ts";
+import { onCreation, onFolder, onObject, onVersionsOf } from "./needs.ts";
 import { count, own, path, text, version } from "./query.ts";
 import { purge, trash } from "./trash.ts";
 import { abortUpload, completeUpload, put, putPart } from "./uploads.ts";
@@ -44,15 +45,15 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
   ["GET view", objectCall("GetObject", (asked, file) => view(asked, file, count(asked.query, "current")))],
   ["POST zip", perKeyCall((asked) => prepareZip(asked, path(asked.query)))],
   ["GET zip", perKeyCall((asked) => downloadZip(asked, path(asked.query)))],
-  ["GET at-stake", objectCall("PutObject", atStake)],
-  ["PUT content", objectCall("PutObject", async (asked, file) => shown(asked, await put(asked, file)))],
-  ["PUT part", objectCall("PutObject", putPart)],
-  ["POST upload", objectCall("PutObject", async (asked, file) => shown(asked, await completeUpload(asked, file)))],
+  ["GET at-stake", preparationCall(atStake)],
+  ["PUT content", uploadCall(put)],
+  ["PUT part", preparationCall(putPart)],
+  ["POST upload", uploadCall(completeUpload)],
   ["POST abort-upload", objectCall("AbortMultipartUpload", abortUpload)],
   [
     "POST create-folder",
     s3Call(
-      (query) => [onObject("PutObject", markerOf(path(query)))],
+      (query) => [onCreation(markerOf(path(query)))],
       (asked) => createFolder(asked, path(asked.query)),
     ),
   ],
@@ -77,6 +78,22 @@ function objectCall(action: Parameters<typeof onObject>[0], handle: FileHandler)
   return s3Call(
     (query) => [onObject(action, path(query))],
     (asked) => handle(asked, path(asked.query)),
+  );
+}
+
+/** A call that prepares an upload. It replaces no file, and the call that does is checked again. */
+function preparationCall(handle: FileHandler): Call {
+  return s3Call(
+    (query) => [onCreation(path(query))],
+    (asked) => handle(asked, path(asked.query)),
+  );
+}
+
+/** A call that makes an upload the current version. With `ifAbsent` in its query, it replaces no file. */
+function uploadCall(store: (asked: ConsoleRequest, file: string) => Promise<PutResult>): Call {
+  return s3Call(
+    (query) => [query.has("ifAbsent") ? onCreation(path(query)) : onObject("PutObject", path(query))],
+    async (asked) => shown(asked, await store(asked, path(asked.query))),
   );
 }
 

@@ -12,7 +12,7 @@ import { isPublicObject } from "../s3/gateway/canned-acl.ts";
 import type { ConsoleRequest, UncheckedRequest } from "./call.ts";
 import { bucketOf, confirmed, defaultLock, isLostForGood, requireRoom, settingsOf } from "./keeping.ts";
 import type { Removed } from "./model.ts";
-import { onCopyTo, onObject } from "./needs.ts";
+import { inheriting, type Need, onCreation, onObject } from "./needs.ts";
 
 /** With `mayExist`, an existing folder is no error. @throws QdfsError ALREADY_EXISTS, BAD_USAGE */
 export async function createFolder(asked: ConsoleRequest, path: string): Promise<object> {
@@ -68,14 +68,14 @@ export async function remove(
  * interrupted move of a folder can be repeated. @throws QdfsError ACCESS_DENIED, NOT_FOUND, ALREADY_EXISTS; BucketError
  */
 export async function move(unchecked: UncheckedRequest, from: string, to: string): Promise<void> {
-  const asked = await unchecked.permit(onObject("GetObject", from), onObject("DeleteObject", from), onObject("PutObject", to));
+  const asked = await unchecked.permit(onObject("GetObject", from), onObject("DeleteObject", from), onCreation(to));
   const { client, by } = asked;
   for (const name of [from, checkedName(to)]) requireNoBucket(name, "moved");
   if (from === to || isMarker(from) !== isMarker(to)) throw new QdfsError("BAD_USAGE", `${from} cannot be moved to ${to}`);
   const source = await client.head(from);
   if (source === undefined) throw new QdfsError("NOT_FOUND", `${from} does not exist`, { path: from });
   asked.requireJudged(from, source);
-  await permitInherited(asked, source, { path: from, version: 0 }, to);
+  await permitInherited(asked, source, { path: from, version: 0 }, onCreation(to));
   // Within a bucket, a move takes no more room, unless versioning keeps the old name.
   const isFree = bucketOf(from) === bucketOf(to) && !(await settingsOf(asked, to))?.versioned.length;
   if (!isFree) await requireRoom(asked, to, source.sizeBytes);
@@ -96,7 +96,7 @@ export async function restore(unchecked: UncheckedRequest, path: string, version
   const asked = await unchecked.permit(onObject("GetObjectVersion", path, source?.version ?? version));
   if (source === undefined) throw new QdfsError("NOT_FOUND", `this version of ${path} is not kept`, { path });
   if (current?.tombstone === false) throw new QdfsError("BAD_USAGE", `${path} is not deleted, and was left alone`, { path });
-  await permitInherited(asked, source, { path, version: source.version }, path);
+  await permitInherited(asked, source, { path, version: source.version }, onObject("PutObject", path));
   await requireRoom(asked, path, source.sizeBytes);
   // Exactly the version that was permitted is restored. A file from the trash stays if somebody has written it meanwhile.
   const restored = await asked.client.restore(path, source.version, { by: asked.by, ifVersion: current && storedId(current) });
@@ -109,11 +109,11 @@ async function permitInherited(
   asked: ConsoleRequest,
   source: FileVersion,
   from: { readonly path: string; readonly version: number },
-  to: string,
+  write: Need,
 ): Promise<void> {
   if (source.headers[TAGGING]) await asked.permit(onObject("GetObjectTagging", from.path, from.version));
-  if (source.headers[TAGGING] || source.headers[PUBLIC_ACL]) await asked.permit(onCopyTo(to, source));
-  const settings = asked.rights.isOperator ? undefined : await settingsOf(asked, to);
+  if (source.headers[TAGGING] || source.headers[PUBLIC_ACL]) await asked.permit(inheriting(write, source));
+  const settings = asked.rights.isOperator ? undefined : await asked.buckets.settings(write.bucket);
   if (settings?.publicAccessBlock?.blockPublicAcls && isPublicObject(settings, source))
     throw new QdfsError("ACCESS_DENIED", "This file is public, and the public access block of the bucket forbids a public ACL.");
 }

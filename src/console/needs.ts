@@ -17,6 +17,8 @@ export interface Need {
   readonly listing?: { readonly prefix: string; readonly delimiter?: string };
   /** The headers of the equivalent S3 request. They can require further permissions, and conditions can test them. */
   readonly headers?: ReadonlyMap<string, string>;
+  /** True for a write that cannot replace a file, so that it meets a policy that demands `If-None-Match`. */
+  readonly isCreation?: boolean;
 }
 
 /** At least one permission, so that a check cannot pass by asking for nothing. */
@@ -28,12 +30,17 @@ export function onObject(action: Action, path: string, version = 0): Need {
   return { action, bucket, key, version };
 }
 
-/** Writing a version that keeps the tags and the public ACL of `source`, as a move or a restore does. */
-export function onCopyTo(path: string, source: Pick<FileVersion, "headers">): Need {
+/** A write that replaces no file. */
+export function onCreation(path: string): Need {
+  return { ...onObject("PutObject", path), isCreation: true };
+}
+
+/** A write that keeps the tags and the public ACL of `source`, as a move or a restore does. */
+export function inheriting(write: Need, source: Pick<FileVersion, "headers">): Need {
   const headers = new Map<string, string>();
   if (source.headers[TAGGING]) headers.set(TAGGING, source.headers[TAGGING]);
   if (source.headers[PUBLIC_ACL]) headers.set("x-amz-acl", PUBLIC_READ);
-  return { ...onObject("PutObject", path), headers };
+  return { ...write, headers };
 }
 
 /** A listing of a folder. `begin` limits it to the names that begin with this text. */

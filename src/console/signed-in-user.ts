@@ -1,6 +1,6 @@
 /**
  * A user or service account that has signed in to the web console. The gateway's authorizer decides each permission, as it would
- * for the plainest S3 request that needs it, and the call then runs with the client that the gateway uses for users.
+ * for an equivalent S3 request, and the call then runs with the client that the gateway uses for users.
  */
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { isRead } from "../buckets/policy/actions.ts";
@@ -14,6 +14,7 @@ import type { Clock } from "../ports.ts";
 import { PUBLIC_ACL } from "../s3/attributes.ts";
 import { Authorizer } from "../s3/gateway/authorize.ts";
 import { type Arrival, type CallerContext, contextFor } from "../s3/gateway/condition-values.ts";
+import { encryptionHeaders } from "../s3/gateway/encryption.ts";
 import { versionIfAny } from "../s3/gateway/find-version.ts";
 import { type GatewayAuthority, refuseIfCopy } from "../s3/gateway/gateway.ts";
 import { isManager, mayManageOwnServiceAccounts } from "../s3/gateway/managing.ts";
@@ -94,7 +95,7 @@ export class SignedInUser implements Principal {
       await this.#permit(this.#parts.caller, need);
       return true;
     } catch (error) {
-      if ((error instanceof S3Error && error.code === "AccessDenied") || codeOf(error) === "NOT_FOUND") return false;
+      if (isDenial(error) || codeOf(error) === "NOT_FOUND") return false;
       throw error;
     }
   }
@@ -112,11 +113,7 @@ export class SignedInUser implements Principal {
   async #permit(caller: KnownUser, need: Need): Promise<Granted> {
     const { action, bucket, key, version = 0 } = need;
     if (bucket === "") throw new S3Error("AccessDenied", "Users have access only to buckets and the objects in them.");
-    if (version === 0) {
-      const permission = { action, bucket, key };
-      const authorizer = this.#authorizer(caller, permission, need);
-      return { access: await authorizer.permit(), authorizer, permission };
-    }
+    if (version === 0) return await this.#permitCurrent(caller, need);
     const { nobody } = this.#parts.authority.owners;
     const [path, settings] = [nameOf({ bucket, key }), await nobody.buckets.settings(bucket)];
     const [kept] = await keptVersions(nobody, path, { below: version + 1, limit: 1 });
@@ -131,6 +128,28 @@ export class SignedInUser implements Principal {
     // A version that is written after this check has not been judged.
     if (stored === undefined) throw new QdfsError("NOT_FOUND", `${key} has no version ${version}`);
     return { access, authorizer, permission };
+  }
+
+  /**
+   * A policy may demand headers that the user of an S3 client would simply add. So a refused write is judged again with the
+   * headers whose promise it keeps anyway.
+   */
+  async #permitCurrent(caller: KnownUser, need: Need): Promise<Granted> {
+    const permission = { action: need.action, bucket: need.bucket, key: need.key };
+    const permit = async (headers: Need["headers"] = new Map()): Promise<Granted> => {
+      const authorizer = this.#authorizer(caller, permission, { ...need, headers });
+      return { access: await authorizer.permit(), authorizer, permission };
+    };
+    try {
+      return await permit(need.headers);
+    } catch (error) {
+      if (!isDenial(error) || need.action !== "PutObject") throw error;
+      const kept = {
+        ...encryptionHeaders(this.#parts.authority.owners.nobody),
+        ...(need.isCreation && { "if-none-match": "*" }),
+      };
+      return await permit(new Map([...(need.headers ?? []), ...Object.entries(kept)]));
+    }
   }
 
   #authorizer(
@@ -159,6 +178,10 @@ export class SignedInUser implements Principal {
       return change(users, context);
     };
   }
+}
+
+function isDenial(error: unknown): boolean {
+  return error instanceof S3Error && error.code === "AccessDenied";
 }
 
 /** A deleted or replaced object is no longer public, so the ACL of a version that S3 does not show is ignored. */

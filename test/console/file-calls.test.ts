@@ -8,6 +8,15 @@ import { allow, deny, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./
 
 setDefaultTimeout(120_000);
 
+const ENCRYPTION = "s3:x-amz-server-side-encryption";
+const DEMANDS = [
+  allow(["*"], ["docs", "docs/*"]),
+  deny(["PutObject"], ["docs/once/*"], { Null: { "s3:if-none-match": "true" } }),
+  deny(["PutObject"], ["docs/aes/*"], { StringNotEquals: { [ENCRYPTION]: "AES256" } }),
+  deny(["PutObject"], ["docs/kms/*"], { StringNotEquals: { [ENCRYPTION]: "aws:kms" } }),
+  deny(["PutObject"], ["docs/plain/*"], { Null: { [ENCRYPTION]: "false" } }),
+];
+
 let served: SharedConsole;
 let root: Visitor;
 let anna: Visitor;
@@ -27,14 +36,14 @@ async function zipOf(visitor: Visitor, path: string, names: readonly string[]) {
 }
 
 beforeAll(async () => {
-  served = await SharedConsole.start("open");
+  served = await SharedConsole.start("open", { isEncrypted: true });
   const { buckets } = served;
   for (const name of ["docs", "docs-old", "hidden"]) await buckets.create(name, "test");
   await buckets.create("small", "test", false, { quotaBytes: 5 });
   const rights = [allow(["*"], ["docs", "docs/*", "docs-old", "docs-old/*"]), deny(["*"], ["docs/*secret*"])];
   await Promise.all([
     buckets.create("vault", "test", true, { objectLock: { mode: "GOVERNANCE", days: 1 } }),
-    served.changeUsers(userWith("anna", ...rights, deny(["GetObjectTagging"], ["docs/*"]))),
+    served.changeUsers(userWith("anna", ...rights, deny(["GetObjectTagging"], ["docs/*"])), userWith("bound", ...DEMANDS)),
   ]);
   [root, anna] = await Promise.all([served.signIn(ROOT_KEY.accessKey), served.signIn("anna")]);
 });
@@ -195,6 +204,38 @@ test("an upload keeps its content type, and with ifAbsent replaces nothing", asy
     "ALREADY_EXISTS",
   ]);
   expect((await served.s3.client.head(query.path))?.contentType).toBe("text/csv");
+});
+
+test("a policy that demands If-None-Match allows new files, and no replacement", async () => {
+  const bound = await served.signIn("bound");
+  const code = async (...call: Parameters<Visitor["call"]>) => (await bound.call(...call)).code;
+  const [path, large] = ["/docs/once/a", "/docs/once/large"];
+  expect(await code("GET at-stake", { path })).toBe("OK");
+  expect(await code("PUT content", { path, ifAbsent: "" }, "first")).toBe("OK");
+  expect(await code("PUT content", { path, ifAbsent: "" }, "second")).toBe("ALREADY_EXISTS");
+  expect(await code("PUT content", { path }, "second")).toBe("ACCESS_DENIED");
+  expect(await code("POST restore", { path, version: "1" })).toBe("ACCESS_DENIED");
+  expect(await code("POST create-folder", { path: "/docs/once/folder" })).toBe("OK");
+
+  const { upload } = (await bound.call("PUT part", { path: large, number: "1" }, "part")).json;
+  expect(await code("POST upload", { path: large, upload, parts: "1" })).toBe("ACCESS_DENIED");
+  expect(await code("POST upload", { path: large, upload, parts: "1", ifAbsent: "" })).toBe("OK");
+
+  await put("/docs/to-move", "moved", { headers: () => ({ "x-amz-tagging": "a=b" }) });
+  const moveTo = async (to: string) => failuresIn(await bound.call("POST move-files", {}, [{ path: "/docs/to-move", to }]));
+  expect(await moveTo(path)).toEqual([expect.stringContaining("was not replaced")]);
+  expect(await moveTo("/docs/once/moved")).toEqual([undefined]);
+  expect(await textOf(path)).toBe("first");
+});
+
+test("a policy that demands AES256 is met only when the cluster is encrypted for good", async () => {
+  const bound = await served.signIn("bound");
+  const folders = ["aes", "kms", "plain"];
+  const codes = () =>
+    Promise.all(folders.map(async (at) => (await bound.call("PUT content", { path: `/docs/${at}/a` }, "1")).code));
+  expect(await codes()).toEqual(["ACCESS_DENIED", "ACCESS_DENIED", "OK"]);
+  await served.s3.send("PUT", "/docs/aes/first", "1", { "x-amz-server-side-encryption": "AES256" });
+  expect(await codes()).toEqual(["OK", "ACCESS_DENIED", "OK"]);
 });
 
 test("an upload gets the ETag that it would get through S3", async () => {

@@ -86,7 +86,7 @@ export class SharedConsole implements AsyncDisposable {
   }
 
   /** The gateway trusts loopback as a proxy, so a test can choose its address with X-Forwarded-For. */
-  static async start(kind: "open" | "secure"): Promise<SharedConsole> {
+  static async start(kind: "open" | "secure", disks = {}): Promise<SharedConsole> {
     const options = { key: ROOT_KEY, trustedProxies: ["127.0.0.1"] };
     let token: string | undefined;
     const serveSecure = (admin: string) => {
@@ -94,7 +94,7 @@ export class SharedConsole implements AsyncDisposable {
       token = admin;
       return serveUpS3(realRuntime("warn"), admin, 0, options);
     };
-    const s3 = await (kind === "open" ? ServedS3.start(options) : ServedS3.start({}, serveSecure));
+    const s3 = await (kind === "open" ? ServedS3.start(options, undefined, disks) : ServedS3.start({}, serveSecure, disks));
     return new SharedConsole(s3, token ?? s3.client.map.nodes[0]?.http ?? "");
   }
 
