@@ -66,7 +66,7 @@ export async function downloadZip(asked: UncheckedRequest, folder: string): Prom
   const [only = ""] = names.length === 1 ? names : [];
   const title = baseName(unmarked(markerOf(folder) + only)).replace("/", "") || "files";
   const archive = zipStream(entriesOf(asked, folder, names), DIRECTORY_BYTES_MAX);
-  return contentAnswer(archive, { ...attachment(`${title}.zip`), "content-type": "application/zip" });
+  return contentAnswer(asked, folder, archive, { ...attachment(`${title}.zip`), "content-type": "application/zip" });
 }
 
 /** Refuses a selection that has files, but none that the caller may read. @throws QdfsError ACCESS_DENIED */

@@ -3,7 +3,7 @@
  * where it would have the rights of the user (XSS). So the content type of an answer always comes from this file, browsers may
  * not guess another one, and a Content Security Policy forbids scripts.
  */
-import { QdfsError } from "../base/errors.ts";
+import { messageOf, QdfsError } from "../base/errors.ts";
 import { baseName } from "../base/path.ts";
 import { parseCount } from "../base/units.ts";
 import { MIB } from "../limits.ts";
@@ -46,7 +46,7 @@ export function mediaOf(path: string, version: Pick<Version, "contentType">): Me
 export async function download(asked: ConsoleRequest, path: string, version: number): Promise<Response> {
   const found = await asked.client.get(path, { version });
   asked.requireJudged(path, found.version);
-  return contentAnswer(found.body, attachment(baseName(path)));
+  return contentAnswer(asked, path, found.body, attachment(baseName(path)));
 }
 
 /** Serves the first bytes of a file, which the web console shows as text. */
@@ -55,7 +55,7 @@ export async function preview(asked: ConsoleRequest, path: string, version: numb
   const { sizeBytes } = (await asked.client.stat(path, { version })).version;
   const found = await asked.client.get(path, sizeBytes === 0 ? { version } : { version, range: { start: 0, end } });
   asked.requireJudged(path, found.version);
-  return contentAnswer(found.body, attachment(baseName(path)));
+  return contentAnswer(asked, path, found.body, attachment(baseName(path)));
 }
 
 /**
@@ -80,7 +80,7 @@ export async function view(asked: ConsoleRequest, path: string, expected: number
     "content-security-policy": isPdf ? "script-src 'none'; frame-ancestors 'self'" : SANDBOX,
   };
   const wanted = media.kind === "video" || media.kind === "audio" ? rangeIn(headers.get("range") ?? "", sizeBytes) : undefined;
-  if (wanted === undefined) return contentAnswer((await client.get(path, { version })).body, shown);
+  if (wanted === undefined) return contentAnswer(asked, path, (await client.get(path, { version })).body, shown);
   if (wanted.start > wanted.end) return new Response(null, { status: 416, headers: { "content-range": `bytes */${sizeBytes}` } });
   const range = { start: wanted.start, end: Math.min(wanted.end, wanted.start + RANGE_BYTES_MAX - 1) };
   const bytes = Buffer.concat(await Array.fromAsync((await client.get(path, { version, range })).body));
@@ -101,14 +101,23 @@ export function attachment(name: string): Headers {
   return { "content-disposition": `attachment; filename*=UTF-8''${encoded}` };
 }
 
-/** Streams a body at the speed at which the browser reads it. */
-export function contentAnswer(body: AsyncIterable<Uint8Array>, headers: Headers): Response {
+/** Streams a body at the speed at which the browser reads it. A failure is logged, and resets the connection. */
+export function contentAnswer(
+  { runtime }: Pick<ConsoleRequest, "runtime">,
+  path: string,
+  body: AsyncIterable<Uint8Array>,
+  headers: Headers,
+): Response {
   const pieces = body[Symbol.asyncIterator]();
   const stream = new ReadableStream<Uint8Array>({
     pull: async (controller) => {
-      const { done, value } = await pieces.next();
-      if (done) controller.close();
-      else controller.enqueue(value);
+      const next = await pieces.next().catch((error: unknown): undefined => {
+        runtime.log.warn("a download from the web console failed", { path, why: messageOf(error) });
+      });
+      // The stream gets no reason for its failure, because Bun would print that with a stack trace, outside the log's format.
+      if (next === undefined) controller.error();
+      else if (next.done) controller.close();
+      else controller.enqueue(next.value);
     },
     cancel: async () => void (await pieces.return?.()),
   });

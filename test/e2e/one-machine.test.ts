@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import type { S3Access } from "../../src/cli/serve/serving.ts";
+import { MIB } from "../../src/limits.ts";
 import type { Ready } from "../../src/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { freePort } from "../../src/tools/free-port.ts";
@@ -104,6 +105,24 @@ test.concurrent("others reach only S3 and the page, buckets exist at once, and h
   }
   await until(async () => (await health()).join() === "200,200,200,200,412", "the DataNode is restarted");
   expect(await statusOf(`${endpoint}/site/a`)).toBe(200);
+});
+
+test.concurrent("the web console aborts the download of a damaged file, and logs why in the log's format", async () => {
+  using dir = scratch();
+  await using one = await up(dir.path, ["--bucket", "docs", "--log-format", "json"], envOf(FIRST));
+  const body = Buffer.alloc(17 * MIB, 1);
+  expect(await statusOf(signed(one.s3.endpoint, "docs/a", FIRST, "PUT"), { method: "PUT", body })).toBe(200);
+  const chunks = [...new Bun.Glob("data/dn1/chunks/*/*").scanSync({ cwd: dir.path, absolute: true })];
+  writeFileSync(chunks.toSorted().at(-1), "damage", { flag: "r+" });
+
+  const cookie = (await signIn(one.console, FIRST)).headers.get("set-cookie")?.split(";")[0] ?? "";
+  for (const call of ["content?path=/docs/a&version=1", "zip?path=/docs&name=a"]) {
+    const download = fetch(`${one.console}/api/${call}`, { headers: { cookie } }).then((response) => response.bytes());
+    expect(await download.then(({ length }) => length).catch(({ code }) => code)).toBe("ECONNRESET");
+  }
+  const logged = () => one.said().match(/"a download from the web console failed"[^}]*of \/docs\/a/g) ?? [];
+  await until(() => logged().length === 2, "both failures are logged");
+  expect(one.said()).not.toContain("QdfsError");
 });
 
 test.concurrent.each([[[]], [["--secure"]]])(
