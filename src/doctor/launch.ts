@@ -1,6 +1,6 @@
 /**
- * Commands that depend on how the servers were started: by `qdfs server` with a list of directories, or by a systemd unit of the
- * Debian package. A server that is down cannot say that, so the doctor assumes that it was started like those that answer.
+ * Commands that depend on how the servers were started: by `qdfs server` or `qdfs up`, or by a systemd unit of the Debian
+ * package. A server that is down cannot say that, so the doctor assumes that it was started like those that answer.
  */
 import { shellCommand } from "../base/shell.ts";
 import type { ObservedMap } from "../cluster/health.ts";
@@ -9,11 +9,15 @@ import type { Launch } from "../wire/messages.ts";
 
 /** The units that run one role each. The others run all servers of their machine. */
 const ROLE_UNITS = { datanode: "qdfs-datanode", supernode: "qdfs-supernode" } as const;
-const UNITS: readonly string[] = ["qdfs", "qdfs-server", ROLE_UNITS.datanode];
+const UNITS: readonly string[] = ["qdfs", "qdfs-server", ...Object.values(ROLE_UNITS)];
 
-/** The way in which most of these DataNodes were started. Units of other packages are ignored. */
+function isRoleUnit(unit: string | undefined): boolean {
+  return unit === ROLE_UNITS.datanode || unit === ROLE_UNITS.supernode;
+}
+
+/** The way in which most of these servers were started. Units of other packages are ignored. */
 export function commonLaunch(launches: readonly Launch[]): Launch | undefined {
-  const known = launches.map(({ listed, unit }) => ({ listed, unit: UNITS.includes(unit) ? unit : "" }));
+  const known = launches.map(({ unit, ...rest }) => ({ ...rest, unit: UNITS.includes(unit) ? unit : "" }));
   const groups = [...Map.groupBy(known, ({ listed, unit }) => `${listed} ${unit}`).values()];
   return groups.sort((a, b) => b.length - a.length)[0]?.[0];
 }
@@ -24,14 +28,15 @@ export function isListed({ launch }: ObservedMap): boolean {
 
 /** The command that starts the server at this address again. Undefined: it was started by hand, with a command of its own. */
 export function managedStart(map: ObservedMap, role: keyof typeof ROLE_UNITS, address: string): string | undefined {
-  const { listed = false, unit = "" } = map.launch ?? {};
+  const { listed = false, unit = "", supervisedNodes = 0 } = map.launch ?? {};
   const host = hostOf(address);
-  if (unit === "")
-    return listed
-      ? shellCommand`qdfs server LIST   # the usual command of ${host}, if it does not run; else read its log`
-      : undefined;
-  const own = unit === ROLE_UNITS.datanode ? ROLE_UNITS[role] : unit;
-  return shellCommand`systemctl start ${own}   # on ${host}; if it runs already, read its log: journalctl -u ${own}`;
+  const own = isRoleUnit(unit) ? ROLE_UNITS[role] : unit;
+  if (own !== "")
+    return shellCommand`systemctl start ${own}   # on ${host}; if it runs already, read its log: journalctl -u ${own}`;
+  if (listed) return shellCommand`qdfs server LIST   # the usual command of ${host}, if it does not run; else read its log`;
+  // In a larger cluster, this server may be one of those that were added by hand.
+  if (supervisedNodes === 0 || map.nodes.length > supervisedNodes) return undefined;
+  return "qdfs server DIR   # if the server stays down, read the log of your `qdfs server` or `qdfs up`, and restart that command";
 }
 
 /** How a cluster with a list of directories grows. */
@@ -43,6 +48,6 @@ export function longerList({ launch }: ObservedMap, what: string): string {
 
 /** The start of a SuperNode's command with the package's user and settings. Undefined: it is not run by the package. */
 export function packagedSuperNode({ launch }: ObservedMap): string | undefined {
-  if (launch?.unit !== ROLE_UNITS.datanode) return undefined;
+  if (!isRoleUnit(launch?.unit)) return undefined;
   return "runuser -u qdfs -- qdfs supernode --config /etc/qdfs/qdfs.toml";
 }

@@ -12,7 +12,7 @@ import { codeOf, QdfsError } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Caller, Handlers, Log } from "../ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../wire/calls.ts";
-import type { ClusterMap, ForwardReply, ForwardRequest, ListReply } from "../wire/messages.ts";
+import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../wire/messages.ts";
 import { answerForwarded, type ForwardGate, forwarded } from "./forwarding.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
 import type { GatewayPorts } from "./monitoring/gateway-ports.ts";
@@ -59,6 +59,7 @@ function listOf(directories: readonly Path[], after: string): ListReply {
 export interface FrontParts {
   /** The identity of the data directory. Only a SuperNode that joins others needs it. */
   readonly diskId?: string;
+  readonly launch?: Launch | undefined;
   /** Only a secure cluster has an audit log, and accounts. */
   readonly audit?: AuditLog | undefined;
   readonly gate?: ForwardGate | undefined;
@@ -68,6 +69,7 @@ export interface FrontParts {
 
 export class SuperNodeFront {
   readonly #diskId: string | undefined;
+  readonly #launch: Launch | undefined;
   readonly #gate: ForwardGate | undefined;
   readonly #log: Log;
   readonly #audit: AuditLog | undefined;
@@ -94,8 +96,9 @@ export class SuperNodeFront {
     forward: (request) => answerForwarded(request, SERVED_CALLS, this.#gate, (...call) => this.#handle(...call)),
   };
 
-  constructor(log: Log, { diskId, audit, gate, lastSeen, gatewayPorts }: FrontParts = {}) {
+  constructor(log: Log, { diskId, launch, audit, gate, lastSeen, gatewayPorts }: FrontParts = {}) {
     this.#diskId = diskId;
+    this.#launch = launch;
     this.#gate = gate;
     this.#log = log;
     this.#audit = audit;
@@ -157,7 +160,7 @@ export class SuperNodeFront {
 
   readonly #filters: Filters = {
     getMap: async (_, { grant }, pass) => {
-      const reply = await pass();
+      const reply = { ...(await pass()), ...(this.#launch && { launch: this.#launch }) };
       if (grant?.role !== "admin") return reply;
       return { ...reply, lastSeen: this.#lastSeen?.list() ?? null, gatewayPorts: this.#gatewayPorts?.list() ?? [] };
     },

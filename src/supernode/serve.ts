@@ -32,7 +32,7 @@ import { HttpControlDialer } from "../transport/http/control.ts";
 import { type PageHandler, portOf, startHttpServer } from "../transport/http/server.ts";
 import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
 import { ownHosts } from "../transport/own-hosts.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { ClusterMap, Launch } from "../wire/messages.ts";
 import { SecurityMode } from "../wire/messages.ts";
 import { SuperNodeFront } from "./front.ts";
 import { otherQuorum } from "./membership/first-map.ts";
@@ -64,6 +64,7 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly expect?: number | undefined;
   /** Whether to refuse a directory without the data of a SuperNode. */
   readonly existing?: boolean | undefined;
+  readonly launch?: Launch | undefined;
   /** See RebalancerParts. */
   readonly awaitedCopies?: number | undefined;
   /** Encrypts the directory and the backups. */
@@ -142,7 +143,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     const lastSeen = gate && new LastSeenAccounts(runtime, gate, lastSeenFile(dataDir.path));
     undo.push(() => lastSeen?.save());
     const gatewayPorts = gate && new GatewayPorts(runtime.clock);
-    const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts });
+    const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts, launch: options.launch });
     const { httpPort, page } = options;
     const metrics = () => front.metrics();
     const ownCluster = () => dataDir.identity.clusterId;

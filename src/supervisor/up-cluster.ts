@@ -207,7 +207,7 @@ export class UpCluster {
     args: readonly string[],
     more: Pick<ChildOptions, "supernode" | "firstArgs">,
   ): ChildServer {
-    const { dataDir, temporary, restart, say } = this.#options;
+    const { dataDir, temporary, restart, nodes, say } = this.#options;
     const restarts = new RestartLoop({
       policy: RESTARTS,
       start: async () => {
@@ -221,7 +221,7 @@ export class UpCluster {
       role,
       name,
       port,
-      args: ["--data", join(dataDir, directory), ...args],
+      args: ["--data", join(dataDir, directory), ...(restart ? [`--supervised-nodes=${nodes}`] : []), ...args],
       ...more,
       samePorts: true,
       parent: temporary ? "temporary" : "kept",

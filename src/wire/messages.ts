@@ -1511,7 +1511,6 @@ export interface MapReply {
   readonly health?: NodeHealth | null;
   /** only for admins, and only from a SuperNode */
   readonly lastSeen?: LastSeen | null;
-  /** only from a DataNode */
   readonly launch?: Launch | null;
 }
 
@@ -1521,6 +1520,8 @@ export interface Launch {
   readonly listed: boolean;
   /** the systemd unit of the Debian package that it runs in, as in "qdfs-datanode"; empty: none */
   readonly unit: string;
+  /** how many DataNodes its `qdfs up` or `qdfs server DIR` restarts when they exit */
+  readonly supervisedNodes?: number;
 }
 
 /** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */

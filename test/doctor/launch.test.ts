@@ -24,8 +24,17 @@ test("with a list, a failed disk, a failed machine and a lost majority each have
   expect(commands({ listed: true, unit: "" }, { dead: [2] })).toEqual(["qdfs server LIST", "qdfs replace dn-2"]);
 });
 
-test("the separate units of the package are started with systemctl", () => {
-  const lines = commands({ listed: false, unit: "qdfs-datanode" }, { dead: [2, 5], away: [2] });
+test("servers that their parent restarts are not started by hand, unless the cluster has others", () => {
+  const starts = (supervisedNodes) =>
+    commands({ listed: false, unit: "", supervisedNodes }, { dead: [2], away: [2] })
+      .filter((line) => line.includes(" DIR"))
+      .map((line) => line.split(" ")[1]);
+  expect(starts(6)).toEqual(["server"]);
+  for (const count of [0, 5]) expect(starts(count).toSorted()).toEqual(["datanode", "supernode"]);
+});
+
+test.each(["qdfs-datanode", "qdfs-supernode"])("if a server runs in %s, the others are started with systemctl", (unit) => {
+  const lines = commands(commonLaunch([{ listed: false, unit }]), { dead: [2, 5], away: [2] });
   expect(lines).toContainValues(["systemctl start qdfs-datanode", "systemctl start qdfs-supernode", "qdfs remove --dead dn-2"]);
   expect(lines.filter((line) => /^qdfs (datanode|supernode)/.test(line))).toEqual([]);
 });

@@ -100,6 +100,10 @@ test.concurrent("others reach only S3 and the page, buckets exist at once, and h
   try {
     await until(async () => (await health()).join() === "200,503,503,503,412", "the gateway misses its DataNode");
     expect(await check()).toBe(5);
+    const cookie = (await signIn(one.console, FIRST)).headers.get("set-cookie")?.split(";")[0] ?? "";
+    const overview = await (await fetch(`${one.console}/api/status`, { headers: { cookie } })).text();
+    expect(overview).toContain("qdfs server DIR");
+    expect(overview).not.toContain("--existing");
   } finally {
     process.kill(pid, "SIGKILL");
   }

@@ -70,8 +70,6 @@ export class DataNodeCommand extends ServerCommand {
   readonly existing = Option.Boolean("--existing", false, {
     description: "start only if DIR holds a DataNode's data; an empty DIR may mean that the disk is not mounted",
   });
-  /** `qdfs server` sets this for the DataNodes of a list of directories. */
-  readonly listed = Option.Boolean("--listed", false, { hidden: true });
   readonly hostId = Option.String("--host-id", {
     description: "NAME name of this machine; copies of a file go to different machines (default: detected)",
   });
@@ -127,7 +125,7 @@ export class DataNodeCommand extends ServerCommand {
       keyFiles,
       supernodes,
       isGuess,
-      launch: { listed: this.listed, unit: process.env.QDFS_SYSTEMD_UNIT ?? "" },
+      launch: this.launch(),
       page,
     });
     return await this.serve(output, "datanode", server, dataDir, next);

@@ -18,12 +18,11 @@ import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { isBySize } from "../flags/weights-rule.ts";
 import type { Output } from "../output/output.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
-import { parseDataDir, ServerCommand } from "../serve/server-command.ts";
+import { NODES_MAX, parseDataDir, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { endWithParent } from "../serve/serving.ts";
 
 const PORT_DEFAULT = 7000;
-const NODES_MAX = 1_000;
 
 /** The hint printed when a secure cluster restarts, where an address alone is not enough to connect. */
 const SECURE_HINT = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
@@ -220,6 +219,7 @@ export class SuperNodeCommand extends ServerCommand {
       replaceKeys: this.newKeys,
       audit,
       auditAnchor: this.auditAnchor,
+      launch: this.launch(),
       page: this.pageFor(listening, runtime),
       keyFiles,
       runtime,

@@ -10,6 +10,7 @@ import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../.
 import { isWildcard } from "../../cluster/hosts.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Ready } from "../../supervisor/child-protocol.ts";
+import type { Launch } from "../../wire/messages.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
@@ -20,6 +21,8 @@ import { serveUntilStopped } from "./serving.ts";
 
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
 export const HTTP_PORT_OFFSET = 80;
+/** The largest number of DataNodes that a flag may name. */
+export const NODES_MAX = 1_000;
 
 interface Server {
   readonly id: string;
@@ -54,7 +57,17 @@ export abstract class ServerCommand extends ServiceCommand {
   readonly encrypt = encryptionOptions.encrypt();
   readonly keyFile = encryptionOptions.keyFile();
   readonly oldKeyFile = encryptionOptions.oldKeyFile();
+  /** `qdfs server` sets this for the servers of a list of directories. */
+  readonly listed = Option.Boolean("--listed", false, { hidden: true });
+  /** `qdfs up` and `qdfs server DIR` set this to the number of their DataNodes, if they restart servers that exit. */
+  readonly supervisedNodes = Option.String("--supervised-nodes", { hidden: true });
   #page: ServedPage | undefined;
+
+  /** How this server was started. The doctor chooses the commands that it suggests by this. @throws QdfsError BAD_USAGE */
+  protected launch(): Launch {
+    const supervisedNodes = parseCount(this.supervisedNodes ?? "0", "--supervised-nodes", 0, NODES_MAX);
+    return { listed: this.listed, unit: process.env.QDFS_SYSTEMD_UNIT ?? "", supervisedNodes };
+  }
 
   /** @throws QdfsError BAD_USAGE */
   protected listening(portDefault: number): Listening {

@@ -83,7 +83,8 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
     const told = await ask(grpc);
     if (typeof told !== "string" && told.health !== undefined) health.set(number, told.health);
   }
-  const launch = commonLaunch(answers.flatMap((told) => (typeof told === "string" ? [] : (told.launch ?? []))));
+  // The DataNodes decide. The SuperNodes count only if no DataNode answers, as when a machine's only DataNode is down.
+  const launch = launchOf(answers.slice(held.supernodes.length)) ?? launchOf(answers);
   const known = {
     map: { ...withHealth(map, health), ...(launch && { launch }) },
     superNodes: supers,
@@ -99,6 +100,10 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   };
   if (status === undefined || map.partitions.length === 0 || filesMax === 0) return observations;
   return { ...observations, files: await files(ports, filesMax, answering(observations)) };
+}
+
+function launchOf(answers: readonly (Told | string)[]): Launch | undefined {
+  return commonLaunch(answers.flatMap((told) => (typeof told === "string" ? [] : (told.launch ?? []))));
 }
 
 export interface Clocks {

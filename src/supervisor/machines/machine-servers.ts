@@ -217,7 +217,7 @@ export class MachineServers {
     return await this.#serverOf(directory).start(directory.identity?.diskId, {
       role: "datanode",
       port: dataNodePort(port, slots[directory.place] ?? 0),
-      args: [...this.#commonArgs(directory), "--host-id", hostIdFor(own.name), "--listed", ...existing, ...nodeFlags],
+      args: [...this.#commonArgs(directory), "--host-id", hostIdFor(own.name), ...existing, ...nodeFlags],
       supernode: joinToken ?? parseToken(token).addresses.join(","),
     });
   }
@@ -237,7 +237,7 @@ export class MachineServers {
 
   #commonArgs({ path }: ServerDirectory): readonly string[] {
     const { own, listenHost } = this.#options;
-    return ["--data", path, "--host", listenHost, ...(listenHost === own.name ? [] : ["--advertise", own.name])];
+    return ["--data", path, "--listed", "--host", listenHost, ...(listenHost === own.name ? [] : ["--advertise", own.name])];
   }
 
   #isDue(directory: ServerDirectory): boolean {

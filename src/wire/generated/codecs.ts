@@ -2941,12 +2941,13 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.launch != null) { w.uint32(210).fork(); writeLaunch(w, m.launch); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
-  const m: Message = { listed: false, unit: "" };
+  const m: Message = { listed: false, unit: "", supervisedNodes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.listed = r.bool(); break;
       case 18: m.unit = r.string(); break;
+      case 24: m.supervisedNodes = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -2956,6 +2957,7 @@ function readLaunch(r: StrictReader, outer: number): Message {
 function writeLaunch(w: DirectWriter, m: Message): void {
   if (m.listed != null) w.uint32(8).bool(m.listed);
   if (m.unit != null) w.uint32(18).string(m.unit);
+  if (m.supervisedNodes != null) w.uint32(24).uint32(m.supervisedNodes);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };
