@@ -10,6 +10,8 @@ export const FIRST_RELEASE = { commit: "a6c85b6", level: 1 } as const;
 export const SECOND_RELEASE = { commit: "c9786a70", level: 4 } as const;
 /** It adds several SuperNodes, erasure codes, bucket policies and mounts, and knows store level 1. */
 export const THIRD_RELEASE = { commit: "be21d14c", level: 4 } as const;
+/** It adds users, mirrors, the move from MinIO and lists of machines, and knows store level 2. */
+export const FOURTH_RELEASE = { commit: "1801e9aa", level: 4 } as const;
 
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */
 export function releaseOf(commit: string): string {
