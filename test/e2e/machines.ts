@@ -6,7 +6,7 @@
  * relay, and runs commands on them with `run`.
  */
 import { randomUUID } from "node:crypto";
-import { chmodSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { formatClusterSecret, SECRET_BYTES } from "../../src/access/cluster-secret.ts";
@@ -27,6 +27,9 @@ export const WITH_MACHINES =
   Bun.which("unshare") !== null &&
   Bun.spawnSync(["unshare", ...OWN_NAMESPACES, "--", "sh", "-ec", REHEARSAL], { env: { PATH } }).success;
 if (LONG && !WITH_MACHINES) process.stderr.write("\n*** SKIPPED: cannot create the namespaces of several machines here\n");
+
+/** Machines start in the first of these /24 networks. Both exist only inside the namespaces. */
+export const SUBNETS = ["192.0.2", "198.51.100"];
 
 export const ROOT_KEY = { accessKey: "root-user", secretKey: "root-password" };
 export const ROOT_ENV = { MINIO_ROOT_USER: ROOT_KEY.accessKey, MINIO_ROOT_PASSWORD: ROOT_KEY.secretKey };
@@ -83,39 +86,47 @@ export class TestNetwork implements AsyncDisposable {
     this.#dir[Symbol.dispose]();
   }
 
+  /** Adds the machine with the next number. */
+  async addMachine(): Promise<TestMachine> {
+    const { path } = this.#dir;
+    const number = this.machines.length + 1;
+    const [name, address, home] = [`node${number}`, `${SUBNETS[0]}.${number}`, join(path, `node${number}`)];
+    mkdirSync(join(home, "disks"), { recursive: true });
+    writeFileSync(join(home, "boot_id"), `${randomUUID()}\n`);
+    appendFileSync(join(path, "hosts"), `${address} ${name}\n`);
+    const setup = `hostname ${name}; mount --bind "$1/hosts" /etc/hosts; mount --bind "$2/disks" "$1/mnt"
+      mount --bind "$2/boot_id" /proc/sys/kernel/random/boot_id
+      ip link set lo up; ip link add name eth0 type veth peer name ${name} netns ${this.#hub.pid}
+      ip address add ${address}/24 dev eth0; ip link set eth0 up; echo ready; exec cat`;
+    const atHub = enter(this.#hub.pid, "--net");
+    const holder = await hold([...atHub, "unshare", "--net", "--mount", "--uts", "--", "sh", "-ec", setup, "sh", path, home]);
+    const attach = [...atHub, "ip", "link", "set", name, "master", "hub", "up"];
+    if (!Bun.spawnSync(attach, { env: { PATH }, stderr: "inherit" }).success) throw new Error(`${name} has no link`);
+    const relayTo = (port: number) => this.#relayTo(() => machine.address, port);
+    const machine = new TestMachine(name, address, home, holder, { s3: await relayTo(9000), console: await relayTo(9001) });
+    this.machines.push(machine);
+    return machine;
+  }
+
   async #build(count: number): Promise<void> {
     const { path } = this.#dir;
-    const numbers = Array.from({ length: count }, (_, index) => index + 1);
     chmodSync(path, 0o755);
     mkdirSync(this.mount);
     writeFileSync(this.secretFile, `${newSecret()}\n`, { mode: 0o600 });
-    writeFileSync(join(path, "hosts"), `127.0.0.1 localhost\n${numbers.map((at) => `192.0.2.${at} node${at}\n`).join("")}`);
-    const bridge = `ip link set lo up; ip link add name hub type bridge; ip address add 192.0.2.254/24 dev hub; ip link set dev hub up; exec "$@"`;
+    writeFileSync(join(path, "hosts"), "127.0.0.1 localhost\n");
+    // A bridge without a MAC address of its own would change it when a machine is added.
+    const bridge = `ip link set lo up; ip link add name hub address 02:00:00:00:00:fe type bridge
+      for subnet in ${SUBNETS.join(" ")}; do ip address add $subnet.254/24 dev hub; done; ip link set dev hub up; exec "$@"`;
     const relay = [process.execPath, join(import.meta.dir, "machines-relay.ts"), join(path, "relay")];
-    const hub = await hold(["unshare", ...OWN_NAMESPACES, "--", "sh", "-ec", bridge, "sh", ...relay]);
-    this.#hub = hub;
-    for (const number of numbers) {
-      const [name, address, home] = [`node${number}`, `192.0.2.${number}`, join(path, `node${number}`)];
-      mkdirSync(join(home, "disks"), { recursive: true });
-      writeFileSync(join(home, "boot_id"), `${randomUUID()}\n`);
-      const setup = `hostname ${name}; mount --bind "$1/hosts" /etc/hosts; mount --bind "$2/disks" "$1/mnt"
-        mount --bind "$2/boot_id" /proc/sys/kernel/random/boot_id
-        ip link set lo up; ip link add name eth0 type veth peer name ${name} netns ${hub.pid}
-        ip address add ${address}/24 dev eth0; ip link set eth0 up; echo ready; exec cat`;
-      const namespaces = ["unshare", "--net", "--mount", "--uts", "--"];
-      const holder = await hold([...enter(hub.pid, "--net"), ...namespaces, "sh", "-ec", setup, "sh", path, home]);
-      const attach = [...enter(hub.pid, "--net"), "ip", "link", "set", name, "master", "hub", "up"];
-      if (!Bun.spawnSync(attach, { env: { PATH }, stderr: "inherit" }).success) throw new Error(`${name} has no link`);
-      const urls = { s3: await this.#relayTo(address, 9000), console: await this.#relayTo(address, 9001) };
-      this.machines.push(new TestMachine(name, home, holder, urls));
-    }
+    this.#hub = await hold(["unshare", ...OWN_NAMESPACES, "--", "sh", "-ec", bridge, "sh", ...relay]);
+    while (this.machines.length < count) await this.addMachine();
   }
 
   /** Returns a URL on the test's own loopback interface that leads to this port. */
-  async #relayTo(address: string, port: number): Promise<string> {
+  async #relayTo(address: () => string, port: number): Promise<string> {
     const relay = createServer((near) => {
       const far = connect(join(this.#dir.path, "relay"));
-      far.write(`${address} ${port}\n`);
+      far.write(`${address()} ${port}\n`);
       near.on("error", () => {}).on("close", () => far.destroy());
       far.on("error", () => near.destroy());
       near.pipe(far).pipe(near);
@@ -145,12 +156,17 @@ export class TestMachine {
   readonly console: string;
   /** Where the test sees what the machine has under `network.mount`. */
   readonly disks: string;
+  /** The executable of servers and commands that start from now on, and further variables for them. */
+  binary = BINARY;
+  readonly variables: Record<string, string> = {};
+  #address: string;
   readonly #home: string;
   readonly #holder: Bun.Subprocess;
   #server: Bun.Subprocess | undefined;
 
-  constructor(name: string, home: string, holder: Bun.Subprocess, urls: Record<"s3" | "console", string>) {
+  constructor(name: string, address: string, home: string, holder: Bun.Subprocess, urls: Record<"s3" | "console", string>) {
     this.name = name;
+    this.#address = address;
     this.s3 = urls.s3;
     this.console = urls.console;
     this.disks = join(home, "disks");
@@ -158,9 +174,30 @@ export class TestMachine {
     this.#holder = holder;
   }
 
+  get address(): string {
+    return this.#address;
+  }
+
+  /** Replaces the machine's address with one in another of SUBNETS. Its name still resolves to the old address. */
+  async moveTo(subnet: string): Promise<void> {
+    this.#address = this.#address.replace(/^.*(?=\.)/, subnet);
+    await this.shell(`ip address flush dev eth0; ip address add ${this.#address}/24 dev eth0`);
+  }
+
   /** Starts `qdfs server` with these arguments. By default, its environment has ROOT_KEY. */
   start(args: readonly string[], env: Readonly<Record<string, string>> = ROOT_ENV): ServerRun {
-    const command = [...this.#entering, "setpriv", "--pdeathsig", "KILL", BINARY, "server", ...args, "--gateways", "1", "--json"];
+    const command = [
+      ...this.#entering,
+      "setpriv",
+      "--pdeathsig",
+      "KILL",
+      this.binary,
+      "server",
+      ...args,
+      "--gateways",
+      "1",
+      "--json",
+    ];
     const child = Bun.spawn(command, { env: { ...this.#env, ...env }, stdin: "ignore", stdout: "pipe", stderr: "pipe" });
     endWithThisProcess(child);
     this.#server = child;
@@ -235,9 +272,21 @@ export class TestMachine {
     return runCommand(program, args, { ...options, env: { ...this.#env, ...options.env } });
   }
 
+  /** Runs a shell script that must succeed. Returns its output. */
+  async shell(script: string): Promise<string> {
+    const { exit, stdout, stderr } = await this.exec(["sh", "-ec", script]);
+    if (exit !== 0) throw new Error(`${script} on ${this.name}: exit ${exit}: ${stderr}`);
+    return stdout.toString();
+  }
+
+  /** The start of a command line that sees the machine's mounts, but is not one of its processes. */
+  get withMounts(): readonly string[] {
+    return enter(this.#holder.pid, "--mount");
+  }
+
   /** Runs a qdfs command on the machine, without a token. */
   run(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
-    return this.exec([BINARY, ...args], options);
+    return this.exec([this.binary, ...args], options);
   }
 
   /** As `run`, for a command that must succeed. Returns its output. */
@@ -264,7 +313,7 @@ export class TestMachine {
   }
 
   get #env(): Readonly<Record<string, string>> {
-    return { PATH, HOME: this.#home, NO_COLOR: "1" };
+    return { PATH, HOME: this.#home, NO_COLOR: "1", ...this.variables };
   }
 }
 
