@@ -1,9 +1,8 @@
 /** Servers whose wall clocks are wrong by years. The clocks of TLS are wrong, too (wrong-clock.c). */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { LONG } from "../long.ts";
 import { PATIENCE_MS, putText, scratch, startCluster, textOf } from "./harness.ts";
+import { WrongClock } from "./wrong-clock.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -14,14 +13,9 @@ test.if(LONG && compiler !== null)(
   "a secure cluster starts by itself after two years, also if its clocks are years apart",
   async () => {
     using files = scratch();
-    const [library, shift] = [join(files.path, "wrong-clock.so"), join(files.path, "shift")];
-    const source = join(import.meta.dir, "wrong-clock.c");
-    const compiled = Bun.spawnSync([compiler ?? "", "-shared", "-fPIC", "-O1", "-o", library, source], { stderr: "inherit" });
-    expect(compiled.exitCode).toBe(0);
-    /** For processes that are started from now on. */
-    const beWrongBy = (years: number): void => writeFileSync(shift, String(years * YEAR_S));
-    beWrongBy(0);
-    const env = { LD_PRELOAD: library, CLOCK_SHIFT_FILE: shift };
+    const clock = new WrongClock(files.path);
+    const beWrongBy = (years: number): void => clock.setForNewProcesses(years * YEAR_S);
+    const { env } = clock;
     await using cluster = await startCluster({ superFlags: ["--secure"], nodes: 0, wait: false, env });
     const yearsWrong = [3, -5, 0];
     for (const years of yearsWrong) {
