@@ -8,6 +8,7 @@ import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf } from "../flags/audit-flags.ts";
+import { childOptions, parseZone } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
 import { parseRebalanceRate, rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
@@ -73,16 +74,11 @@ export class DataNodeCommand extends ServerCommand {
   readonly hostId = Option.String("--host-id", {
     description: "NAME name of this machine; copies of a file go to different machines (default: detected)",
   });
-  readonly zone = Option.String("--zone", "", {
-    description: "ZONE failure domain, such as a rack; the copies of a file go to different zones",
-  });
+  readonly zone = childOptions.zone();
   readonly weight = Option.String("--weight", "1", {
     description: "W share of the files relative to other DataNodes (default: 1)",
   });
-  readonly capacity = Option.String("--capacity", {
-    description:
-      "SIZE planned size, as in 100GiB; `qdfs doctor` warns near and above it, but writes continue (default: the size of the disk)",
-  });
+  readonly capacity = childOptions.capacity();
   readonly scrubPeriod = scrubPeriodOption();
   readonly rebalanceRate = rebalanceRateOption();
   readonly stripesSpeed = Option.String("--stripes-speed", "1", {
@@ -95,8 +91,7 @@ export class DataNodeCommand extends ServerCommand {
     const isGuess = supernode === undefined;
     const next = isGuess ? "  member of its cluster" : `  member of the cluster at ${addressesIn(supernodes).join(",")}`;
     const weight = parseCount(this.weight, "--weight", 1, NODE_WEIGHT_MAX);
-    if (!isZone(this.zone))
-      throw new QdfsError("BAD_USAGE", `--zone takes at most ${ZONE_CHARS_MAX} characters, and no control characters`);
+    const zone = parseZone(this.zone);
     if (this.hostId !== undefined && (this.hostId === "" || !isZone(this.hostId)))
       throw new QdfsError("BAD_USAGE", `--host-id takes 1 to ${ZONE_CHARS_MAX} characters, and no control characters`);
     // 0: the size of the disk.
@@ -113,7 +108,7 @@ export class DataNodeCommand extends ServerCommand {
     const [{ serveDataNode }, runtime] = await Promise.all([import("../../datanode/serve.ts"), serverRuntime(this, "datanode")]);
     endWithParent(dataDir);
     await this.requirePorts(listening, dataDir);
-    const own = { zone: this.zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
+    const own = { zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
     const page = this.pageFor(listening, runtime);
     const server = await serveDataNode({
       ...listening,

@@ -6,12 +6,13 @@ import { isSuperNode } from "../../access/server-names.ts";
 import { addressesIn } from "../../access/token.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { isLoopback, parseAddresses, parseCount, parseDuration, parseSeconds } from "../../base/units.ts";
+import { isLoopback, parseAddresses, parseCount, parseSeconds } from "../../base/units.ts";
 import { secretOfFlag } from "../../local/small-file.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
 import { SECRET_ENV } from "../../supervisor/child-protocol.ts";
 import { SecurityMode } from "../../wire/messages.ts";
 import { auditOf } from "../flags/audit-flags.ts";
+import { childOptions, parseReplaceAfter } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
@@ -146,17 +147,13 @@ export class SuperNodeCommand extends ServerCommand {
   readonly newKeys = Option.Boolean("--new-keys", false, {
     description: "replace the keys of a secure cluster and all tokens, after you have renamed keys.json to old-keys.json",
   });
-  readonly auditAnchor = Option.String("--audit-anchor", {
-    description: "URL|FILE where to send the hash of the audit log every minute (see `qdfs help audit`)",
-  });
+  readonly auditAnchor = childOptions.auditAnchor();
   readonly tombstoneGrace = retentionOptions.tombstoneGrace();
   readonly orphanAge = retentionOptions.orphanAge();
   readonly keepVersions = retentionOptions.keepVersions();
   readonly keepFor = retentionOptions.keepFor();
   readonly data = Option.String("--data", { description: "DIR data directory; created if missing" });
-  readonly replaceAfter = Option.String("--replace-after", {
-    description: "DURATION re-replicate a DataNode's data after it has been down this long; off: never (default: 10m)",
-  });
+  readonly replaceAfter = childOptions.replaceAfter();
   readonly adaptiveCalm = Option.String("--adaptive-calm", {
     description: "DURATION how long all replicas must have been up before an adaptive quorum needs all of them (default: 5m)",
   });
@@ -176,7 +173,7 @@ export class SuperNodeCommand extends ServerCommand {
     const members = this.join === undefined ? undefined : addressesIn(parseAddresses(this.join, PORT_DEFAULT));
     const recoveryTimeoutMs = this.timeout === undefined ? undefined : parseSeconds(this.timeout);
     const retention = retentionOf(this);
-    const replaceAfterMs = this.#replaceAfterMs();
+    const replaceAfterMs = parseReplaceAfter(this.replaceAfter);
     const ms = (duration: string | undefined) => (duration === undefined ? undefined : parseSeconds(duration));
     const adaptive = { calmMs: ms(this.adaptiveCalm), dwellMs: ms(this.adaptiveDwell) };
     const audit = auditOf(this);
@@ -251,11 +248,5 @@ export class SuperNodeCommand extends ServerCommand {
   #isSecure(): boolean {
     if (this.secure && this.insecure) throw new QdfsError("BAD_USAGE", "--secure cannot be combined with --insecure");
     return !this.insecure && (this.secure || !isLoopback(this.host));
-  }
-
-  /** @throws QdfsError BAD_USAGE */
-  #replaceAfterMs(): number | null | undefined {
-    if (this.replaceAfter === undefined) return undefined;
-    return this.replaceAfter === "off" ? null : parseDuration(this.replaceAfter);
   }
 }

@@ -22,13 +22,14 @@ import {
 import { superNodeDirectories } from "../../supervisor/up-supernodes.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
-import { auditOf, auditOptions } from "../flags/audit-flags.ts";
+import { auditOptions } from "../flags/audit-flags.ts";
 import { bucketOption } from "../flags/bucket-flag.ts";
+import { checkChildFlags, childOptions } from "../flags/child-flags.ts";
 import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
-import { parseRebalanceRate, rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
-import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
-import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
+import { rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
+import { retentionOptions } from "../flags/retention-flags.ts";
+import { scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import { storageFor, storageOptions } from "../flags/storage-flags.ts";
 import { forDataNodes, newToken } from "../locations/new-token.ts";
 import type { Output } from "../output/output.ts";
@@ -108,6 +109,9 @@ export class UpCommand extends GatewayCommand {
   readonly acceptRisk = storageOptions.acceptRisk();
   readonly scrubPeriod = scrubPeriodOption();
   readonly rebalanceRate = rebalanceRateOption();
+  readonly replaceAfter = childOptions.replaceAfter();
+  readonly zone = childOptions.zone();
+  readonly capacity = childOptions.capacity();
   readonly adaptiveCalm = Option.String("--adaptive-calm", { description: "DURATION see `qdfs help supernode`" });
   readonly adaptiveDwell = Option.String("--adaptive-dwell", { description: "DURATION see `qdfs help supernode`" });
   readonly s3Port = Option.String("--s3-port", {
@@ -124,6 +128,7 @@ export class UpCommand extends GatewayCommand {
   });
   readonly audit = auditOptions.audit();
   readonly auditSize = auditOptions.auditSize();
+  readonly auditAnchor = childOptions.auditAnchor();
   readonly encrypt = encryptionOptions.encrypt();
   readonly keyFile = encryptionOptions.keyFile();
   readonly oldKeyFile = encryptionOptions.oldKeyFile();
@@ -156,10 +161,7 @@ export class UpCommand extends GatewayCommand {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const quorum = quorumFor(this.quorum, nodes);
     const storage = storageFor(this, nodes);
-    if (this.scrubPeriod !== undefined) parseScrubPeriod(this.scrubPeriod); // fail now, not in each child
-    parseRebalanceRate(this.rebalanceRate);
-    retentionOf(this); // fail before anything is started
-    auditOf(this);
+    checkChildFlags(this);
     const wanted = frontOf(flags, port);
     const mirror = await prepareMirror(this, output);
     const keyFiles = keyFilesOf(this);

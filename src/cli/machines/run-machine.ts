@@ -13,11 +13,8 @@ import { SuperNodeCommand } from "../commands/supernode.ts";
 import type { UpCommand } from "../commands/up.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
-import { auditOf } from "../flags/audit-flags.ts";
+import { checkChildFlags } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
-import { parseRebalanceRate } from "../flags/rebalance-rate-flag.ts";
-import { retentionOf } from "../flags/retention-flags.ts";
-import { parseScrubPeriod } from "../flags/scrub-period-flag.ts";
 import type { Output } from "../output/output.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
@@ -113,14 +110,6 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     await machine.stop();
   }
   return Exit.DONE;
-}
-
-/** Fails now, and not in each child. @throws QdfsError BAD_USAGE */
-function checkChildFlags(flags: UpCommand): void {
-  if (flags.scrubPeriod !== undefined) parseScrubPeriod(flags.scrubPeriod);
-  parseRebalanceRate(flags.rebalanceRate);
-  retentionOf(flags);
-  auditOf(flags);
 }
 
 async function applyStorage(
