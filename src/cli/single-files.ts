@@ -73,7 +73,7 @@ export class SingleFiles {
 
   async #write(target: string, result: FoundFile, progress: Progress): Promise<void> {
     const isWhole = this.#options.range === undefined;
-    const large = largeFile(this.#client, result, this.#options);
+    const large = largeFile(result, this.#options);
     if (large !== undefined) adviseIfInterrupted(RUN_AGAIN);
     if (isWhole) progress.expect(result.version.sizeBytes);
     const body = progress.through(result.passingBody);
@@ -90,8 +90,7 @@ export class SingleFiles {
     };
     const asked = await find(file);
     const whole = await followed(asked, (path) => find({ path, version: 0 }));
-    const part = range && (await this.#client.get(whole.path, { ...options, range, version: whole.version.version }));
-    return { name: baseName(asked.path), result: part ?? whole };
+    return { name: baseName(asked.path), result: range ? whole.withRange(range) : whole };
   }
 
   #say(result: GetResult, elapsedMs: number): void {

@@ -52,8 +52,8 @@ export async function download(asked: ConsoleRequest, path: string, version: num
 /** Serves the first bytes of a file, which the web console shows as text. */
 export async function preview(asked: ConsoleRequest, path: string, version: number, bytes: string): Promise<Response> {
   const end = parseCount(bytes, "bytes", 1, PREVIEW_BYTES_MAX) - 1;
-  const { sizeBytes } = (await asked.client.stat(path, { version })).version;
-  const found = await asked.client.get(path, sizeBytes === 0 ? { version } : { version, range: { start: 0, end } });
+  const whole = await asked.client.get(path, { version });
+  const found = whole.version.sizeBytes === 0 ? whole : whole.withRange({ start: 0, end });
   asked.requireJudged(path, found.version);
   return contentAnswer(asked, path, found.body, attachment(baseName(path)));
 }
@@ -64,8 +64,8 @@ export async function preview(asked: ConsoleRequest, path: string, version: numb
  */
 export async function view(asked: ConsoleRequest, path: string, expected: number): Promise<Response> {
   const { client, headers } = asked;
-  const current = await client.head(path);
-  if (current === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+  const found = await client.get(path);
+  const current = found.version;
   asked.requireJudged(path, current);
   const { version, sizeBytes } = current;
   if (version !== expected) throw new QdfsError("VERSION_DIFFERS", `${path} has changed`, { path });
@@ -80,10 +80,10 @@ export async function view(asked: ConsoleRequest, path: string, expected: number
     "content-security-policy": isPdf ? "script-src 'none'; frame-ancestors 'self'" : SANDBOX,
   };
   const wanted = media.kind === "video" || media.kind === "audio" ? rangeIn(headers.get("range") ?? "", sizeBytes) : undefined;
-  if (wanted === undefined) return contentAnswer(asked, path, (await client.get(path, { version })).body, shown);
+  if (wanted === undefined) return contentAnswer(asked, path, found.body, shown);
   if (wanted.start > wanted.end) return new Response(null, { status: 416, headers: { "content-range": `bytes */${sizeBytes}` } });
   const range = { start: wanted.start, end: Math.min(wanted.end, wanted.start + RANGE_BYTES_MAX - 1) };
-  const bytes = Buffer.concat(await Array.fromAsync((await client.get(path, { version, range })).body));
+  const bytes = Buffer.concat(await Array.fromAsync(found.withRange(range).body));
   const ranged = { "accept-ranges": "bytes", "content-range": `bytes ${range.start}-${range.end}/${sizeBytes}` };
   return new Response(bytes, { status: 206, headers: guarded({ ...shown, ...ranged }) });
 }
@@ -91,7 +91,8 @@ export async function view(asked: ConsoleRequest, path: string, expected: number
 /** Parses a Range header with one range. Any other header is ignored, as HTTP allows. */
 function rangeIn(header: string, sizeBytes: number): { readonly start: number; readonly end: number } | undefined {
   const [, first = "", last = ""] = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header) ?? [];
-  if (first === "") return last === "" ? undefined : { start: Math.max(0, sizeBytes - Number(last)), end: sizeBytes - 1 };
+  if (first === "")
+    return last === "" || sizeBytes === 0 ? undefined : { start: Math.max(0, sizeBytes - Number(last)), end: sizeBytes - 1 };
   return { start: Number(first), end: Math.min(last === "" ? sizeBytes : Number(last), sizeBytes - 1) };
 }
 

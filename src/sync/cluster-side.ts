@@ -150,7 +150,7 @@ export class ClusterSide implements TreeSide {
       return await work({ attributes, content: new Uint8Array() });
     }
     const result = await this.#client.get(location, { ...this.#options.get, version });
-    const large = largeFile(this.#client, result, this.#options.get);
+    const large = largeFile(result, this.#options.get);
     return await work({ attributes: result.version, content: result.passingBody, large, row: getRow(result) });
   }
 

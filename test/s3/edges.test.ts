@@ -237,3 +237,42 @@ test("an object whose first chunk is lost gets an error, not a broken connection
   for (const { parentPath, name } of files) rmSync(join(parentPath, name));
   expect((await own.send("GET", "/lost/a")).xml.textOf("Code")).toBe("InternalError");
 });
+
+test("a suffix of an empty object is empty, and an unsatisfiable range is answered with the size", async () => {
+  await s3.send("PUT", "/tails");
+  await s3.send("PUT", "/tails/empty");
+  await s3.send("PUT", "/tails/ten", "0123456789");
+  for (const method of ["GET", "HEAD"])
+    for (const [key, range, ...expected] of [
+      ["empty", "-16", 200, null],
+      ["empty", "-0", 416, "bytes */0"],
+      ["empty", "0-", 416, "bytes */0"],
+      ["ten", "-16", 206, "bytes 0-9/10"],
+      ["ten", "10-", 416, "bytes */10"],
+    ] as const) {
+      const { status, headers } = await s3.send(method, `/tails/${key}`, "", { range: `bytes=${range}` });
+      expect([status, headers.get("content-range")]).toEqual(expected);
+    }
+});
+
+test("the uploads of a key are listed oldest first, also by a client that aborts each page", async () => {
+  await s3.send("PUT", "/resumed");
+  const begun: string[] = [];
+  for (; begun.length < 8; await Bun.sleep(2)) begun.push((await s3.send("POST", "/resumed/k?uploads")).xml.textOf("UploadId"));
+  let markers = "";
+  for (const id of begun) {
+    const { xml } = await s3.send("GET", `/resumed?uploads&max-uploads=1${markers}`);
+    expect(xml?.first("Upload")?.textOf("UploadId")).toBe(id);
+    await s3.send("DELETE", `/resumed/k?uploadId=${id}`);
+    markers = `&key-marker=k&upload-id-marker=${id}`;
+  }
+});
+
+test("GetObjectAttributes gives a composite checksum without the number of parts", async () => {
+  await s3.send("PUT", "/composite");
+  const headers = { "x-amz-checksum-crc32": "AAAAAA==-2", "x-amz-checksum-type": "COMPOSITE" };
+  await s3.client.put("/composite/k", Buffer.from("ab"), { headers: () => headers });
+  const { text } = await s3.send("GET", "/composite/k?attributes", "", { "x-amz-object-attributes": "Checksum" });
+  expect(text).toContain("<ChecksumCRC32>AAAAAA==</ChecksumCRC32>");
+  expect(text).toContain("<ChecksumType>COMPOSITE</ChecksumType>");
+});

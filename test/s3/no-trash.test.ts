@@ -1,6 +1,7 @@
 /** Buckets without a trash, and what is left when a bucket is deleted, through a real gateway. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { Buckets } from "../../src/buckets/buckets.ts";
+import { Client } from "../../src/client/client.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -61,4 +62,38 @@ test("the uploads of a bucket end with it, and those of others stay", async () =
   await s3.send("PUT", "/gone");
   expect([await open("gone"), await open("gone-not")]).toEqual([0, 1]);
   expect((await s3.send("PUT", `/gone/big?partNumber=1&uploadId=${id}`, "part")).xml?.textOf("Code")).toBe("NoSuchUpload");
+});
+
+test("an object that is overwritten in the middle of a request is not reported as missing", async () => {
+  await buckets.create("busy", "", false, { hasNoTrash: true });
+  const uploadId = (await s3.send("POST", "/busy/copy?uploads")).xml?.textOf("UploadId");
+  const source = { "x-amz-copy-source": "/busy/table" };
+  const requests = [
+    ["GET", "/busy/table", { range: "bytes=-2" }, /^(ld|ew)$/],
+    ["GET", "/busy/table?partNumber=1", {}, /^(old|new)$/],
+    ["GET", "/busy/table?versionId=null", {}, /^(old|new)$/],
+    ["PUT", "/busy/copy", source, /<CopyObjectResult/],
+    ["PUT", "/busy/copy", { ...source, "x-amz-checksum-algorithm": "SHA1" }, /<ChecksumSHA1>/],
+    ["PUT", `/busy/copy?partNumber=1&uploadId=${uploadId}`, source, /<CopyPartResult/],
+  ] as const;
+  const { get } = Client.prototype;
+  let isDue = false;
+  using _ = spyOn(Client.prototype, "get").mockImplementation(async function (this: Client, path, options) {
+    if (path !== "/busy/table" || !isDue) return await get.call(this, path, options);
+    isDue = false;
+    // The overwrite comes after the request has learned the number of the version.
+    const found = options?.version ? undefined : await get.call(this, path, options);
+    // A DataNode keeps a few versions until it has read the bucket's settings.
+    do await s3.client.put(path, Buffer.from("new"));
+    while ((await s3.client.versions(path)).length > 1);
+    return found ?? (await get.call(this, path, options));
+  });
+  for (const [method, path, headers, expected] of requests) {
+    await s3.send("PUT", "/busy/table", "old");
+    isDue = true;
+    expect((await s3.send(method, path, "", headers)).text).toMatch(expected);
+    expect(isDue).toBe(false);
+  }
+  await s3.send("DELETE", "/busy/table");
+  expect((await s3.send("PUT", "/busy/copy", "", source)).xml?.textOf("Code")).toBe("NoSuchKey");
 });

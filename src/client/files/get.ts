@@ -16,6 +16,11 @@ export type GetPorts = ReadPorts & DownloadPorts;
 /** What the command line gets: everything that is known about the version. */
 export interface FoundFile extends GetResult {
   readonly version: Version;
+  /**
+   * Another range of the same version. It does not read the head again, so it also works if the file has been overwritten since.
+   * @throws QdfsError BAD_USAGE: the range is outside the content
+   */
+  withRange(range: ByteRange): FoundFile;
 }
 
 /**
@@ -25,14 +30,18 @@ export interface FoundFile extends GetResult {
  */
 export async function get(ports: GetPorts, path: Path, options: GetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
-  const range = options.range === undefined ? undefined : rangeWithin(path, version, options.range);
   const fields = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
-  if (bytes === undefined) {
-    const body = (passing: boolean) => chunked(ports, register, version, { range, passing, isWanted: Boolean(options.version) });
-    return { ...fields, body: body(false), passingBody: body(true) };
-  }
-  const body = once(range === undefined ? bytes : bytes.subarray(range.start, range.end + 1));
-  return { ...fields, body, passingBody: body };
+  const withRange = (wanted: ByteRange | undefined): FoundFile => {
+    const range = wanted && rangeWithin(path, version, wanted);
+    if (bytes === undefined) {
+      const body = (passing: boolean) =>
+        chunked(ports, register, version, { range, passing, isWanted: Boolean(options.version) });
+      return { ...fields, body: body(false), passingBody: body(true), withRange };
+    }
+    const body = once(range === undefined ? bytes : bytes.subarray(range.start, range.end + 1));
+    return { ...fields, body, passingBody: body, withRange };
+  };
+  return withRange(options.range);
 }
 
 /** Like `get`, but returns all bytes at once. If the file is overwritten meanwhile, reads the newest version instead. */

@@ -11,10 +11,11 @@
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, lostRace, QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { fileOf, multipartIdOf, multipartName, partName, partNumberOf } from "../../base/register-name.ts";
-import { CHUNKS_MAX, EXTENTS_MAX, FILES_IN_FLIGHT, OPERATION_BUDGET_MS, PARTS_MAX } from "../../limits.ts";
+import { retry } from "../../base/retry.ts";
+import { CHUNKS_MAX, EXTENTS_MAX, FILES_IN_FLIGHT, OPERATION_BUDGET_MS, PARTS_MAX, RACE_ATTEMPTS_MAX } from "../../limits.ts";
 import { headAlone, isLive } from "../../register/head.ts";
 import { headCodec } from "../../wire/codec.ts";
 import { chunkCountOf, sizedExtents } from "../../wire/extents.ts";
@@ -66,11 +67,17 @@ export class MultipartUploads {
     this.#names = names;
   }
 
-  /** Begins an upload. `attributes` are those of the future file. */
+  /**
+   * Begins an upload. `attributes` are those of the future file. The ID starts with the time, because S3 lists the uploads of a
+   * key oldest first, and continues a listing after an ID.
+   */
   async begin(path: Path, attributes: ObjectAttributes, by: string): Promise<MultipartUpload> {
-    const id = this.#ports.runtime.random.hex(16);
-    await this.#store(multipartName(path, id), NO_BYTES, { ...attributes, by });
-    return { path, id };
+    const { clock, random } = this.#ports.runtime;
+    return await retry<MultipartUpload>({ limit: RACE_ATTEMPTS_MAX, on: lostRace }, async () => {
+      const id = `${Math.floor(clock.wallMs()).toString(16).padStart(11, "0")}${random.hex(6)}`.slice(0, 16);
+      await this.#store(multipartName(path, id), NO_BYTES, { ...attributes, by, ifAbsent: true });
+      return { path, id };
+    });
   }
 
   /** The attributes of the future file. @throws QdfsError NOT_FOUND: there is no such upload, or it has ended */
@@ -183,10 +190,21 @@ export class MultipartUploads {
     return { ...page, uploads };
   }
 
-  async #store(register: Path, content: Uint8Array, attributes: ObjectAttributes & Pick<PutOptions, "by">): Promise<void> {
+  async #store(
+    register: Path,
+    content: Uint8Array,
+    attributes: ObjectAttributes & Pick<PutOptions, "by" | "ifAbsent">,
+  ): Promise<void> {
     const inline = { sizeBytes: content.length, checksum: checksumOf(content), extents: [] };
     const version = newVersion(inline, attributes, this.#ports.runtime.clock.wallMs());
-    await mutate(this.#ports, { path: register, change: { put: { version, content } }, ack: 0, budgetMs: OPERATION_BUDGET_MS });
+    const precondition = preconditionOf(attributes);
+    await mutate(this.#ports, {
+      path: register,
+      change: { put: { version, content } },
+      precondition,
+      ack: 0,
+      budgetMs: OPERATION_BUDGET_MS,
+    });
   }
 }
 

@@ -20,7 +20,9 @@ export async function getObjectAttributes(call: Call): Promise<S3Response> {
   if (unknown !== undefined) throw invalidValue("x-amz-object-attributes", unknown);
   const version = await requiredVersion(call, targetOf(call));
   checkConditions(call, version);
-  const checksum = checksumElements(checksumHeaders(version.headers));
+  // Only headers append the number of parts to a composite checksum.
+  const elements = Object.entries(checksumElements(checksumHeaders(version.headers)));
+  const checksum = Object.fromEntries(elements.map(([name, value]) => [name, value.replace(/-\d+$/, "")]));
   const values = {
     ETag: etagOf(version),
     Checksum: Object.keys(checksum).length > 0 ? checksum : undefined,

@@ -1,6 +1,6 @@
 /** Conditional requests: If-Match and similar headers, for reads and changes. */
 
-import { lostRace } from "../../base/errors.ts";
+import { codeOf, lostRace } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { backoff, retry } from "../../base/retry.ts";
 import { type Condition, unchanged } from "../../buckets/unchanged.ts";
@@ -121,8 +121,20 @@ const RACE_PAUSE_MAX_MS = 500;
  * Repeats `work` if another writer has changed the object between its read and its write. Random pauses spread the writers out.
  * @throws S3Error SlowDown
  */
-export async function untilUnchanged<Result>({ runtime, random }: Call, work: () => Promise<Result>): Promise<Result> {
+export async function untilUnchanged<Result>(
+  { runtime, random }: Call,
+  work: () => Promise<Result>,
+  on = lostRace,
+): Promise<Result> {
   const between = backoff({ timers: runtime.timers, random }, RACE_PAUSE_BASE_MS, RACE_PAUSE_MAX_MS);
   const exhausted = () => new S3Error("SlowDown", "Too many other requests are changing the object. Please try again.");
-  return await retry<Result>({ limit: RACE_TRIES_MAX, on: lostRace, between, exhausted }, work);
+  return await retry<Result>({ limit: RACE_TRIES_MAX, on, between, exhausted }, work);
+}
+
+/**
+ * Like `untilUnchanged`, for work that looks up a version and then uses it by its number. A bucket without a trash drops an
+ * overwritten version at once, so NOT_FOUND does not mean that the object is missing. The next lookup finds that out.
+ */
+export async function untilVersionStays<Result>(call: Call, work: () => Promise<Result>): Promise<Result> {
+  return await untilUnchanged(call, work, (error) => lostRace(error) || codeOf(error) === "NOT_FOUND");
 }

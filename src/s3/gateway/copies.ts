@@ -1,7 +1,8 @@
 /** Copies objects within the cluster, without moving their bytes. */
-import type { Path } from "../../base/ids.ts";
+
 import { unchanged } from "../../buckets/unchanged.ts";
 import { idOf, NULL } from "../../buckets/versions.ts";
+import type { FoundFile } from "../../client/files/get.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { unlocked } from "../../cluster/locks.ts";
 import {
@@ -26,7 +27,7 @@ import { oneOf } from "../values.ts";
 import { xml } from "../xml.ts";
 import { aclHeaders } from "./acl.ts";
 import type { Call, S3Response } from "./call.ts";
-import { checkConditions, conditionally, untilUnchanged } from "./conditions.ts";
+import { checkConditions, conditionally, untilVersionStays } from "./conditions.ts";
 import { ENCRYPTION } from "./encryption.ts";
 import { expirationHeaders } from "./expiration.ts";
 import { lockOf } from "./locks.ts";
@@ -34,26 +35,26 @@ import { doneHeaders } from "./objects.ts";
 import { requireRoom } from "./quota.ts";
 import { checkAttributeSizes } from "./size-limits.ts";
 import { copySource, header, nameOf, type Target } from "./target.ts";
-import { requiredVersion } from "./versions.ts";
+import { openVersion } from "./versions.ts";
 
 interface Source {
-  readonly version: FileVersion;
+  readonly found: FoundFile;
   readonly headers: Readonly<Record<string, string>>;
 }
 
 /** The version to copy, and headers that name it. @throws S3Error as requiredVersion; PreconditionFailed, InvalidRequest */
 export async function sourceVersion(call: Call, source: Target): Promise<Source> {
-  const version = await requiredVersion(call, source).catch((error: unknown) => {
+  const found = await openVersion(call, source).catch((error: unknown) => {
     if (!(error instanceof S3Error) || error.code !== "MethodNotAllowed") throw error;
     throw new S3Error("InvalidRequest", "The source of a copy may not be a delete marker.");
   });
-  checkConditions(call, version, "x-amz-copy-source-");
-  const id = idOf(await call.buckets.versioned(source.bucket), version);
-  return { version, headers: id === NULL && source.versionId === undefined ? {} : { "x-amz-copy-source-version-id": id } };
+  checkConditions(call, found.version, "x-amz-copy-source-");
+  const id = idOf(await call.buckets.versioned(source.bucket), found.version);
+  return { found, headers: id === NULL && source.versionId === undefined ? {} : { "x-amz-copy-source-version-id": id } };
 }
 
 export async function copyObject(call: Call): Promise<S3Response> {
-  return await untilUnchanged(call, () => copyOnce(call));
+  return await untilVersionStays(call, () => copyOnce(call));
 }
 
 async function copyOnce(call: Call): Promise<S3Response> {
@@ -61,7 +62,8 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const settings = await buckets.require(request.bucket);
   const source = copySource(call);
   const [from, to] = [nameOf(source), nameOf(request)];
-  const { version, headers: ofSource } = await sourceVersion(call, source);
+  const { found, headers: ofSource } = await sourceVersion(call, source);
+  const { version } = found;
   const replaces = (name: string) => oneOf(name, header(call, name), ["COPY", "REPLACE"]) === "REPLACE";
   const [newAttributes, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
   // Copying an earlier version to the object itself restores it.
@@ -81,7 +83,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
     [
       ...Object.entries(unlocked(version.headers)).filter((entry) => !comesFromRequest(entry) && !isOfContent(entry[0])),
       ...Object.entries(attributes.headers ?? {}).filter(comesFromRequest),
-      ...Object.entries(await contentHeaders(call, from, version)),
+      ...Object.entries(await contentHeaders(call, found)),
     ].filter(([name]) => name !== TAGGING && name !== PUBLIC_ACL && name !== UPLOAD),
   );
   const { contentType, metadata, modifiedAtMs } = newAttributes
@@ -121,13 +123,13 @@ function isOfContent(name: string): boolean {
 }
 
 /** The content headers (ETag, parts, checksums) for the copy. The data is read only if another checksum is requested. */
-async function contentHeaders(call: Call, from: Path, { headers, version }: FileVersion): Promise<FileVersion["headers"]> {
+async function contentHeaders(call: Call, { version: { headers }, passingBody }: FoundFile): Promise<FileVersion["headers"]> {
   const kept = Object.entries(headers).filter(([name]) => isOfContent(name));
   const algorithm = parseAlgorithm(header(call, "x-amz-checksum-algorithm"));
   if (algorithm === undefined || (headers[headerOf(algorithm)] !== undefined && headers[CHECKSUM_TYPE] !== "COMPOSITE"))
     return Object.fromEntries(kept);
   const checksum = await checksumStream(algorithm);
-  for await (const piece of (await call.client.get(from, { version })).passingBody) checksum.update(piece);
+  for await (const piece of passingBody) checksum.update(piece);
   const others = kept.filter(([name]) => !name.startsWith("x-amz-checksum-"));
   return { ...Object.fromEntries(others), [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64") };
 }

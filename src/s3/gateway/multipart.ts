@@ -126,12 +126,12 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   const { client } = call;
   const number = partNumber(call);
   const source = copySource(call);
-  const { version, headers } = await sourceVersion(call, source);
-  const { sizeBytes } = version;
+  const { found, headers } = await sourceVersion(call, source);
+  const { sizeBytes } = found.version;
   const range = copiedRange(call, sizeBytes);
   const sizeHintBytes = range === undefined ? sizeBytes : range.end - range.start + 1;
   await requireRoom(call, sizeHintBytes);
-  const { body } = await client.get(nameOf(source), { version: version.version, range });
+  const { body } = range === undefined ? found : found.withRange(range);
   return await inUpload(call, async (upload) => {
     const md5 = createHash("md5");
     const algorithm = await algorithmOfUpload(call, upload);

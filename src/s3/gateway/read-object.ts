@@ -1,6 +1,7 @@
 /** Reads an object, a range of it, or one of its parts. */
 import { codeOf } from "../../base/errors.ts";
 import type { ByteRange } from "../../client/chunks/download.ts";
+import type { FoundFile } from "../../client/files/get.ts";
 import type { FileVersion, GetResult, ReadOptions } from "../../client/types.ts";
 import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../attributes.ts";
 import { partChecksums } from "../part-checksums.ts";
@@ -10,7 +11,7 @@ import { checkConditions, fitsIfRange } from "./conditions.ts";
 import { expirationHeaders } from "./expiration.ts";
 import { header, nameOf, targetOf } from "./target.ts";
 import { versionHeaders } from "./versioning.ts";
-import { missing, requiredVersion } from "./versions.ts";
+import { missing, openVersion } from "./versions.ts";
 
 /** With `x-qdfs-consistency: eventual`, a single replica answers. This is faster, but the answer may be out of date. */
 function consistency(call: Call): Pick<ReadOptions, "consistency"> {
@@ -30,15 +31,13 @@ export async function getObject(call: Call): Promise<S3Response> {
   const wanted = wantedRange(header(call, "range"));
   if (part !== undefined && wanted !== undefined)
     throw new S3Error("InvalidRequest", "A request has a Range or a partNumber, not both.");
-  // Most ranges can be read at once. Suffix ranges and If-Range need the version first.
-  const early = wanted !== undefined && "start" in wanted && header(call, "if-range") === undefined ? wanted : undefined;
   try {
-    const named = target.versionId === undefined ? undefined : await requiredVersion(call, target);
-    const options = { ...consistency(call), version: named?.version };
-    const [periods, { found, range }] = await Promise.all([call.buckets.versioned(target.bucket), find(call, options, early)]);
-    call.authorizer.requireJudged(target, found.version);
+    const [periods, found] = await Promise.all([
+      call.buckets.versioned(target.bucket),
+      openVersion(call, target, consistency(call)),
+    ]);
     checkConditions(call, found.version, "", versionHeaders(periods, found.version));
-    const answer = part === undefined ? await ranged(call, found, range, wanted) : await onePart(call, found, part);
+    const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);
     const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
     const headers = { ...answer.headers, ...expiration, ...versionHeaders(periods, found.version) };
     const body = typeof answer.body === "object" ? { body: await withFirstPieceRead(answer.body) } : undefined;
@@ -71,23 +70,6 @@ async function withFirstPieceRead(body: AsyncIterable<Uint8Array>): Promise<Asyn
   return { [Symbol.asyncIterator]: () => ({ next, return: pieces.return?.bind(pieces) }) };
 }
 
-interface Found {
-  readonly found: GetResult;
-  /** The range that was read. Undefined: all bytes. */
-  readonly range: ByteRange | undefined;
-}
-
-/** Reads the range, or the whole object if the range is unsatisfiable, because preconditions are checked before the range. */
-async function find(call: Call, options: ReadOptions, range: ByteRange | undefined): Promise<Found> {
-  const path = nameOf(call.request);
-  try {
-    return { found: await call.client.get(path, { ...options, range }), range };
-  } catch (error) {
-    if (range === undefined || codeOf(error) !== "BAD_USAGE") throw error;
-    return { found: await call.client.get(path, options), range: undefined };
-  }
-}
-
 type RequestedRange = ByteRange | { readonly last: number };
 
 function whole(call: Call, { version, guarantee, passingBody }: GetResult, checksums = version.headers): S3Response {
@@ -114,28 +96,19 @@ function partial(
   return { status: 206, headers, ...(call.request.method === "GET" && { body: passingBody }) };
 }
 
-/** The whole object, or the wanted range of it. `range`: what was read already. */
-async function ranged(
-  call: Call,
-  found: GetResult,
-  range: ByteRange | undefined,
-  wanted: RequestedRange | undefined,
-): Promise<S3Response> {
-  const { version } = found;
-  const asked = fitsIfRange(call, version) ? wanted : undefined;
-  if (asked === undefined) return whole(call, found);
-  const within = rangeIn(asked, version.sizeBytes);
-  if (within === undefined)
-    throw new S3Error("InvalidRange", "The object has no such range.", { ActualObjectSize: version.sizeBytes });
-  return partial(call, range === undefined ? await again(call, found, within) : found, within);
+/** The whole object, or the wanted range of it. */
+function ranged(call: Call, found: FoundFile, wanted: RequestedRange | undefined): S3Response {
+  const { sizeBytes } = found.version;
+  if (wanted === undefined || !fitsIfRange(call, found.version)) return whole(call, found);
+  // A suffix of an empty object is satisfiable (RFC 9110, 14.1.2), but no Content-Range can describe it.
+  if (sizeBytes === 0 && "last" in wanted && wanted.last > 0) return whole(call, found);
+  const range = rangeIn(wanted, sizeBytes);
+  if (range !== undefined) return partial(call, found.withRange(range), range);
+  const headers = { "content-range": `bytes */${sizeBytes}` };
+  throw new S3Error("InvalidRange", "The object has no such range.", { ActualObjectSize: sizeBytes }, { headers });
 }
 
-/** Reads a range of the version that was found. */
-async function again(call: Call, { version }: GetResult, range: ByteRange): Promise<GetResult> {
-  return await call.client.get(nameOf(call.request), { version: version.version, range });
-}
-
-async function onePart(call: Call, found: GetResult, part: number): Promise<S3Response> {
+function onePart(call: Call, found: FoundFile, part: number): S3Response {
   const sizes = partSizes(found.version);
   const sizeBytes = sizes[part - 1];
   if (sizeBytes === undefined) {
@@ -147,7 +120,7 @@ async function onePart(call: Call, found: GetResult, part: number): Promise<S3Re
   const checksums = checksumsOfPart(found.version, part);
   if (sizeBytes === 0) return { headers: { ...whole(call, found, checksums).headers, ...count, "content-length": "0" } };
   const range = { start, end: start + sizeBytes - 1 };
-  const answer = partial(call, await again(call, found, range), range, checksums);
+  const answer = partial(call, found.withRange(range), range, checksums);
   return { ...answer, headers: { ...answer.headers, ...count } };
 }
 

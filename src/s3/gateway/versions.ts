@@ -1,11 +1,13 @@
 /** Finds the version that a request is about, and changes its headers. */
 
+import { codeOf } from "../../base/errors.ts";
 import { currentVersion, hasBegun, keptVersions, storedId } from "../../buckets/versions.ts";
-import type { FileVersion } from "../../client/types.ts";
+import type { FoundFile } from "../../client/files/get.ts";
+import type { FileVersion, ReadOptions } from "../../client/types.ts";
 import { makingRoom } from "../part-checksums.ts";
 import { noSuchObject, S3Error } from "../s3-error.ts";
 import { type Call, lockOptions } from "./call.ts";
-import { untilUnchanged } from "./conditions.ts";
+import { untilUnchanged, untilVersionStays } from "./conditions.ts";
 import { storedAs } from "./find-version.ts";
 import { nameOf, type Target, targetOf } from "./target.ts";
 import { versionHeaders } from "./versioning.ts";
@@ -33,6 +35,26 @@ export async function requiredVersion(call: Call, target: Target): Promise<FileV
   };
   const details = { Method: call.request.method, ResourceType: "DeleteMarker" };
   throw new S3Error("MethodNotAllowed", "A delete marker can only be deleted.", details, { headers });
+}
+
+/** The version with its content, which stays readable if the object is overwritten. @throws S3Error as requiredVersion */
+export async function openVersion(
+  call: Call,
+  target: Target,
+  options: Pick<ReadOptions, "consistency"> = {},
+): Promise<FoundFile> {
+  const open = async (version?: number): Promise<FoundFile> => {
+    const found = await call.client.get(nameOf(target), { ...options, version });
+    call.authorizer.requireJudged(target, found.version);
+    return found;
+  };
+  if (target.versionId !== undefined)
+    return await untilVersionStays(call, async () => open((await requiredVersion(call, target)).version));
+  try {
+    return await open();
+  } catch (error) {
+    throw codeOf(error) === "NOT_FOUND" ? await missing(call, target) : error;
+  }
 }
 
 /**

@@ -157,7 +157,7 @@ const CHECKED_ONLY_BY_QDFS: readonly Known[] = [
     difference: /^AbortMultipartUpload outcome: 404 NoSuchUpload \| 204$/,
   },
   {
-    reason: "An empty object has no last bytes, and MinIO's 206 has no valid Content-Range.",
+    reason: "For the last bytes of an empty object, MinIO's 206 has no valid Content-Range.",
     difference: /^(Get|Head)Object outcome: (416( InvalidRange)?|200) \| 206$/,
     when: (_, __, minio) => minio.get("header content-length") === "0",
   },
