@@ -22,6 +22,7 @@ import { DialedNodes } from "./membership/nodes.ts";
 import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import type { RebalancerParts } from "./rebalancing/rebalancer.ts";
 import { GenerationGuard } from "./recovery/generation-guard.ts";
+import type { NewAddresses } from "./voting/new-addresses.ts";
 import { Peers } from "./voting/peers.ts";
 import type { RecordsParts } from "./voting/records.ts";
 
@@ -30,6 +31,7 @@ export interface SuperNodeParts extends RecordsParts {
   /** The disk ID of this SuperNode's data directory. */
   readonly diskId: string;
   readonly isEncrypted?: boolean | undefined;
+  readonly newAddresses?: NewAddresses | undefined;
   readonly maps: MapStore;
   readonly catalogue: CatalogueStore;
   /** Sessions to the DataNodes. */

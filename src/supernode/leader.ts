@@ -77,6 +77,7 @@ export class Leader {
       peers,
       events,
       isEncrypted,
+      newAddresses: given.newAddresses,
       usesKeys: clusterKey !== undefined,
       tellAll,
     });

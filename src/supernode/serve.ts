@@ -45,6 +45,7 @@ import { beginMap } from "./recovery/begin.ts";
 import { refuseIfLeftOut } from "./recovery/generation-guard.ts";
 import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, signerOf } from "./secure-start.ts";
 import { type Access, SuperNode } from "./supernode.ts";
+import { NewAddresses } from "./voting/new-addresses.ts";
 
 /** How long a SuperNode that is being rebuilt waits for enough DataNodes to follow it. */
 const RECOVERY_TIMEOUT_MS = 60_000;
@@ -73,6 +74,10 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly restored?: boolean | undefined;
   /** True if the other SuperNodes are permanently lost (P32). */
   readonly withoutOthers?: boolean | undefined;
+  /** See RecoveryParts. */
+  readonly lostNodes?: readonly number[] | undefined;
+  /** The old and the new HOST:PORT of SuperNodes that have moved (voting/new-addresses.ts). */
+  readonly moves?: readonly (readonly [string, string])[] | undefined;
   /** How long a recovery waits for enough DataNodes, and a join for the leader; undefined: RECOVERY_TIMEOUT_MS. */
   readonly recoveryTimeoutMs?: number | undefined;
   /** Called when the SuperNode must end, because it was replaced or its disk fails. */
@@ -157,7 +162,8 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     const address = await grpc.start();
     undo.push(() => grpc.stop());
     const at = options.advertise ?? formatAddress(reachable, parseAddress(address).port);
-    const control = new HttpControlDialer(runtime, credentials);
+    const newAddresses = new NewAddresses(options.moves ?? [], stored);
+    const control = newAddresses.dialer(new HttpControlDialer(runtime, credentials));
     const isEncrypted = dataDir.key !== undefined;
     const getsKeys = keysNow.replacesKeys || (keysNow.wasOpen && keys !== undefined); // which the others would lack
     const begun = await beginMap({
@@ -167,6 +173,8 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       quorum: options.quorum,
       weightsBySize: options.weightsBySize,
       recoverFrom: options.recoverFrom,
+      lostNodes: options.lostNodes,
+      newAddresses,
       restored: options.restored,
       join: options.join && { addresses: options.join, number: parseSuperNodeName(name), isEncrypted, retention },
       withoutOthers: options.withoutOthers === true || getsKeys,
@@ -203,7 +211,9 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       catalogue,
       events,
       dialer,
-      control: new HttpControlDialer(runtime, credentials, () => clusterId), // no call is passed on to another cluster
+      // The cluster ID keeps calls from being passed on to another cluster.
+      control: newAddresses.dialer(new HttpControlDialer(runtime, credentials, () => clusterId)),
+      newAddresses,
       counter,
       map: begun,
       diskId,
@@ -225,6 +235,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       alarms: () => [audit, anchor].flatMap((one) => one?.trouble || []),
       onMap: (newest) => {
         know(newest);
+        newAddresses.know(newest);
         if (former && !newest.security?.former) removeFormerKeys(dataDir);
         http.recheck();
         grpc.recheck();

@@ -45,13 +45,17 @@ export class Members implements ControlDialer {
     };
   }
 
-  recover(addresses: readonly string[], more: { life?: string; backup?: ClusterMap } = {}): Promise<ClusterMap> {
-    const { life = "life", backup } = more;
+  recover(
+    addresses: readonly string[],
+    more: { life?: string; backup?: ClusterMap; lostNodes?: number[] } = {},
+  ): Promise<ClusterMap> {
+    const { life = "life", backup, lostNodes } = more;
     const parts = {
       runtime: this.runtime,
       control: this,
       addresses,
       backup,
+      lostNodes,
       id: life,
       address: "new:1",
       timeoutMs: PATIENCE_MS,
@@ -60,7 +64,10 @@ export class Members implements ControlDialer {
   }
 
   /** The code and the text of the failure. */
-  async refusal(addresses: readonly string[], more: { life?: string; backup?: ClusterMap } = {}): Promise<string> {
+  async refusal(
+    addresses: readonly string[],
+    more: { life?: string; backup?: ClusterMap; lostNodes?: number[] } = {},
+  ): Promise<string> {
     const error = await this.recover(addresses, more).catch((caught: unknown) => caught);
     return `${codeOf(error)} ${messageOf(error)}`;
   }

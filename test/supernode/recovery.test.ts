@@ -24,6 +24,13 @@ test("with too few replicas the error says which set lacks which nodes, and no m
   expect((await world.recover(["n1:1"])).generation).toBe(2); // the same incarnation resumes the recovery
 });
 
+test("a recovery does without the DataNodes that the operator has given up, but not without others", async () => {
+  const world = members();
+  world.away.add("n2:1").add("n3:1");
+  expect(await world.refusal(["n1:1"], { lostNodes: [2] })).toContain("2 are needed, and 1 follows");
+  expect((await world.recover(["n1:1"], { lostNodes: [2, 3] })).generation).toBe(2);
+});
+
 test("a joint configuration needs enough replicas of the old set and of the new set (P10)", async () => {
   const nodes = [1, 2, 3, 4, 5, 6].map((number) => testNode(number));
   const sets = [

@@ -5,6 +5,7 @@ import type { Founded } from "../../access/founding.ts";
 import { isSuperNode } from "../../access/server-names.ts";
 import { addressesIn } from "../../access/token.ts";
 import { type Exit, QdfsError } from "../../base/errors.ts";
+import { nodeNamed } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { isLoopback, parseAddresses, parseCount, parseSeconds } from "../../base/units.ts";
 import { secretOfFlag } from "../../local/small-file.ts";
@@ -163,6 +164,9 @@ export class SuperNodeCommand extends ServerCommand {
   /** Only `qdfs server` gives these two. */
   readonly existing = Option.Boolean("--existing", false, { hidden: true });
   readonly growTo = Option.String("--grow-to", { hidden: true });
+  /** `qdfs server` sets these two flags for `qdfs recover` and `qdfs renumber`. */
+  readonly lostNodes = Option.Array("--lost-node", { hidden: true });
+  readonly moves = Option.Array("--moved", { hidden: true });
 
   override async run(output: Output): Promise<Exit> {
     const { parseQuorumSpec } = await import("../../cluster/quorum-spec.ts");
@@ -204,6 +208,8 @@ export class SuperNodeCommand extends ServerCommand {
       recoverFrom,
       join: members,
       withoutOthers: this.withoutOthers,
+      lostNodes: this.lostNodes?.map(nodeNamed),
+      moves: this.moves?.map((pair) => pair.split(",")).map(([from = "", to = from]) => [from, to]),
       restored: this.restored,
       recoveryTimeoutMs,
       secure: this.#isSecure(),

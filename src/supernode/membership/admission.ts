@@ -8,9 +8,8 @@
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { isLoopback, parseAddress } from "../../base/units.ts";
+import { parseAddress } from "../../base/units.ts";
 import { levelOf } from "../../cluster/format-level.ts";
-import { hostOf } from "../../cluster/hosts.ts";
 import { isReplica, NO_ADDRESS } from "../../cluster/map.ts";
 import { isUntouched } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
@@ -75,7 +74,7 @@ export class Admission {
    */
   async #examine(map: ClusterMap, { request, number, member }: Applicant): Promise<"passed" | "tentative"> {
     const joinChecks = this.#joinChecks;
-    const isElsewhere = member !== undefined && member.grpc !== request.grpc && !hasLeftLoopback(member, request);
+    const isElsewhere = member !== undefined && member.grpc !== request.grpc && !isRenamed(member, request);
     if (isElsewhere && (await joinChecks.isRunning(member))) throw twin(member, request);
     if (member !== undefined && !isUntouched(map, member)) {
       const haveAllAnswered = await joinChecks.checkWithPeers(map, member, request.runs);
@@ -133,16 +132,11 @@ function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinReque
 }
 
 /**
- * Whether the DataNode keeps its port, but no longer advertises loopback. If it listens on all addresses, it answers at its old
+ * Whether the DataNode keeps its port, but advertises another host. If it listens on all addresses, it may answer at its old
  * one itself, which must not count as a copy. `alone` proves that its old process has ended.
  */
-function hasLeftLoopback({ grpc: before }: Node, { grpc, alone }: JoinRequest): boolean {
-  return (
-    alone === true &&
-    isLoopback(hostOf(before)) &&
-    parseAddress(before).port === parseAddress(grpc).port &&
-    !isLoopback(hostOf(grpc))
-  );
+function isRenamed({ grpc: before }: Node, { grpc, alone }: JoinRequest): boolean {
+  return alone === true && parseAddress(before).port === parseAddress(grpc).port;
 }
 
 /** The members, including this new or changed node. Any other member at the same address loses its address. */

@@ -28,6 +28,7 @@ import { firstMap } from "../membership/first-map.ts";
 import { type EarlyCalls, requireEnded, takeOver, withNewIncarnation } from "../membership/incarnations.ts";
 import { moved, removed, superseded } from "../membership/replaced.ts";
 import { joinMembers } from "../voting/join.ts";
+import type { NewAddresses } from "../voting/new-addresses.ts";
 import { mapsAt, refuseIfServed } from "./generation-guard.ts";
 import { recoverMap } from "./recovery.ts";
 
@@ -50,6 +51,9 @@ export interface BeginParts {
   readonly weightsBySize?: boolean | undefined;
   /** HOST:PORT of DataNodes from which to recover the lost state. */
   readonly recoverFrom?: readonly string[] | undefined;
+  /** See RecoveryParts. */
+  readonly lostNodes?: readonly number[] | undefined;
+  readonly newAddresses?: NewAddresses | undefined;
   /** All disks of the cluster were restored from a snapshot. */
   readonly restored?: boolean | undefined;
   /** For an empty directory: how to become a member of an existing cluster. */
@@ -92,7 +96,7 @@ export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
     requireSameAddress(map, diskId, address);
   } else if (stored !== undefined || parts.recoverFrom !== undefined) {
     const { onMap } = parts;
-    const from = { addresses: recoverFrom, backup: stored };
+    const from = { addresses: recoverFrom, backup: stored, lostNodes: parts.lostNodes };
     const map = await recoverMap({ runtime, control, ...from, id: diskId, address, timeoutMs, onMap });
     await maps.save(map); // before any DataNode hears of it (I1)
   }
@@ -117,7 +121,7 @@ async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
   const inForce = strikesOff ? await newestInForce(parts, stored, self.number) : stored;
   const base = strikesOff ? withoutOthers(baseOf(inForce, vote.accepted), self) : baseOf(stored, vote.accepted);
   if (!isSoleVoter(base, diskId)) {
-    requireSameAddress(stored, diskId, address);
+    requireSameAddress(parts.newAddresses?.applyTo(stored) ?? stored, diskId, address);
     return;
   }
   const round = Math.max(promisedBy(vote, inForce).round, termOf(base).round) + 1;

@@ -37,6 +37,11 @@ export interface RecoveryParts {
   readonly addresses: readonly string[];
   /** The map from a backup, if there is one. */
   readonly backup: ClusterMap | undefined;
+  /**
+   * DataNodes that the operator has given up permanently (P18). Where a set has too few other replicas, all of those must follow.
+   * What only the lost ones knew, including newer maps, is lost with them.
+   */
+  readonly lostNodes?: readonly NodeNumber[] | undefined;
   /** The identity of this recovery: the disk of this SuperNode. */
   readonly id: string;
   /** HOST:PORT of this SuperNode. */
@@ -244,8 +249,13 @@ class Recovery {
   /** The replica sets with too few followers. */
   #short(newest: ClusterMap): readonly ReplicaSet[] {
     return distinctSets(newest).filter(
-      (set) => set.nodes.filter((number) => this.#follows(newest, number)).length < followNeed(set),
+      (set) => set.nodes.filter((number) => this.#follows(newest, number)).length < this.#need(set),
     );
+  }
+
+  #need(set: ReplicaSet): number {
+    const { lostNodes = [] } = this.#parts;
+    return Math.min(followNeed(set), set.nodes.filter((number) => !lostNodes.includes(number)).length);
   }
 
   #say(words: string): void {
@@ -286,7 +296,7 @@ class Recovery {
     const names = [...set.nodes].sort((a, b) => a - b).map(nodeName);
     const count = newest.partitions.filter(({ sets }) => sets.some((other) => sameNodes(other, set))).length;
     const follow = got === 1 ? "1 follows" : `${got} follow`;
-    return `of ${andList(names)} (${count} partitions, w=${set.w}, r=${set.r}) ${followNeed(set)} are needed, and ${follow} (${why})`;
+    return `of ${andList(names)} (${count} partitions, w=${set.w}, r=${set.r}) ${this.#need(set)} are needed, and ${follow} (${why})`;
   }
 
   #whyNot(newest: ClusterMap, number: NodeNumber): string {

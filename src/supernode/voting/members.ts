@@ -1,4 +1,5 @@
 /** The leader admits and removes SuperNodes, and changes the voters to match (P29). */
+
 import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { deadline } from "../../base/retry.ts";
@@ -37,6 +38,7 @@ import {
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { retentionIn } from "./join.ts";
+import type { NewAddresses } from "./new-addresses.ts";
 import { LEAD_MS, type Peers } from "./peers.ts";
 
 /** A member that is silent for this long is reported as down in the event log. A normal restart takes less time. */
@@ -55,6 +57,7 @@ export interface MembersParts {
   readonly isEncrypted: boolean;
   /** True if this SuperNode requires or creates authentication proofs with the cluster key. */
   readonly usesKeys: boolean;
+  readonly newAddresses?: NewAddresses | undefined;
   /** Sends the map to all servers. */
   readonly tellAll: () => Promise<void>;
 }
@@ -228,7 +231,8 @@ export class Members {
   }
 
   #next(map: ClusterMap): ClusterMap {
-    return withNextVoters(this.#withLevels(map), this.#parts.peers.isUp);
+    const { newAddresses, peers } = this.#parts;
+    return withNextVoters(this.#withLevels(newAddresses?.applyTo(map) ?? map), peers.isUp);
   }
 
   /** Returns the map with the format and store levels that each member's executable currently supports (P45). */
