@@ -26,6 +26,7 @@ export async function survey({ binary, root }: Version): Promise<Surface> {
   await surveyLibrary(surface, root, cluster);
   await surveyServers(surface, cluster, calls);
   if (surface.commands.has("s3")) await surveyGateway(surface, cluster, tour);
+  if (surface.commands.has("user")) await tour.users();
   await tour.tools();
   await tour.shrinking();
   if (surface.commands.has("token")) {
@@ -217,4 +218,5 @@ async function surveyGateway(surface: Surface, cluster: LocalCluster, tour: Tour
   for (const check of [".healthz", ...["live", "ready", "cluster", "cluster/read"].map((name) => `minio/health/${name}`)])
     await probe(surface, "s3", endpoint, `GET /${check}`);
   noteMetrics(surface, "s3", await probe(surface, "s3", endpoint, "GET /.metrics"));
+  if (surface.commands.has("mirror")) await tour.mirror(endpoint, env);
 }

@@ -48,7 +48,7 @@ export class Tour {
       sync ~/tree qdfs:/synced; diff /tree /empty; cp -r /tree /copy; bucket set tree --quota 1GiB; bucket ls`);
     await this.#all(`
       bucket create made; bucket set made --trash off; bucket rm made; purge / --dry-run; purge /gone; ls -l /tree
-      storage; storage set 2+1 --accept-risk --dry-run; storage set copies`);
+      storage; storage set 2+1 --accept-risk --dry-run; storage set copies; weights size --dry-run; secret`);
     for (const line of ["unknown", "get /tree ~/got", "stat /a --unknown", "stat /a/../b"])
       await this.run(line, { isWrong: true });
     await this.#first("watch /tree --after start", (row) => "path" in row);
@@ -65,6 +65,29 @@ export class Tour {
       await this.run(line);
       await this.#cluster.ok(["repair", "/big"]);
     }
+  }
+
+  async users(): Promise<void> {
+    const Statement = [{ Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::tree/*" }];
+    writeFileSync(join(this.#cluster.dir, "policy"), JSON.stringify({ Version: "2012-10-17", Statement }));
+    await this.#all(`
+      user policy reading ~/policy; user add anna --policy reading; user group staff --add anna; user key anna --ttl 90d
+      user ls; user show anna; user can anna GetObject tree/small; user can anna PutObject tree/small; user secret anna
+      user export ~/users; user disable anna; user rm anna; user import ~/users --dry-run`);
+  }
+
+  /** `env` has the key for the S3 service at `endpoint`, which has the bucket `tree`. */
+  async mirror(endpoint: string, env: RunOptions["env"]): Promise<void> {
+    const { binary } = this.#cluster;
+    const command = [binary, "mirror", `${endpoint}/tree`, "mirrored"];
+    const child = Bun.spawn(command, { env: { ...this.#cluster.env, ...env }, stdout: "ignore", stderr: "ignore" });
+    endWithThisProcess(child);
+    const isComplete = async () => (await this.#cluster.run(["mirror", "status"])).stdout.includes("complete as of");
+    await until(isComplete, "the mirror has copied the bucket");
+    for (const line of ["mirror status", "mirror verify mirrored"]) await this.run(line, { env });
+    child.kill("SIGTERM");
+    await child.exited;
+    await this.run("mirror end mirrored");
   }
 
   async tools(): Promise<void> {
