@@ -3,7 +3,7 @@
 image:
   # qdfs is in no public registry. Push its image to one of yours.
   repository: qdfs
-  # Empty: the version of the chart.
+  # Empty: the version of the chart. An older image lacks the command that applies the key and the buckets.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -12,7 +12,7 @@ image:
 # Made if they are missing. "site:public" lets anybody read the objects, and "site:private" ends that. None is ever deleted.
 buckets: []
 
-# The key for S3 clients, which may read and write all buckets. If none is given, the one in force stays, or one is generated.
+# The root key, for all buckets, their policies and the users. If none is given, the one in force stays, or one is generated.
 s3:
   accessKey: ""
   secretKey: ""

@@ -117,8 +117,17 @@ export function formatInsecure(insecure: Insecure | null | undefined): readonly 
   return clients.length === 0 ? [state] : [state, `clients came without a token in the last 10 minutes: ${andList(clients)}`];
 }
 
-/** The account of the S3 key of a secure `qdfs up`. */
+/** The account of the root key of a secure cluster (s3/provision.ts). */
 export const ROOT_ACCOUNT = "s3-of-up";
+
+/** The Helm chart gave its S3 key such a name up to version 0.3.0. In those clusters, that account has the root key. */
+export function isChartAccount(name: string): boolean {
+  return /^chart-s3-[\da-f]{12}$/.test(name);
+}
+
+export function isRootAccount(name: string): boolean {
+  return name === ROOT_ACCOUNT || isChartAccount(name);
+}
 
 /** The administrator that is derived from the secret of `qdfs server`. A new machine uses it once, to create its own accounts. */
 export const SECRET_ACCOUNT = "cluster-secret";

@@ -37,7 +37,7 @@ test.if(LONG)("an import from MinIO keeps times, version IDs, the policy and the
   const [key] = await cluster.rows(["key", "create", "--role", "writer", "--policies"]);
   expect((await cluster.rows(command, { env })).at(-1)).toMatchObject({ copied: 4, failed: 0 });
   expect((await cluster.rows(command, { env })).at(-1)).toMatchObject({ copied: 0, failed: 0 });
-  expect((await cluster.ok(["token", "ls"])).stdout.toString()).not.toContain("import-");
+  expect((await cluster.ok(["token", "ls"])).stdout.toString()).not.toContain("temporary-");
   expect(await cluster.rows(["bucket", "ls"])).toMatchObject([{ quotaBytes: 1_000_000 }]);
 
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);

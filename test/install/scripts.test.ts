@@ -1,6 +1,6 @@
 /** The shell scripts in deploy/, run without containers. install.test.ts and helm.test.ts run them where they belong. */
 import { expect, test } from "bun:test";
-import { chmodSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { manPage } from "../../src/tools/release/man-page.ts";
@@ -60,21 +60,6 @@ test.if(isLinux)("the image's entry point prepares each volume of a list, and no
   const list = ["http://node{1...3}/data{1...2}/qdfs", "http://other:9000/etc"];
   expect(await start(list)).toEqual(["/data1/qdfs", "/data2/qdfs", `server ${list.join(" ")}`]);
   expect(await start([], { MINIO_VOLUMES: "/disk{09...10} /more" })).toEqual(["/disk09", "/disk10", "/more", "server"]);
-});
-
-test.if(isLinux)("the chart revokes a replaced S3 key among 1,000 accounts, although it can write no file", async () => {
-  using dir = scratch();
-  const others = Array.from({ length: 998 }, (_, at) => ({ name: `user-${at}`, accessKey: "K".repeat(150) }));
-  const accounts = [...others, { name: "chart-s3-former", accessKey: "OLD" }, { name: "chart-s3-current", accessKey: "NEW" }];
-  writeFileSync(join(dir.path, "accounts"), accounts.map((account) => `${JSON.stringify(account)}\n`).join(""));
-  const [applyKey] = /^apply_s3_key\(\) {$.*?^}$/ms.exec(readFileSync(join(ROOT, "deploy/helm/scripts/setup.sh"), "utf8"));
-  const script = `set -euo pipefail; ulimit -f 0
-    load() { echo NEW; }; digest() { echo current; }; is_applied() { false; }; note_applied() { :; }; store() { :; }
-    qdfs() { cat ${dir.path}/accounts; }; revoke() { echo "revoked $1"; }
-    ${applyKey}
-    apply_s3_key`;
-  const { exit, stdout, stderr } = await runCommand("/bin/bash", ["-c", script], { env: { PATH: "/usr/bin:/bin" } });
-  expect([exit, stdout.toString(), stderr]).toEqual([0, "revoked chart-s3-former\n", ""]);
 });
 
 test("the man page has every command, and only ASCII", async () => {

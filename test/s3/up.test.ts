@@ -1,7 +1,9 @@
 /** The S3 endpoint of `qdfs up --secure`. */
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import { makeBuckets, serveUpS3 } from "../../src/cli/serve/up-s3.ts";
+import { administratorOf } from "../../src/cli/administrator.ts";
+import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
+import { provision } from "../../src/s3/provision.ts";
 import { serveS3 } from "../../src/s3/serve.ts";
 import { SecurityMode } from "../../src/wire/messages.ts";
 import { ServedS3 } from "./served.ts";
@@ -29,12 +31,14 @@ test("has an access key for everything, which is the same after the next start",
   const runtime = realRuntime("quiet");
   const partial = { entries: [], incomplete: "dn-2 has not reported" };
   using names = spyOn(s3.client, "names").mockResolvedValueOnce(partial);
-  await makeBuckets(s3.client, runtime, [{ name: "late" }]);
+  await provision(administratorOf(s3.client, [], runtime), { buckets: [{ name: "late" }] });
   expect((await s3.send("HEAD", "/late")).status).toBe(200);
   names.mockResolvedValue(partial);
   let nowMs = 0;
   const hurried = { ...runtime, clock: { ...runtime.clock, monotonicMs: () => (nowMs += 20_000) } };
-  await expect(makeBuckets(s3.client, hurried, [{ name: "never" }])).rejects.toMatchObject({ code: "CLUSTER_WAITING" });
+  await expect(provision(administratorOf(s3.client, [], hurried), { buckets: [{ name: "never" }] })).rejects.toMatchObject({
+    code: "CLUSTER_WAITING",
+  });
 });
 
 test("a gateway without a token serves a cluster that was secure", async () => {

@@ -12,7 +12,6 @@ ACCOUNT=/var/run/secrets/kubernetes.io/serviceaccount
 JOIN_SECONDS=3600
 PATIENCE=(--wait 30s --timeout 1m)
 EXIT_NOT_FOUND=3
-EXIT_EXISTS=4
 
 fail() {
   echo "$1" >&2
@@ -112,9 +111,9 @@ apply_quorum() {
   note_applied quorum "$quorum"
 }
 
-# The account is named after the key, so that its name shows whether it has the wanted one.
-apply_s3_key() {
-  local access secret name accounts account formers=() is_same_access=false status=0
+# The key and the buckets are separate steps, so that a mistake in one does not hold up the other.
+provision_key() {
+  local access secret wanted
   if [ -v ACCESS_KEY_FILE ]; then
     [[ -s $ACCESS_KEY_FILE && -s $SECRET_KEY_FILE ]] ||
       fail "s3.existingSecret must be a Secret with the entries ${ACCESS_KEY_FILE##*/} and ${SECRET_KEY_FILE##*/}"
@@ -128,48 +127,20 @@ apply_s3_key() {
       secret=$(digest secret | cut -c -40)
     fi
   fi
-  name=chart-s3-$(digest "$access" "$secret" | cut -c -12)
-  is_applied s3-key "$name" && return
-
-  create() {
-    QDFS_S3_SECRET_KEY=$secret qdfs token create --s3 --role writer --name "$name" --access-key="$access" --timeout 1m >/dev/null
-  }
-  accounts=$(qdfs token ls --json --timeout 1m)
-  while read -r account; do
-    [[ $account =~ \"name\":\"(chart-s3-[[:alnum:]_]+)\" && ${BASH_REMATCH[1]} != "$name" ]] || continue
-    formers+=("${BASH_REMATCH[1]}")
-    [[ $account != *"\"accessKey\":\"$access\""* ]] || is_same_access=true
-  done < <(printf '%s\n' "$accounts")
-  # A key that is refused must not end the former one. But if only the secret is new, the former one has to go first.
-  if [[ $accounts != *\"$name\"* ]]; then
-    if $is_same_access; then
-      create 2>/state/refusal || status=$?
-      ((status == EXIT_EXISTS)) || fail "$(</state/refusal)"
-    else
-      create
-    fi
-  fi
-  for account in "${formers[@]}"; do revoke "$account"; done
-  ((status == 0)) || create
+  wanted=$(digest "$access" "$secret")
+  is_applied s3-key "$wanted" && return
+  QDFS_S3_ACCESS_KEY=$access QDFS_S3_SECRET_KEY=$secret qdfs provision --root-key --timeout 1m
   store s3 AWS_ACCESS_KEY_ID "$access" AWS_SECRET_ACCESS_KEY "$secret"
-  note_applied s3-key "$name"
+  note_applied s3-key "$wanted"
 }
 
-apply_buckets() {
-  local wanted bucket buckets
+provision_buckets() {
+  local wanted buckets
   wanted=$(</config/buckets)
   if [ -e /given/buckets ]; then wanted+=,$(</given/buckets); fi
   is_applied buckets "$wanted" && return
   read -ra buckets < <(printf '%s\n' "${wanted//[,$'\r\n']/ }")
-  for bucket in "${buckets[@]}"; do
-    [[ $bucket =~ ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](:public|:private)?$ && ! $bucket =~ \.\.|^([0-9]+\.){3}[0-9]+(:|$) ]] ||
-      fail "\"$bucket\" is no name for a bucket: use 3 to 63 lower-case letters, digits, hyphens and dots"
-    qdfs mkdir --parents "/${bucket%:*}" "${PATIENCE[@]}"
-    case $bucket in
-    *:public) qdfs bucket set "${bucket%:*}" --public read "${PATIENCE[@]}" ;;
-    *:private) qdfs bucket set "${bucket%:*}" --public none "${PATIENCE[@]}" ;;
-    esac
-  done
+  ((${#buckets[@]} == 0)) || qdfs provision "${buckets[@]/#/--bucket=}" "${PATIENCE[@]}"
   note_applied buckets "$wanted"
 }
 
@@ -200,7 +171,7 @@ while true; do
     continue
   fi
   if ((failures == 0)); then
-    for step in renew_join_token apply_s3_key apply_buckets apply_quorum; do attempt $step; done
+    for step in renew_join_token provision_key provision_buckets apply_quorum; do attempt $step; done
   fi
   if ((failures == 0)); then attempt admit_gateways; fi
   sleep $((failures == 0 ? 10 : 3))

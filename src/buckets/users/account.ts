@@ -73,13 +73,17 @@ export async function usersProblem(client: Client, runtime: UsersRuntime): Promi
  * @throws QdfsError ALREADY_EXISTS
  */
 export async function createS3Key(client: Client, runtime: UsersRuntime, wanted: WantedKey, pair?: AccessKey): Promise<NewKey> {
-  if (hasFeature(await client.refreshMap(), "users")) {
-    const { users, serviceAccounts } = (await readSnapshot(client, runtime)).users;
-    const taken = [wanted.name, pair?.accessKey ?? wanted.name].find((name) => users.has(name) || serviceAccounts.has(name));
-    if (taken !== undefined)
-      throw new QdfsError("ALREADY_EXISTS", `a user or a service account is called ${taken}. See qdfs user ls`);
-  }
+  await requireNoUserCalled(client, runtime, [wanted.name, pair?.accessKey ?? wanted.name]);
   return await new S3Keys(client, runtime).create(wanted, pair);
+}
+
+/** @throws QdfsError ALREADY_EXISTS: a user or a service account has one of these names */
+export async function requireNoUserCalled(client: Client, runtime: UsersRuntime, names: readonly string[]): Promise<void> {
+  if (!hasFeature(await client.refreshMap(), "users")) return;
+  const { users, serviceAccounts } = (await readSnapshot(client, runtime)).users;
+  const taken = names.find((name) => users.has(name) || serviceAccounts.has(name));
+  if (taken !== undefined)
+    throw new QdfsError("ALREADY_EXISTS", `a user or a service account is called ${taken}. See qdfs user ls`);
 }
 
 /**

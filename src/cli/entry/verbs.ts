@@ -165,6 +165,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/user.ts")).USER_COMMANDS,
   },
   {
+    name: "provision",
+    category: "S3",
+    summary: "set the root key and create missing buckets",
+    load: async () => (await import("../commands/provision.ts")).ProvisionCommand,
+  },
+  {
     name: "import",
     category: "S3",
     summary: "copy a bucket from another S3 service",

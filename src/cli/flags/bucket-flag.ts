@@ -2,12 +2,7 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
-
-export interface WantedBucket {
-  readonly name: string;
-  /** Undefined: a new bucket is private, and one that exists stays as it is. */
-  readonly publicRead: boolean | undefined;
-}
+import type { WantedBucket } from "../../s3/provision.ts";
 
 const ACCESS: ReadonlyMap<string, boolean | undefined> = new Map([
   ["", undefined],

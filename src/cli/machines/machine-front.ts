@@ -5,15 +5,16 @@
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
 import { type AccessKey, drawKey, isSameKey } from "../../buckets/open-keys.ts";
-import { ensureUsersAccount } from "../../buckets/users/account.ts";
 import { type Client, connect } from "../../client/connect.ts";
 import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
 import { type ServedConsole, serveSharedPage } from "../../console/serve.ts";
 import type { Runtime } from "../../ports.ts";
+import { provision } from "../../s3/provision.ts";
 import type { S3Server } from "../../s3/serve.ts";
 import { ensureGatewayAccount, parseToken } from "../../supervisor/machines/machine-accounts.ts";
 import { isLocalList, type ListedMachine, type MachineList } from "../../supervisor/machines/machine-list.ts";
 import { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
+import { administratorOf } from "../administrator.ts";
 import type { Output } from "../output/output.ts";
 import { groupOptionsOf } from "../serve/gateway-command.ts";
 import { serveGateways } from "../serve/gateway-group.ts";
@@ -21,7 +22,6 @@ import { REGION_DEFAULT } from "../serve/s3-access.ts";
 import type { S3Access } from "../serve/serving.ts";
 import { serveStandby } from "../serve/standby.ts";
 import type { WantedFront } from "../serve/up-front.ts";
-import { makeBuckets, putAccount } from "../serve/up-s3.ts";
 
 const RETRY_MS = 500;
 /** How often the web console checks whether the first machine has changed the root key. */
@@ -112,7 +112,7 @@ export class MachineFront {
     }
   }
 
-  /** Returns the gateway's token. The root key is stored last, because the other machines of a new cluster wait for it. */
+  /** Provisions the cluster, and returns the gateway's token. */
   async #prepare(token: string): Promise<string> {
     const { wanted, list, own, runtime, output } = this.#options;
     const { key: given, buckets = [] } = wanted.s3;
@@ -122,16 +122,11 @@ export class MachineFront {
       const gatewayToken = await ensureGatewayAccount(admin, parseToken(token), own.name);
       await this.#keyReader?.close();
       this.#keyReader = await connect({ addresses: [gatewayToken], runtime, cacheDir: null });
-      await makeBuckets(admin, runtime, buckets);
-      let root = await this.#readRootKey();
-      if (own === list[0]) {
-        await ensureUsersAccount(admin, runtime);
-        const key = given ?? root ?? drawKey(runtime.random);
-        // A first key needs no notice about the keys of an open cluster, because those have been carried over.
-        if (root === undefined) await putAccount(admin, runtime, gatewayToken, key, () => {});
-        else if (!isSameKey(root, key)) await putAccount(admin, runtime, gatewayToken, key, notice);
-        root = { accessKey: key.accessKey, secretKey: key.secretKey };
-      } else if (given !== undefined && (root === undefined || !isSameKey(root, given))) {
+      const storedKey = await this.#readRootKey();
+      const rootKey = own === list[0] ? (given ?? storedKey ?? drawKey(runtime.random)) : undefined;
+      await provision(administratorOf(admin, [token], runtime), { buckets, rootKey, storedKey, notice });
+      const root = rootKey ?? storedKey;
+      if (given !== undefined && (root === undefined || !isSameKey(root, given))) {
         const why = `the root key in the variables of this machine is ignored: the cluster uses that of ${list[0].name}`;
         output.warning(why, { rootKeyIgnored: given.accessKey });
       }

@@ -3,12 +3,12 @@
 import type { UserAction } from "../../buckets/policy/actions.ts";
 import type { Question } from "../../buckets/policy/decide.ts";
 import { isDenied, ruleOn } from "../../buckets/policy/user-rights.ts";
-import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
+import { isRootAccount } from "../../cluster/accounts.ts";
 import { hasExpired } from "./access-keys.ts";
 import { type CallerContext, conditionValues, contextFor } from "./condition-values.ts";
 
 /**
- * Managers are the users who are allowed `admin:*`, the key of `qdfs up`, and in an open cluster the key of any gateway. Other
+ * Managers are the users who are allowed `admin:*`, the root key, and in an open cluster the key of any gateway. Other
  * keys, service accounts and sessions manage nobody, so that they cannot create credentials that outlast or exceed their own.
  */
 export function isManager(context: CallerContext): boolean {
@@ -20,7 +20,7 @@ export function isManager(context: CallerContext): boolean {
   if (caller.owner === undefined) return caller.isOfGateway === true;
   const { rights } = caller;
   const hasAllRights = rights?.role === "writer" && rights.policies === true && rights.prefixes.includes("/");
-  return caller.owner === ROOT_ACCOUNT && hasAllRights && !hasExpired(caller, nowMs);
+  return isRootAccount(caller.owner) && hasAllRights && !hasExpired(caller, nowMs);
 }
 
 /** Whether the caller is a user that signs with its own secret, and no policy denies it the actions on service accounts. */

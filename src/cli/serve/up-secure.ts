@@ -1,20 +1,37 @@
-/** What a secure `qdfs up` does about S3 users when it starts. */
+/** Provisions the cluster of a secure `qdfs up`, which may have been open until this start. */
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { formatMany, isLoopback, parseAddress } from "../../base/units.ts";
-import { ensureUsersAccount, readSnapshot, usersAccountKey } from "../../buckets/users/account.ts";
+import { OPEN_KEYS_ENDED } from "../../buckets/open-keys.ts";
+import { formatLapsed, lapsedPolicies } from "../../buckets/policy/authors.ts";
+import { readSnapshot, usersAccountKey } from "../../buckets/users/account.ts";
 import { UserAdministration } from "../../buckets/users/administration.ts";
-import type { Client } from "../../client/connect.ts";
-import type { Runtime } from "../../ports.ts";
+import { isRootAccount } from "../../cluster/accounts.ts";
+import { type Administrator, type ProvisionOptions, provision } from "../../s3/provision.ts";
+
+export async function provisionSecure(admin: Administrator, options: ProvisionOptions): Promise<void> {
+  const { client, runtime } = admin;
+  const { notice = () => {} } = options;
+  const isFirstStart = (await usersAccountKey(client)) === undefined;
+  const hasRootKey = (await client.accounts()).some(({ name }) => isRootAccount(name));
+  // If a cluster has files at its first secure start, it has been running without authentication.
+  const wasOpen = !hasRootKey && (await client.names("/", { limit: 1 })).entries.length > 0;
+  await provision(admin, options);
+  if (wasOpen) {
+    notice(OPEN_KEYS_ENDED);
+    for (const lapsed of (await lapsedPolicies(client, runtime)) ?? []) notice(formatLapsed(lapsed));
+  }
+  await adoptUsers(admin, isFirstStart, notice);
+}
 
 /**
- * Creates the account `s3-users`, because a gateway cannot, and the root key must be able to add the first user through it.
- *
  * At the first secure start, users from the open time are adopted without confirmation. The servers of `qdfs up` listen only on
  * loopback, even with --host. From another machine, only managers could change the register, as they can in the secure cluster.
  */
-export async function prepareUsers(client: Client, runtime: Runtime, notice: (text: string) => void): Promise<void> {
-  const isFirstStart = (await usersAccountKey(client)) === undefined;
-  await ensureUsersAccount(client, runtime);
+async function adoptUsers(
+  { client, runtime }: Administrator,
+  isFirstStart: boolean,
+  notice: (text: string) => void,
+): Promise<void> {
   try {
     const { unadopted } = await readSnapshot(client, runtime);
     if (unadopted === undefined) return;

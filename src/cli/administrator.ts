@@ -1,0 +1,28 @@
+/** Lets a command that has an administrator's token act as an S3 key. */
+import { ignoreFailure } from "../base/errors.ts";
+import type { Client } from "../client/connect.ts";
+import { author } from "../local/author.ts";
+import type { Runtime } from "../ports.ts";
+import type { Administrator } from "../s3/provision.ts";
+import { newToken } from "./locations/new-token.ts";
+
+/** If the command is killed before it revokes its gateway token, the token expires after this time. */
+const TOKEN_MS = 30 * 24 * 3_600_000;
+
+/** `addresses` are those that the client used to connect. Only a gateway can act as a key, so `actAs` creates a gateway token. */
+export function administratorOf(client: Client, addresses: readonly string[], runtime: Runtime): Administrator {
+  const actAs: Administrator["actAs"] = async (account, work) => {
+    const name = `temporary-${runtime.random.hex(8)}`;
+    const untilMs = runtime.clock.wallMs() + TOKEN_MS;
+    const { token } = await newToken(client, addresses, { name, role: "gateway", prefixes: ["/"], untilMs });
+    try {
+      const { connect } = await import("../client/connect.ts");
+      const gateway = await connect({ addresses: [token], runtime });
+      const asKey = gateway.onBehalfOf(account);
+      return await work(asKey).finally(() => Promise.all([asKey.close(), gateway.close()]));
+    } finally {
+      await client.removeAccount(name).catch(ignoreFailure);
+    }
+  };
+  return { client, runtime, by: author(), actAs };
+}

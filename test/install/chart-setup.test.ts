@@ -1,0 +1,86 @@
+/** The steps of the chart's setup.sh against a real secure cluster. Files stand in for the Secrets of Kubernetes. */
+import { expect, test } from "bun:test";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { S3Keys } from "../../src/buckets/s3-keys.ts";
+import { newToken } from "../../src/cli/locations/new-token.ts";
+import { connect } from "../../src/client/connect.ts";
+import { realRuntime } from "../../src/runtime/runtime.ts";
+import { type S3Server, serveS3 } from "../../src/s3/serve.ts";
+import { ROOT } from "../../src/tools/repository.ts";
+import { runCommand } from "../../src/tools/run-command.ts";
+import { BINARY, PATIENCE_MS, scratch, until } from "../e2e/harness.ts";
+import { LONG } from "../long.ts";
+import { ServedS3 } from "../s3/served.ts";
+
+const runtime = realRuntime("quiet");
+const WRITER = { role: "writer", prefixes: ["/"], untilMs: 0 } as const;
+const POLICY = { Statement: { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::logs/*" } };
+
+async function serveGateway(admin: string): Promise<S3Server> {
+  const client = await connect({ addresses: [admin], cacheDir: null });
+  const { token } = await newToken(client, [admin], { ...WRITER, name: "gateway", role: "gateway" });
+  await client.close();
+  return await serveS3({ host: "127.0.0.1", port: 0, addresses: [token], region: "us-east-1", runtime });
+}
+
+for (const [kind, account] of [
+  ["a new", "s3-of-up"],
+  ["an upgraded", "chart-s3-0123456789ab"],
+])
+  test.if(LONG && process.platform === "linux")(
+    `the key of ${kind} installation is the root key, and can be changed`,
+    async () => {
+      let admin = "";
+      await using s3 = await ServedS3.start({}, (token) => {
+        admin = token;
+        return serveGateway(token);
+      });
+      using dir = scratch();
+      for (const name of ["state", "config"]) mkdirSync(join(dir.path, name));
+      symlinkSync(BINARY, join(dir.path, "qdfs"));
+      const write = (name: string, text: string): void => writeFileSync(join(dir.path, name), text);
+      write("state/first-token", admin);
+      write("config/buckets", "logs, site:public\n");
+      const script = readFileSync(join(ROOT, "deploy/helm/scripts/setup.sh"), "utf8")
+        .replaceAll(/\/(state|config|given)\//g, "./$1/")
+        .replace(/^while true.*/ms, 'cd; store() { echo "$@" >stored; }; set -e; provision_key; provision_buckets');
+      const setUp = (accessKey: string, secretKey: string) => {
+        write("access", accessKey);
+        write("secret", secretKey);
+        const env = {
+          PATH: `${dir.path}:/usr/bin:/bin`,
+          HOME: dir.path,
+          QDFS_SUPERNODE: admin,
+          ACCESS_KEY_FILE: "access",
+          SECRET_KEY_FILE: "secret",
+        };
+        return runCommand("/bin/bash", ["-c", script], { env });
+      };
+      const expectRoot = async (accessKey: string, secretKey: string): Promise<void> => {
+        expect(await setUp(accessKey, secretKey)).toMatchObject({ exit: 0 });
+        expect(readFileSync(join(dir.path, "stored"), "utf8")).toContain(secretKey);
+        s3.gateway = { ...s3.gateway, accessKey, secretKey };
+        await until(async () => (await s3.send("GET", "/minio/admin/v3/list-users")).status === 200, "the key manages users");
+      };
+      const keys = new S3Keys(s3.client, runtime);
+      await keys.put({ ...WRITER, name: "camera" }, { accessKey: "taken", secretKey: "another-secret" });
+      if (kind === "an upgraded") {
+        await keys.put({ ...WRITER, name: "chart-s3-000000000000" }, { accessKey: "replaced", secretKey: "another-secret" });
+        await keys.put({ ...WRITER, name: account }, { accessKey: "first", secretKey: "the-first-secret" });
+      }
+
+      await expectRoot("first", "the-first-secret");
+      expect((await s3.send("PUT", "/logs?policy", JSON.stringify(POLICY))).status).toBe(204);
+      expect((await setUp("second", "short")).stderr).toContain("8 to 128 characters");
+      expect((await setUp("taken", "the-second-secret")).stderr).toContain("belongs to camera");
+      for (const path of ["/logs/a", "/site/a"]) expect((await s3.send("PUT", path, "hello")).status).toBe(200);
+
+      await expectRoot("second", '0123 "$(pass)" \\word');
+      await expectRoot("second", "only-the-secret-is-new");
+      for (const path of ["/logs/a", "/site/a"])
+        await until(async () => (await fetch(s3.gateway.endpoint + path)).ok, `${path} is public`);
+      expect((await keys.list()).map(({ name }) => name).sort()).toEqual(["camera", account, "s3-users"]);
+    },
+    PATIENCE_MS,
+  );
