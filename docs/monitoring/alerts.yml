@@ -80,6 +80,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is down"
           description: "After 10 minutes, others take its place if there are enough. Run: qdfs doctor"
+      - alert: QdfsRepairWaits
+        expr: max by (reason) (qdfs_repair_waiting_nodes) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Repair or rebalancing waits (reason: {{ $labels.reason }}), so some files may lack a copy"
+          description: "Run: qdfs doctor"
       - alert: QdfsShardsNotRebuilt
         # A rebuild may take long. It is only an alarm if it does not advance.
         expr: qdfs_stripes{state=~"short|last"} > 0 and delta(qdfs_stripes[30m]) >= 0

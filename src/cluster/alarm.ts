@@ -15,7 +15,10 @@ export const ALARM_KINDS = {
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",
   forged: "another DataNode invents cluster maps, so it is probably compromised",
+  /** Raised by both. */
+  "repair-waits": "repair or rebalancing waits, because the remaining disk space is kept for clients",
   /** Raised by the SuperNode about a DataNode. */
+  "replacement-waits": "it has been down for long, but no other DataNode may take its place",
   suspect: "heartbeats are late",
   down: "no heartbeats arrive",
   unreachable: "its heartbeats arrive, but it cannot be reached at its address",

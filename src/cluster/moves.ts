@@ -7,7 +7,7 @@ import { assert } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import { type ClusterMap, type Configuration, type Node, NodeState, type ReplicaSet } from "../wire/messages.ts";
 import { isReplica, joinedWith } from "./map.ts";
-import { type PlacementNode, replicasFor } from "./placement.ts";
+import { countHosts, type PlacementNode, replicasFor } from "./placement.ts";
 import { deadOf, isGone, placeable, survivorsOf } from "./standing.ts";
 
 /** A partition and its new replica set. */
@@ -25,14 +25,14 @@ export interface Redirect {
 /**
  * All partitions that are not where they belong and are not changing yet, by number. Placement keeps the number of moves
  * minimal (placement.ts). A partition whose replicas are right but in another order stays as it is. Empty while there are
- * fewer nodes than replicas.
+ * fewer nodes than replicas. `noRoom` names the nodes that cannot take another partition.
  */
-export function movesOf(map: ClusterMap): readonly Move[] {
+export function movesOf(map: ClusterMap, noRoom = NONE): readonly Move[] {
   const nodes = placeable(map);
   if (nodes.length < map.policy.n) return [];
   return map.partitions.flatMap(({ sets: [set, changing] }, partition) => {
     if (set === undefined || changing !== undefined) return [];
-    const to = targetOf(map, placesFor(map, nodes, set), partition, set);
+    const to = targetOf(map, placesFor(map, nodes, set, noRoom), partition, set);
     return to === undefined ? [] : [{ partition, to }];
   });
 }
@@ -42,6 +42,7 @@ export function movesOf(map: ClusterMap): readonly Move[] {
  * * The partition belongs where it was: a drain was cancelled, or a quorum change was taken back or replaced. An operator
  *   who changes the policy twice does not wait for the first change, which may never end.
  * * A replica was lost: one of the old set is dead, or one of the new set is being drained, was down for long, or is dead.
+ * * A joining replica is `stalled` for lack of space, and the partition belongs on other nodes by now.
  *
  * All other changes are completed first, even if the plan is different by now, for example because a node has joined or a
  * third quorum was requested.
@@ -50,7 +51,7 @@ export function movesOf(map: ClusterMap): readonly Move[] {
  * the change, and a replica of the old set alone may have heard of it and dropped its data. So the old set may lack
  * chosen values, and the new set is needed until it stands alone. Only dead replicas are taken out (`onwards`).
  */
-export function redirectsOf(map: ClusterMap): readonly Redirect[] {
+export function redirectsOf(map: ClusterMap, stalled = NONE): readonly Redirect[] {
   const nodes = placeable(map);
   if (nodes.length < map.policy.n) return [];
   const dead = deadOf(map);
@@ -61,8 +62,10 @@ export function redirectsOf(map: ClusterMap): readonly Redirect[] {
     if (configuration.recovered) return onwards(configuration, dead).map((next) => ({ partition, next }));
     if (targetOf(map, nodes, partition, from) === undefined) return [{ partition, next: takenBack(configuration) }];
     const bereft = from.nodes.some((node) => dead.has(node));
-    if (!bereft && to.nodes.every((node) => numbers.has(node))) return [];
-    const target = targetOf(map, placesFor(map, nodes, from), partition, to);
+    const isIntact = !bereft && to.nodes.every((node) => numbers.has(node));
+    if (isIntact && !joiningIn(configuration).some((node) => stalled.has(node))) return [];
+    const target = targetOf(map, placesFor(map, nodes, from, stalled), partition, to);
+    if (isIntact && target === undefined) return [];
     return [{ partition, next: begun(configuration, target ?? to, dead) }];
   });
 }
@@ -71,14 +74,28 @@ export function redirectsOf(map: ClusterMap): readonly Redirect[] {
  * Nodes on which a partition may be placed. Normally a move waits for a node that is down or flapping. But a partition that has
  * permanently lost a replica does not wait for such a node: it may have died with the same machine, and with W = N the partition
  * takes no writes meanwhile. If there are enough other nodes, they take its place, and hand the share on when the node is steady.
+ * A node without room is passed over in the same way.
+ *
+ * Neither may put more copies on one machine, except to replace a replica that an operator has declared dead.
  */
-function placesFor(map: ClusterMap, nodes: readonly Node[], { nodes: replicas }: ReplicaSet): readonly Node[] {
+function placesFor(
+  map: ClusterMap,
+  nodes: readonly Node[],
+  { nodes: replicas }: ReplicaSet,
+  noRoom: ReadonlySet<NodeNumber>,
+): readonly Node[] {
   const staying = new Set(map.nodes.filter((node) => !isGone(node)).map(({ number }) => number));
   if (replicas.every((node) => staying.has(node))) return nodes;
   const steady = nodes.filter(
     ({ number, state, held = false }) => (!held && state !== NodeState.DOWN) || replicas.includes(number),
   );
-  return steady.length < map.policy.n ? nodes : steady;
+  const { n } = map.policy;
+  const spreadsLike = (some: readonly Node[], all: readonly Node[]): boolean =>
+    some.length === all.length || (some.length >= n && countHosts(some) >= Math.min(n, countHosts(all)));
+  const replacesDead = !deadOf(map).isDisjointFrom(new Set(replicas));
+  const places = (replacesDead ? steady.length >= n : spreadsLike(steady, nodes)) ? steady : nodes;
+  const withRoom = places.filter(({ number }) => !noRoom.has(number) || replicas.includes(number));
+  return spreadsLike(withRoom, places) ? withRoom : places;
 }
 
 /** The replica set that this one should be replaced with; undefined: it may stay. */

@@ -54,6 +54,10 @@ const zoneOf = ({ zone }: PlacementNode): unknown => zone;
 /** Zones may divide a host, for example when racks are tried out on one machine. Then its parts count as separate hosts. */
 export const hostOf = ({ number, zone, hostId = "" }: PlacementNode): unknown => (hostId === "" ? number : `${zone}\n${hostId}`);
 
+export function countHosts(nodes: readonly PlacementNode[]): number {
+  return new Set(nodes.map(hostOf)).size;
+}
+
 /** Interleaves the groups round-robin: the first node of every group, then the second, and so on, otherwise in order. */
 function roundRobin(nodes: readonly Scored[], groupOf: (node: PlacementNode) => unknown): readonly Scored[] {
   const sizes = new Map<unknown, number>();

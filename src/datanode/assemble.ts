@@ -26,6 +26,7 @@ import { Alarms } from "./health/alarms.ts";
 import { CopyFaults } from "./health/copy-faults.ts";
 import { LoadMeter } from "./health/load-meter.ts";
 import { OwnHealth } from "./health/own-health.ts";
+import { RepairSpace } from "./health/repair-space.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { Maintenance } from "./maintenance.ts";
 import { AdoptedMap, type MapDisk } from "./membership/adopted-map.ts";
@@ -152,7 +153,8 @@ function withBackgroundWork(below: ReturnType<typeof withRegisters>) {
   const holders = new Holders(below);
   const stripeRecords = new StripeRecords({ ...below, holders });
   const buffers = new ChunkBuffers(below.runtime.clock);
-  const base = { ...below, ...health, clientLoad, workers, holders, stripeRecords, buffers };
+  const repairSpace = new RepairSpace({ ...below, alarms });
+  const base = { ...below, ...health, repairSpace, clientLoad, workers, holders, stripeRecords, buffers };
   const chunks = new ChunkStore(base);
   const stripes = new Stripes({ ...base, chunks, stripeTiming: stripeTiming(below.stripesSpeed) });
   const ownHealth = new OwnHealth(

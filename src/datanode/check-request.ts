@@ -64,9 +64,11 @@ export function validateBallot({ prepare, accept }: Request, { address, node }: 
 
 /**
  * A DataNode of a secure cluster changes only partitions of which it is a replica. So a compromised one cannot change the
- * others. Undefined if the caller obeys this rule.
+ * others. No client announces repairs. Undefined if the caller obeys these rules.
  */
 export function validateOutsider(request: Request, { node, grant }: Caller, map: ClusterMap): QdfsError | undefined {
+  if (grant && grant.role !== "datanode" && request.vouch?.repairBytes)
+    return new QdfsError("ACCESS_DENIED", "only a DataNode may reserve space for a repair");
   if (grant?.role !== "datanode") return undefined;
   const { prepare, accept, erase, complete, remember } = request;
   const proposal = prepare ?? accept;

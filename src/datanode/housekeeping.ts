@@ -12,6 +12,7 @@ import type { Workers } from "../workers/workers.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
+import type { RepairSpace } from "./health/repair-space.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
@@ -29,6 +30,7 @@ export const HOUSEKEEPING_MS = 500;
 const REUSABLE_BYTES_MIN = FREE_BYTES_MIN / 8;
 
 export interface HousekeepingParts {
+  readonly repairSpace: RepairSpace;
   readonly runtime: Runtime;
   readonly store: NodeStore;
   readonly files: ChunkFiles;
@@ -100,6 +102,11 @@ export class Housekeeping {
     if (this.#freeBytes < LOW_SPACE_BYTES) store.shrink(this.#freeBytes);
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     alarms.setDiskFull(isFull, isFull && !replica.full && store.reusableBytes() >= REUSABLE_BYTES_MIN);
+    if (this.#parts.repairSpace.refresh()) {
+      repairs.chunks.retryNow();
+      repairs.files.retryNow();
+      repairs.missedChunks.roomIsBack();
+    }
     alarms.set("audit", audit?.trouble ?? "");
     repairs.scrub.checkDeadline();
     replica.full = false; // the next commit shows whether there is room again

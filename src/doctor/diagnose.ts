@@ -11,6 +11,7 @@ import { policyFindings } from "./policies.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
+import { waitingRepairFindings } from "./waiting-repairs.ts";
 import { webhookFindings } from "./webhooks.ts";
 
 export function diagnose(observations: Observations): readonly DoctorFinding[] {
@@ -20,6 +21,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     serverFindings,
     storageFindings,
     balanceFindings,
+    waitingRepairFindings,
     changeFindings,
     accessFindings,
     policyFindings,

@@ -61,7 +61,18 @@ function roomFinding(node: NodeStatus, raised: readonly NodeAlarm[], fix: readon
 }
 
 /** Kinds of alarms that other findings cover. */
-const TOLD_ELSEWHERE = ["down", "suspect", "flapping", "low-space", "disk-full", "not-admitted", "refused", "elsewhere"] as const;
+const TOLD_ELSEWHERE = [
+  "down",
+  "suspect",
+  "flapping",
+  "low-space",
+  "repair-waits",
+  "replacement-waits",
+  "disk-full",
+  "not-admitted",
+  "refused",
+  "elsewhere",
+] as const;
 
 interface Told {
   readonly severity: Severity;

@@ -65,7 +65,6 @@ export class Leader {
     const membership = new Membership(runtime, maps, events);
     this.membership = membership;
     const heartbeat = (node: NodeNumber) => this.lastHeartbeat(node);
-    const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
     const tellAll = (): Promise<void> => this.tellAll();
     this.monitoring = new Monitoring(runtime, given.events, events, maps.map, (node) => heartbeat(node)?.leaving === true);
     this.#admission = new Admission(maps, membership, new JoinChecks(membership, dialer, catalogue));
@@ -86,7 +85,7 @@ export class Leader {
     const workers = new Workers({ runtime, onFatal });
     this.workers = workers;
     const totals = () => catalogue.totals();
-    const rebalancer = new Rebalancer({ runtime, workers, nodes, maps, ...given.rebalance, isHeard, totals });
+    const rebalancer = new Rebalancer({ runtime, workers, nodes, maps, ...given.rebalance, heartbeat, totals });
     this.#rebalancer = rebalancer;
     const planned = { runtime, maps, totals, rates: () => rebalancer.rates() };
     this.liveStorage = new LiveStorage({ ...planned, events, heard: (node) => membership.liveness(node), tellAll });
@@ -183,6 +182,7 @@ export class Leader {
     return {
       liveness: (number) => this.membership.liveness(number),
       rebalance: this.#rebalancer.progress(),
+      waitingRepairs: [...this.leaving.alarms(), ...this.#rebalancer.alarms()],
       formatWaiting: (number) => this.membership.formatWaiting(number),
       formatRefusal: (number) => this.membership.formatRefusal(number),
       adaptive: this.#quorumController.status(),

@@ -69,6 +69,14 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
       [`{state="moving"}`, moving],
       [`{state="waiting"}`, waiting],
     ]),
+    metric(
+      "qdfs_repair_waiting_nodes",
+      "DataNodes for which repair waits. space: the rest of the disk is kept for clients. placement: it is down, and no other may take its place.",
+      [
+        [`{reason="space"}`, raised.filter(({ alarm }) => alarm.kind === "repair-waits").length],
+        [`{reason="placement"}`, raised.filter(({ alarm }) => alarm.kind === "replacement-waits").length],
+      ],
+    ),
     metric("qdfs_backup_timestamp_seconds", "When the SuperNode's state was last backed up, Unix epoch; 0: never.", [
       ["", status.backedUpAtMs / 1_000],
     ]),

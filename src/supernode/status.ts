@@ -32,6 +32,8 @@ export interface StatusInput {
   /** What a listing made now may lack, as text. */
   readonly incomplete: string;
   readonly rebalance: Rebalance | null;
+  /** The leader's alarms about replacements and moves that wait. */
+  readonly waitingRepairs?: StatusReply["raised"];
   /** The SuperNode's own alarm about a node; empty: none. */
   readonly logAlarm: (number: NodeNumber) => string;
   /** Set if the node follows another SuperNode, as text. */
@@ -59,6 +61,7 @@ export type LeaderStatus = Pick<
   StatusInput,
   | "liveness"
   | "rebalance"
+  | "waitingRepairs"
   | "formatWaiting"
   | "formatRefusal"
   | "adaptive"
@@ -250,6 +253,8 @@ function nodeAlarms(node: Node, input: StatusInput): Alarm[] {
     const freeBytes = known?.heartbeat?.freeBytes ?? LOW_SPACE_BYTES;
     if (freeBytes < LOW_SPACE_BYTES) add("low-space", `low disk space: ${formatSize(freeBytes)} left`);
   }
+  for (const { node: about, alarm } of input.waitingRepairs ?? [])
+    if (about === node.number && !alarms.some(({ kind }) => kind === alarm.kind)) alarms.push(alarm);
   const { flaps = 0, heldForMs = 0 } = known ?? {};
   if (heldForMs > 0) {
     const until = isDown ? " after its return" : "";

@@ -684,6 +684,11 @@ export interface Vouch {
   readonly shards: readonly string[];
   /** read them first */
   readonly verify: boolean;
+  /**
+   * The sender will rebuild or move the missing shards, which have this size. The holder answers STORAGE_FULL if that would take
+   * the space that it keeps for clients.
+   */
+  readonly repairBytes?: number;
 }
 
 export interface Vouched {

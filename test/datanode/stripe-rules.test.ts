@@ -105,6 +105,7 @@ class Cluster {
       workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       peers: { call, doubtful: () => false, inOrder: (nodes) => nodes },
       alarms: { requireRoom: () => {} },
+      repairSpace: { reserve: () => {} },
       copyFaults: { damaged: () => {}, repaired: () => {} },
       onFatal: (error) => Promise.reject(error),
     };

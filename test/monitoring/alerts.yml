@@ -24,6 +24,8 @@ tests:
       - { series: 'qdfs_stored_files{instance="a"}', values: "1x120" }
       - { series: 'qdfs_node_up{node="dn-1"}', values: "1x120" }
       - { series: 'qdfs_node_up{node="dn-2"}', values: "0x120" }
+      - { series: 'qdfs_repair_waiting_nodes{reason="space"}', values: "2x120" }
+      - { series: 'qdfs_repair_waiting_nodes{reason="placement"}', values: "0x120" }
       - { series: 'qdfs_node_held{node="dn-1"}', values: "0x120" }
       - { series: 'qdfs_node_held{node="dn-2"}', values: "1x120" }
       - { series: 'qdfs_catch_up_behind{instance="a"}', values: "5x120" }
@@ -113,6 +115,13 @@ tests:
             exp_annotations:
               summary: "dn-2 is down"
               description: "After 10 minutes, others take its place if there are enough. Run: qdfs doctor"
+      - alertname: QdfsRepairWaits
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, reason: space }
+            exp_annotations:
+              summary: "Repair or rebalancing waits (reason: space), so some files may lack a copy"
+              description: "Run: qdfs doctor"
       - alertname: QdfsNodeFlapping
         eval_time: 16m
         exp_alerts:

@@ -13,6 +13,7 @@ import { ABSENT, compareBallots, sameBallot } from "../../src/register/ballot.ts
 import { HeardCounter } from "../../src/register/heard-counter.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
+import type { SuperNodeParts } from "../../src/supernode/assemble.ts";
 import { firstMap } from "../../src/supernode/membership/first-map.ts";
 import { SuperNode } from "../../src/supernode/supernode.ts";
 import type { CatalogueStore, MapStore } from "../../src/supernode-ports.ts";
@@ -97,6 +98,8 @@ export class ScriptedNode {
   sequence = 0;
   /** The highest format level of its program. */
   format = FORMAT_LEVEL;
+  /** Further fields of its heartbeats. */
+  report: () => Partial<HeartbeatRequest> = () => ({});
   /** The generation of the SuperNode that it follows. */
   generation = 1;
   /** What a settle does that is sent to this node. By default, the highest value of the reachable nodes becomes chosen. */
@@ -160,6 +163,8 @@ export class ScriptedNode {
   }
 }
 
+type Settings = Pick<SuperNodeParts, "expect" | "replaceAfterMs">;
+
 export class ScriptedCluster implements SessionDialer {
   readonly runtime = new FakeRuntime();
   readonly maps = new MemoryMapStore();
@@ -173,11 +178,13 @@ export class ScriptedCluster implements SessionDialer {
   /** The errors with which SuperNodes ended. */
   readonly ended: (ErrorCode | undefined)[] = [];
   readonly #quorum: string;
+  readonly #settings: Settings;
   superNode: SuperNode;
   #counter = 1000;
 
-  constructor(quorum = "n=3,w=2,r=2") {
+  constructor(quorum = "n=3,w=2,r=2", settings: Settings = {}) {
     this.#quorum = quorum;
+    this.#settings = settings;
     this.superNode = this.#boot();
   }
 
@@ -193,6 +200,7 @@ export class ScriptedCluster implements SessionDialer {
     const { runtime, maps, catalogue } = this;
     const map = firstMap(maps, parseQuorumSpec(this.#quorum), runtime.random);
     const superNode = new SuperNode({
+      ...this.#settings,
       runtime,
       diskId: "super-disk",
       maps: slowStore(maps, async () => (this.saveMs > 0 ? await sleep(runtime.timers, this.saveMs) : undefined)),
@@ -242,7 +250,7 @@ export class ScriptedCluster implements SessionDialer {
     this.runtime.timers.after(500, () => {
       this.#beat(node);
       if (node.reach !== "up" || node.number === 0) return;
-      this.superNode.heartbeat(heartbeat(node.number, { format: node.format })).catch(() => undefined);
+      this.superNode.heartbeat(heartbeat(node.number, { format: node.format, ...node.report() })).catch(() => undefined);
     });
   }
 

@@ -64,15 +64,20 @@ export class Holders {
     return isSameCode(stripe, map.storage) ? shardHoldersOf(map, chunkPartitionOf(map, chunk)) : [];
   }
 
-  /** Asks a holder whether it has each of these shards (P40). With `verify`, the holder reads and checks them first. */
-  async vouch(node: NodeNumber, shards: readonly ShardName[], verify = false): Promise<readonly Vouched[]> {
+  /**
+   * Asks a holder whether it has each of these shards (P40). With `verify`, the holder reads and checks them first.
+   * @throws QdfsError STORAGE_FULL if the holder cannot spare `repairBytes` for each shard that it lacks
+   */
+  async vouch(node: NodeNumber, shards: readonly ShardName[], verify = false, repairBytes = 0): Promise<readonly Vouched[]> {
     if (!this.exists(node)) return shards.map(() => "missing");
     try {
-      const { vouched } = await this.#parts.peers.call(node, 0, { vouch: { shards, verify } }, CONTROL_CALL_MS);
+      const { vouched } = await this.#parts.peers.call(node, 0, { vouch: { shards, verify, repairBytes } }, CONTROL_CALL_MS);
       const missing = new Set(vouched?.missing);
       if (vouched) return shards.map((_, index) => (missing.has(index) ? "missing" : "held"));
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
+      if (codeOf(error) === "STORAGE_FULL" && repairBytes > 0)
+        throw new QdfsError("STORAGE_FULL", `${nodeName(node)} has no room for more shards`);
     }
     return shards.map(() => "silent");
   }

@@ -23,6 +23,7 @@ import type { Holders } from "../chunks/shard-holders.ts";
 import { anyHead } from "../coordinator/settler.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
+import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -32,6 +33,7 @@ import type { Stripes } from "../stripes/stripes.ts";
 const CHUNK_REPAIRS_IN_FLIGHT = 2;
 
 export interface ChunkRepairParts {
+  readonly repairSpace: RepairSpace;
   readonly runtime: Runtime;
   readonly store: NodeStore;
   readonly replica: Replica;
@@ -83,18 +85,19 @@ export class ChunkRepair {
   }
 
   async #replace(chunk: ChunkId, tries: number): Promise<boolean> {
-    const { alarms, chunks, copyFaults, runtime, store } = this.#parts;
+    const { alarms, chunks, copyFaults, repairSpace, runtime, store } = this.#parts;
     const row = chunks.bad.neededRow(chunk);
     if (row === undefined) {
       chunks.bad.giveUp(chunk);
       return true;
     }
-    if (alarms.diskFull) return false;
+    const addedBytes = store.rowsOfChunk(chunk).length > 0 && chunks.hasCopy(chunk) ? 0 : row.sizeBytes;
+    if (alarms.diskFull || (addedBytes > 0 && repairSpace.isExhausted)) return false;
     try {
       const bytes = await this.#fetch(row);
       if (chunks.bad.neededRow(chunk) === undefined) return true; // by now it is doomed, or was replaced in another way
       if (typeof bytes !== "string") {
-        await chunks.putChunk(chunk, row.owner, once(bytes), row.checksum);
+        await repairSpace.use(addedBytes, "file", () => chunks.putChunk(chunk, row.owner, once(bytes), row.checksum));
         return true;
       }
       if (tries === 0 || (await this.#isNamed(row))) {
@@ -153,6 +156,7 @@ export class ChunkRepair {
   /**
    * Fetches and stores a chunk that this node should hold for a file. `lost` means that all other replicas answered, and none has
    * an intact copy. `unavailable` means that no copy could be fetched now, but one may exist.
+   * @throws QdfsError STORAGE_FULL
    */
   async take(wanted: ChunkAt): Promise<Taken> {
     const underWay = this.#taking.get(wanted.chunk);
@@ -170,16 +174,17 @@ export class ChunkRepair {
   }
 
   async #take(wanted: ChunkAt): Promise<Taken> {
-    const { chunks } = this.#parts;
+    const { chunks, repairSpace } = this.#parts;
     await chunks.stays(wanted);
     if (chunks.rowOf(wanted) !== undefined || (await chunks.shareOne(wanted))) return "held";
     if (!chunks.bad.has(wanted.chunk) && (await this.#parts.stripes.steps.takeOver(wanted))) return { sizeBytes: 0 };
+    repairSpace.requireAny();
     const bytes = await this.#fetch(wanted);
     if (bytes === "unknown") return "unavailable";
     if (bytes === "lost") return "lost";
     if (await chunks.shareOne(wanted)) return "held"; // it has arrived for another owner meanwhile
     if (chunks.held(wanted.chunk).length > 0) return "unavailable"; // a client has stored something else under this name
-    await chunks.putChunk(wanted.chunk, wanted.owner, once(bytes), wanted.checksum);
+    await repairSpace.use(bytes.length, "file", () => chunks.putChunk(wanted.chunk, wanted.owner, once(bytes), wanted.checksum));
     return { sizeBytes: bytes.length };
   }
 
@@ -192,7 +197,10 @@ export class ChunkRepair {
     if (!this.#isOurs(wanted.chunk)) return;
     await chunks.stays(wanted);
     if (chunks.bad.has(wanted.chunk)) return;
-    const taken = await this.take(wanted);
+    const taken = await this.take(wanted).catch((error: unknown) => {
+      // The head is stored anyway. Anti-entropy fetches the chunk when there is room again.
+      if (codeOf(error) !== "STORAGE_FULL" || !this.#parts.repairSpace.isExhausted) throw error;
+    });
     if (taken === "unavailable" || taken === "lost") chunks.bad.add(wanted, "no peer could provide an intact copy");
   }
 

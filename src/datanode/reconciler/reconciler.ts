@@ -23,6 +23,7 @@ import type { Complete, Completed } from "../../wire/messages.ts";
 import { type Ballot, type Configuration, type Head, type Settled, type Version, Want } from "../../wire/messages.ts";
 import type { ContentSource } from "../coordinator/content-source.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -30,6 +31,7 @@ import type { ChunkRepair } from "./chunk-repair.ts";
 import { mostCommonHead, type OtherCopy } from "./other-copies.ts";
 
 export interface ReconcilerParts {
+  readonly repairSpace: RepairSpace;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly replica: Replica;
@@ -52,6 +54,8 @@ export class Reconciler {
   readonly #parts: ReconcilerParts;
   /** The number of files that were fetched since the process started. */
   takenCount = 0;
+  /** Set while this node may not serve before it has caught up (P35). Waiting for disk space would be an outage then. */
+  mayUseHeadroom = false;
 
   constructor(parts: ReconcilerParts) {
     this.#parts = parts;
@@ -175,7 +179,9 @@ export class Reconciler {
   async #learn(path: Path, number: number, ballot: Ballot, head: Uint8Array, content: Uint8Array | null): Promise<void> {
     const { random } = headCodec.decode(head).current.operation;
     const value = { path, ballot: ballotIn(ballot), head, operationId: random, content };
-    await this.#parts.replica.learn({ ...value, configuration: number });
+    const { repairSpace, replica } = this.#parts;
+    const addedBytes = this.mayUseHeadroom ? 0 : (content?.length ?? 0);
+    await repairSpace.use(addedBytes, "inline", () => replica.learn({ ...value, configuration: number }));
   }
 
   /** Fetches the chunks of the current version that belong on this node. */
@@ -202,7 +208,7 @@ export class Reconciler {
       if (isHeld ? checksumOf(fetched.content) === version.checksum : brings === "damaged") continue;
       // The file may be written meanwhile. If a newer head has dropped the version, its bytes are gone, and nothing is wrong.
       if (!this.#isNamed(path, version)) continue;
-      const failed = await this.#fetch(path, configuration, version);
+      const failed = await this.#fetch(path, configuration, version, isHeld ? 0 : version.sizeBytes);
       if (this.#isNamed(path, version)) yield { version, wasMissing: !isHeld, isLost: false, ...failed };
     }
   }
@@ -212,14 +218,16 @@ export class Reconciler {
     path: Path,
     configuration: Configuration,
     version: Version,
+    addedBytes: number,
   ): Promise<Pick<Restored, "failure" | "isLost"> | undefined> {
-    const { contents, replica } = this.#parts;
+    const { contents, repairSpace, replica } = this.#parts;
     const found = await contents.fromOthers(path, configuration, version);
     if ("error" in found) return { failure: found.error, isLost: found.lost };
     const head = headCodec.encode(headAlone(version));
     const { random } = version.operation;
     try {
-      await replica.fill({ path, operationId: random, head, content: found.bytes, configuration: configuration.number });
+      const filling = { path, operationId: random, head, content: found.bytes, configuration: configuration.number };
+      await repairSpace.use(addedBytes, "inline", () => replica.fill(filling));
       return undefined;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;

@@ -104,6 +104,7 @@ export class CatchUp {
    */
   async enter(): Promise<void> {
     this.#isEntering = true;
+    this.#reconciler.mayUseHeadroom = true;
     const followed = new Set<NodeNumber>([this.#maps.self]);
     const warnMs = this.#runtime.clock.monotonicMs() + CONTROL_CALL_MS;
     let hasWarned = false;
@@ -120,6 +121,7 @@ export class CatchUp {
       await sleep(this.#runtime.timers, RECONNECT_BASE_MS);
     }
     this.#isEntering = false;
+    this.#reconciler.mayUseHeadroom = false;
   }
 
   #mustCopy(followed: ReadonlySet<NodeNumber>): boolean {
@@ -246,7 +248,8 @@ export class CatchUp {
         await this.#take(peer, change.path);
       } catch (error) {
         if (codeOf(error) === undefined) throw error;
-        this.#runtime.log.warn("a file could not be fetched yet", { path: change.path, why: messageOf(error) });
+        const level = codeOf(error) === "STORAGE_FULL" ? "debug" : "warn"; // an alarm reports the lack of space
+        this.#runtime.log[level]("a file could not be fetched yet", { path: change.path, why: messageOf(error) });
         taken = Math.min(taken, change.sequence - 1);
       }
     });

@@ -23,7 +23,7 @@ export class MissedChunks {
   readonly #parts: MissedChunksParts;
   /** Chunks that this node could not confirm. Most of them are only late. */
   #lacked: ChunkId[] = [];
-  #wasCutOff = false;
+  #mayLackAny = false;
 
   constructor(parts: MissedChunksParts) {
     this.#parts = parts;
@@ -33,7 +33,12 @@ export class MissedChunks {
   peerIsBack(): void {
     const { map, self } = this.#parts.maps;
     // A replica of all partitions gets the chunks of the files that it has missed through catch-up.
-    if (!map.partitions.every((configuration) => isReplica(configuration, self))) this.#wasCutOff = true;
+    if (!map.partitions.every((configuration) => isReplica(configuration, self))) this.#mayLackAny = true;
+  }
+
+  /** Call this when repairs that waited for disk space can continue. */
+  roomIsBack(): void {
+    this.#mayLackAny = true;
   }
 
   /** Call this with the chunks that this node could not confirm. A writer leaves out a replica that is slow or full. */
@@ -47,8 +52,8 @@ export class MissedChunks {
   /** Whether chunks may have been missed since the last call. While the disk is full, the answer is put off. */
   take(): boolean {
     if (this.#parts.alarms.diskFull) return false;
-    const hasMissed = this.#wasCutOff || this.#lacked.some((chunk) => this.#isMissing(chunk));
-    this.#wasCutOff = false;
+    const hasMissed = this.#mayLackAny || this.#lacked.some((chunk) => this.#isMissing(chunk));
+    this.#mayLackAny = false;
     this.#lacked = [];
     return hasMissed;
   }

@@ -20,6 +20,7 @@ import { checksumOfShard, chunkOfShard, type ShardName } from "../../wire/stripe
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
+import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { StripeTiming } from "./stripe-timing.ts";
@@ -28,6 +29,7 @@ import type { StripeTiming } from "./stripe-timing.ts";
 const REPLACEMENT_MS = 10_000;
 
 export interface ShardStoreParts {
+  readonly repairSpace: RepairSpace;
   readonly runtime: Runtime;
   readonly store: NodeStore;
   readonly replica: Replica;
@@ -127,8 +129,12 @@ export class ShardStore {
 
   /**
    * Confirms ("vouches for") the intact shards, which cancels their pending deletion (P42). Returns the indexes of the others.
+   * @throws QdfsError STORAGE_FULL if a repair announces new shards that do not fit
    */
-  async vouch({ shards, verify }: Vouch): Promise<number[]> {
+  async vouch({ shards, verify, repairBytes = 0 }: Vouch): Promise<number[]> {
+    const { repairSpace, store } = this.#parts;
+    if (repairBytes > 0)
+      for (const shard of shards) if (store.shardBytes(shard) === undefined) repairSpace.reserve(repairBytes, "file");
     if (verify) for (const shard of shards) await this.verify(shard);
     return shards.flatMap((shard, index) => (this.#vouches(shard) ? [] : [index]));
   }

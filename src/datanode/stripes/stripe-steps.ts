@@ -22,12 +22,14 @@ import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders, Vouched } from "../chunks/shard-holders.ts";
 import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
+import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
 import type { WriterStripes } from "./writer-stripes.ts";
 
 export interface StripeStepsParts {
+  readonly repairSpace: RepairSpace;
   readonly runtime: Runtime;
   readonly store: NodeStore;
   readonly maps: AdoptedMap;
@@ -127,6 +129,7 @@ export class StripeSteps {
   /** Turns a stripe back into a whole copy. The stripe's record is deleted only when a verified copy is on disk (P41). */
   async #restoreCopy(attempt: Attempt, row: ChunkRow, recorded: StripeRow): Promise<void> {
     const { chunks, stripeRecords } = this.#parts;
+    if (!recorded.hasCopy) this.#parts.repairSpace.reserve(row.sizeBytes, "file");
     const bytes = await this.#read(row, recorded);
     if (recorded.hasCopy) await stripeRecords.write(attempt, { droppedStripes: [row.chunk] });
     else if (!attempt.isVoid) await chunks.restoreCopy(row, bytes);
@@ -156,7 +159,8 @@ export class StripeSteps {
       this.rebuiltBytes += rebuilt?.length ?? 0;
       return rebuilt;
     };
-    const { vouching, failure, hasWrongShard } = await this.#ensureShardsStored(chunk, stripe, wanted, places, shardOf);
+    const size = Math.ceil(stripe.sizeBytes / stripe.k);
+    const { vouching, failure, hasWrongShard } = await this.#ensureShardsStored(chunk, stripe, wanted, places, shardOf, size);
     if (hasWrongShard) {
       await this.#restoreCopy(attempt, row, recorded);
       throw failure;
@@ -171,7 +175,8 @@ export class StripeSteps {
   /**
    * Asks the nodes whether they have the shards at these positions of the stripe, and sends the missing ones. Returns the
    * positions whose shards are confirmed, and the last error. The caller must throw that error in the end, so that the buffer
-   * of a failed send is not reused.
+   * of a failed send is not reused. A rebuild or move gives the size of a shard as `repairBytes`, so that holders keep their
+   * headroom. Encoding may use the headroom, because it ends by freeing space.
    *
    * A writer can store other bytes under the names of its own shards, so these are read back and compared (P58).
    */
@@ -181,6 +186,7 @@ export class StripeSteps {
     nodes: readonly NodeNumber[],
     places: readonly number[],
     shardOf: (place: number) => Promise<Uint8Array | undefined>,
+    repairBytes = 0,
   ): Promise<{ readonly vouching: ReadonlySet<number>; readonly failure: unknown; readonly hasWrongShard: boolean }> {
     const { holders } = this.#parts;
     const vouching = new Set<number>();
@@ -200,7 +206,7 @@ export class StripeSteps {
     const supply = async (place: number): Promise<void> => {
       const [node, shard] = [nodes[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
       try {
-        const [answer] = await holders.vouch(node, [shard]);
+        const [answer] = await holders.vouch(node, [shard], false, repairBytes);
         const needsBytes = answer === "missing" || (answer === "held" && isWritersStripe(stripe));
         const bytes = needsBytes && holders.exists(node) ? await shardOf(place) : undefined;
         if (bytes !== undefined && isWritersStripe(stripe)) await supplyWriters(node, shard, bytes, answer === "held");

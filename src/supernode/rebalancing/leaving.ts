@@ -8,6 +8,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
+import { whyNotReplaceable } from "../../cluster/auto-replacement.ts";
 import { leavePlan, requireMember, type Transfer, withNodeRemoved, withoutEmptyDead, withStanding } from "../../cluster/leave.ts";
 import { partitionsLosingWrites, withoutVacated, withVacated } from "../../cluster/replacement.ts";
 import { placeable, standingOf } from "../../cluster/standing.ts";
@@ -20,6 +21,7 @@ import {
   type LeaveRequest,
   LeaveStep,
   type Node,
+  type NodeAlarm,
   NodeState,
   Standing,
   type VacateReply,
@@ -142,16 +144,29 @@ export class Leaving {
     };
   }
 
-  /** Replaces the DataNodes that have been down for too long, if n others are up to take their place. */
-  #withoutLost(map: ClusterMap): ClusterMap {
+  /** An alarm for each DataNode that has been down for too long, but keeps its place. */
+  alarms(): readonly NodeAlarm[] {
+    const { map } = this.#parts.maps;
+    return this.#overdue(map).flatMap((node) => {
+      const why = whyNotReplaceable(map, node);
+      if (why === undefined) return [];
+      return [{ node: node.number, alarm: { kind: "replacement-waits", count: 1, words: [`it is not replaced: ${why}`] } }];
+    });
+  }
+
+  #overdue(map: ClusterMap): readonly Node[] {
     const { members, runtime, replaceAfterMs = REPLACE_AFTER_MS } = this.#parts;
-    if (replaceAfterMs === null || map.partitions.length === 0) return map;
-    const up = placeable(map).filter(({ state, held }) => state === NodeState.UP && !held).length;
-    if (up < map.policy.n) return map;
+    if (replaceAfterMs === null || map.partitions.length === 0) return [];
     const nowMs = runtime.clock.monotonicMs();
-    const lost = placeable(map).filter(
+    return placeable(map).filter(
       ({ number, state }) => state === NodeState.DOWN && nowMs - (members.liveness(number)?.heardMs ?? nowMs) >= replaceAfterMs,
     );
+  }
+
+  /** Replaces the DataNodes that have been down for too long, if others may take their place. */
+  #withoutLost(map: ClusterMap): ClusterMap {
+    const { runtime } = this.#parts;
+    const lost = this.#overdue(map).filter((node) => whyNotReplaceable(map, node) === undefined);
     if (lost.length === 0) return map;
     const names = lost.map(({ number }) => nodeName(number)).join(", ");
     runtime.log.warn(`down for too long: re-creating the copies of ${names} elsewhere`);

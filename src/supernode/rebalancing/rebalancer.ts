@@ -16,20 +16,23 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf } from "../../cluster/moves.ts";
+import { formatMany } from "../../base/units.ts";
+import { formatHeadroom, MOVE_HEADROOM } from "../../cluster/headroom.ts";
+import { configurationOf, isReplica, replicasOf } from "../../cluster/map.ts";
+import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf, takenBack } from "../../cluster/moves.ts";
 import { mustCopy } from "../../cluster/must-copy.ts";
-import { deadOf, placeable } from "../../cluster/standing.ts";
+import { deadOf, isGone, placeable } from "../../cluster/standing.ts";
 import { steadyIn, upIn, writableIn } from "../../cluster/up-nodes.ts";
 import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../register/quorum.ts";
 import type { CatalogueTotals } from "../../supernode-ports.ts";
-import type { Carried, ClusterMap, Configuration, Rebalance, ReplicaSet } from "../../wire/messages.ts";
+import type { Carried, ClusterMap, Configuration, NodeAlarm, Rebalance, ReplicaSet } from "../../wire/messages.ts";
 import type { Worker } from "../../workers/worker.ts";
 import type { Workers } from "../../workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
+import { type LastHeartbeat, MoveBudget } from "./move-budget.ts";
 import { type Rates, ratesOf } from "./move-rates.ts";
 import { RemainingTime } from "./remaining-time.ts";
 
@@ -39,14 +42,15 @@ const REBALANCE_CALM_MS = 2_000;
 const REBALANCE_IDLE_MS = 1_000;
 /** Minimum time between two maps while partitions move, because every server reads, checks and stores each map. */
 const REBALANCE_STEP_MS = 5_000;
+/** After this long, the heartbeats of a DataNode show the space that a new partition takes. */
+const SPACE_REPORTED_MS = 2_000;
 
 export interface RebalancerParts {
   readonly runtime: Runtime;
   readonly workers: Workers;
   readonly nodes: Nodes;
   readonly maps: MapInForce;
-  /** True if the node has sent a heartbeat. */
-  readonly isHeard: (node: NodeNumber) => boolean;
+  readonly heartbeat: LastHeartbeat;
   /** What the catalogue lists in each partition. */
   readonly totals: () => ReadonlyMap<number, CatalogueTotals>;
   /** How long the plan must be unchanged before a change begins, and how many partitions change at a time. */
@@ -70,14 +74,16 @@ export class Rebalancer {
   readonly #runtime: Runtime;
   readonly #nodes: Nodes;
   readonly #maps: MapInForce;
-  readonly #isHeard: RebalancerParts["isHeard"];
+  readonly #heartbeat: LastHeartbeat;
   readonly #totals: RebalancerParts["totals"];
   readonly #calmMs: number;
   readonly #changingMax: number;
   /** The planned moves and redirections, and the nodes, policy and time that the plan is based on. */
   #moves: readonly Move[] = [];
   #redirects: readonly Redirect[] = [];
-  #plannedFor: ({ readonly basis: string; readonly sinceMs: number } & Pick<ClusterMap, "partitions" | "nodes">) | undefined;
+  #plannedFor:
+    | ({ readonly basis: string; readonly space: string; readonly sinceMs: number } & Pick<ClusterMap, "partitions" | "nodes">)
+    | undefined;
   /** For each changing partition, the DataNode that copies it, and its latest report. */
   readonly #movers = new Map<number, NodeNumber>();
   readonly #carried = new Map<number, Carried>();
@@ -85,6 +91,8 @@ export class Rebalancer {
   readonly #bytesByMover = new Map<number, Map<NodeNumber, number>>();
   /** The partitions whose mover has failed to answer during their change. */
   readonly #withFailedMover = new Set<number>();
+  /** The DataNodes that have recently received a partition, and when. */
+  #joined: readonly { readonly node: NodeNumber; readonly atMs: number }[] = [];
   readonly #remaining = new RemainingTime();
   /** Totals of the changes that have ended since the last time that no partition had to move. */
   #moved = NOTHING_MOVED;
@@ -96,7 +104,7 @@ export class Rebalancer {
   #isMoving = false;
   #awaitedCopies: number;
 
-  constructor({ runtime, workers, nodes, maps, isHeard, totals, calmMs, changingMax, awaitedCopies = 0 }: RebalancerParts) {
+  constructor({ runtime, workers, nodes, maps, heartbeat, totals, calmMs, changingMax, awaitedCopies = 0 }: RebalancerParts) {
     this.#awaitedCopies = awaitedCopies;
     this.#calmMs = calmMs ?? REBALANCE_CALM_MS;
     this.#changingMax = changingMax ?? PARTITIONS_CHANGING_MAX;
@@ -104,7 +112,7 @@ export class Rebalancer {
     this.#movingSinceMs = runtime.clock.monotonicMs();
     this.#nodes = nodes;
     this.#maps = maps;
-    this.#isHeard = isHeard;
+    this.#heartbeat = heartbeat;
     this.#totals = totals;
     this.#worker = workers.add({
       name: "rebalancer",
@@ -136,6 +144,7 @@ export class Rebalancer {
     const sum = (of: (one: Carried) => number): number => carried.reduce((total, one) => total + of(one), 0);
     const waits = carried.flatMap(({ of, waitsFor }) => (waitsFor === "" ? [] : [`partition ${of.partition}: ${waitsFor}`]));
     const blocked = [...this.#begins(map), ...this.#redirects].flatMap(({ next }) => this.#whyNot(map, next) ?? []);
+    blocked.push(...[...this.#waitingForRoom(map).keys()].map((node) => `${nodeName(node)} has no room`));
     const left = this.#itemsLeft(changing.length + this.#moves.length);
     const isDelayed = blocked.length + waits.length > 0;
     return {
@@ -151,6 +160,32 @@ export class Rebalancer {
       filesLeft: this.#filesLeft(map),
       remainingMs: isDelayed ? 0 : this.#remaining.estimateMs(left, this.#runtime.clock.monotonicMs()),
     };
+  }
+
+  /** An alarm for each DataNode that should get partitions, but has no room for them. */
+  alarms(): readonly NodeAlarm[] {
+    this.#plan(this.#maps.map);
+    return [...this.#waitingForRoom(this.#maps.map)].map(([node, { length }]) => {
+      const words = [`${formatMany(length, "partition")} cannot be copied to it: ${formatHeadroom(MOVE_HEADROOM)}`];
+      return { node, alarm: { kind: "repair-waits", count: 1, words } };
+    });
+  }
+
+  /** The planned moves that do not fit, by the DataNode that lacks the room. */
+  #waitingForRoom(map: ClusterMap): ReadonlyMap<NodeNumber, readonly unknown[]> {
+    if (this.#moves.length === 0) return new Map();
+    const [budget, up] = [this.#budget(map), upIn(map)];
+    const nodes = this.#begins(map).flatMap(({ partition, next }) =>
+      joiningIn(next).filter((node) => up.has(node) && budget.lacksRoom(node, partition)),
+    );
+    return Map.groupBy(nodes, (node) => node);
+  }
+
+  #budget(map: ClusterMap): MoveBudget {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    this.#joined = this.#joined.filter(({ atMs }) => nowMs - atMs < SPACE_REPORTED_MS);
+    const justJoined = this.#joined.map(({ node }) => node);
+    return new MoveBudget(map, this.#heartbeat, justJoined);
   }
 
   /** The number of partitions whose data is copied, including those that are still joint. */
@@ -220,6 +255,8 @@ export class Rebalancer {
     if (steps.changes.size > 0) {
       this.#stepped(steps);
       this.#steppedMs = this.#runtime.clock.monotonicMs();
+      const joined = before.flatMap(([partition, joint]) => (steps.ended.includes(partition) ? joiningIn(joint) : []));
+      this.#joined = [...this.#joined, ...joined.map((node) => ({ node, atMs: this.#steppedMs }))];
       await this.#nodes.tell(concernedBy(steps.changes).filter((node) => this.#nodes.isUp(node)));
     }
     return changingIn(this.#maps.map).length > 0;
@@ -231,7 +268,9 @@ export class Rebalancer {
     if (changing.length > 0 && this.#mayWait(changing)) return { changes, ended: [] };
     this.#plan(map);
     const redirects = this.#redirects.filter(({ next }) => this.#whyNot(map, next) === undefined);
-    for (const { partition, next } of redirects) changes.set(partition, next);
+    if (changing.length + this.#moves.length === 0) return { changes, ended: [] };
+    const budget = this.#budget(map);
+    for (const redirect of redirects) changes.set(redirect.partition, withinBudget(map, redirect, budget));
     const ended = changing.filter(([partition, configuration]) => {
       const { done = false, of } = this.#carried.get(partition) ?? {};
       return done && of?.number === configuration.number && !changes.has(partition) && mayEnd(map, configuration);
@@ -239,7 +278,7 @@ export class Rebalancer {
     for (const [partition, configuration] of ended) changes.set(partition, finished(configuration));
     const noLongerChanging = [...changes.values()].filter(({ sets }) => sets.length === 1).length;
     const free = this.#changingMax - changing.length + noLongerChanging;
-    for (const { partition, next } of this.#startable(map).slice(0, free)) changes.set(partition, next);
+    for (const { partition, next } of this.#startable(map, budget).slice(0, free)) changes.set(partition, next);
     return { changes, ended: ended.map(([partition]) => partition) };
   }
 
@@ -269,24 +308,37 @@ export class Rebalancer {
     }
   }
 
-  /** Makes a new plan if the nodes, their places, the policy or the configurations have changed. */
+  /** Makes a new plan if the nodes, their places or room, the policy or the configurations have changed. */
   #plan(map: ClusterMap): void {
     const { n, w, r } = map.policy;
     if (n >= this.#awaitedCopies) this.#awaitedCopies = 0; // an operator may lower N again
     const places = placeable(map).map(({ number, zone, hostId, weight }) => [number, zone, hostId, weight]);
     const basis = JSON.stringify([n, w, r, places, [...deadOf(map)]]);
     const known = this.#plannedFor;
-    if (known?.basis === basis && known.partitions === map.partitions && known.nodes === map.nodes) return;
+    const { noRoom, stalled } = this.#shortOfSpace(map);
+    const space = JSON.stringify([noRoom, stalled]);
+    if (known?.basis === basis && known.space === space && known.partitions === map.partitions && known.nodes === map.nodes)
+      return;
     const sinceMs = known?.basis === basis ? known.sinceMs : this.#runtime.clock.monotonicMs();
-    this.#plannedFor = { basis, sinceMs, partitions: map.partitions, nodes: map.nodes };
+    this.#plannedFor = { basis, space, sinceMs, partitions: map.partitions, nodes: map.nodes };
     const wasIdle = this.#moves.length === 0 && known?.partitions.every(({ sets }) => sets.length === 1) !== false;
     // The idle time before a rebalance says nothing about its speed.
     if (wasIdle) this.#movingSinceMs = this.#runtime.clock.monotonicMs();
-    this.#moves = movesOf(map);
-    this.#redirects = redirectsOf(map);
+    this.#moves = movesOf(map, new Set(noRoom));
+    this.#redirects = redirectsOf(map, new Set(stalled));
     if (this.#moves.length + changingIn(map).length > 0) return;
     this.#moved = NOTHING_MOVED;
     this.#remaining.reset();
+  }
+
+  /** The DataNodes that cannot take the place of a lost one, and those that have stopped taking data that is moved to them. */
+  #shortOfSpace(map: ClusterMap): Readonly<Record<"noRoom" | "stalled", readonly NodeNumber[]>> {
+    const numbers = map.nodes.map(({ number }) => number);
+    const budget = map.nodes.some(isGone) ? this.#budget(map) : undefined;
+    return {
+      noRoom: numbers.filter((node) => budget?.lacksRoom(node)),
+      stalled: numbers.filter((node) => this.#heartbeat(node)?.alarms.some(({ kind }) => kind === "repair-waits")),
+    };
   }
 
   #begins(map: ClusterMap): readonly Redirect[] {
@@ -298,10 +350,14 @@ export class Rebalancer {
   }
 
   /** Changes that can begin now. Waits a little, because several nodes often join together. */
-  #startable(map: ClusterMap): readonly Redirect[] {
+  #startable(map: ClusterMap, budget: MoveBudget): readonly Redirect[] {
     const sinceMs = this.#plannedFor?.sinceMs ?? 0;
     if (this.#runtime.clock.monotonicMs() - sinceMs < this.#calmMs) return [];
-    return this.#begins(map).filter(({ next }) => this.#whyNot(map, next) === undefined);
+    const possible = this.#begins(map).filter(({ next }) => this.#whyNot(map, next) === undefined);
+    const up = upIn(map);
+    // If a dead replica keeps a partition from serving, the joint configuration ends that outage, even before anything is copied.
+    const isServing = (partition: number) => map.partitions[partition]?.sets.every((set) => canServe(set, up));
+    return possible.filter(({ partition, next }) => budget.reserve(partition, joiningIn(next)) || !isServing(partition));
   }
 
   /**
@@ -319,7 +375,7 @@ export class Rebalancer {
       // An admitted node may not know of its admission, because the answer was lost. If the SuperNode's disk is lost as
       // well, nobody can tell the node. It would be a replica that follows no SuperNode, and the next SuperNode would
       // wait for it for ever (P17).
-      if (!this.#isHeard(node)) return `${nodeName(node)} has not sent a heartbeat yet`;
+      if (!this.#heartbeat(node)) return `${nodeName(node)} has not sent a heartbeat yet`;
       if (!writable.has(node)) return `${nodeName(node)} has no room`;
     }
     const needs = [readNeed, writeNeed, barrierNeed];
@@ -396,6 +452,16 @@ export class Rebalancer {
   }
 }
 
+/** A redirection to a DataNode without room takes the change back instead, if the old set is whole. It begins again later. */
+function withinBudget(map: ClusterMap, { partition, next }: Redirect, budget: MoveBudget): Configuration {
+  const current = configurationOf(map, partition);
+  const added = joiningIn(next).filter((node) => !isReplica(current, node));
+  if (budget.reserve(partition, added)) return next;
+  const [from] = next.sets;
+  const { n, w, r } = map.policy;
+  return from === current.sets[0] && from?.nodes.length === n && from.w === w && from.r === r ? takenBack(current) : next;
+}
+
 function concernedBy(changes: ReadonlyMap<number, Configuration>): readonly NodeNumber[] {
   return [...new Set([...changes.values()].flatMap((configuration) => [...replicasOf(configuration)]))];
 }
@@ -408,8 +474,11 @@ const WAITS_SHOWN = 5;
  * back. Later, the partition could not leave this set (P16).
  */
 function mayEnd(map: ClusterMap, { sets: [, to] }: Configuration): boolean {
-  const up = upIn(map);
-  return to !== undefined && [readNeed, writeNeed].every((need) => reachesIn(to, need, up));
+  return to !== undefined && canServe(to, upIn(map));
+}
+
+function canServe(set: ReplicaSet, up: ReadonlySet<NodeNumber>): boolean {
+  return [readNeed, writeNeed].every((need) => reachesIn(set, need, up));
 }
 
 function changingIn(map: ClusterMap): readonly (readonly [number, Configuration])[] {

@@ -1297,12 +1297,13 @@ function writeRecordedStripe(w: DirectWriter, m: Message): void {
   if (m.hasCopy != null) w.uint32(24).bool(m.hasCopy);
 }
 function readVouch(r: StrictReader, outer: number): Message {
-  const m: Message = { shards: [], verify: false };
+  const m: Message = { shards: [], verify: false, repairBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.shards.push(r.string()); break;
       case 16: m.verify = r.bool(); break;
+      case 24: m.repairBytes = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -1312,6 +1313,7 @@ function readVouch(r: StrictReader, outer: number): Message {
 function writeVouch(w: DirectWriter, m: Message): void {
   if (m.shards != null) for (const value of m.shards) w.uint32(10).string(value);
   if (m.verify != null) w.uint32(16).bool(m.verify);
+  if (m.repairBytes != null) w.uint32(24).uint32(m.repairBytes);
 }
 function readVouched(r: StrictReader, outer: number): Message {
   const m: Message = { missing: [] };

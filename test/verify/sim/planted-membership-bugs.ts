@@ -84,7 +84,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/cluster/moves.ts",
-        find: "if (!bereft && to.nodes.every((node) => numbers.has(node))) return [];",
+        find: "if (isIntact && target === undefined) return [];",
         replace: "return [];",
       },
     ],

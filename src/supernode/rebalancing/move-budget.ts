@@ -1,0 +1,68 @@
+/**
+ * Estimates which further partitions fit on the DataNodes outside their headroom (cluster/headroom.ts). A hash spreads files and
+ * chunks over the partitions, so each is taken to have the average size. If that is wrong, the DataNode itself stops the copying.
+ */
+import type { NodeNumber } from "../../base/ids.ts";
+import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "../../cluster/headroom.ts";
+import { joiningIn } from "../../cluster/moves.ts";
+import { deadOf } from "../../cluster/standing.ts";
+import { upIn } from "../../cluster/up-nodes.ts";
+import type { ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
+
+export type LastHeartbeat = (node: NodeNumber) => HeartbeatRequest | undefined;
+
+export class MoveBudget {
+  readonly #map: ClusterMap;
+  readonly #heartbeat: LastHeartbeat;
+  readonly #dead: ReadonlySet<NodeNumber>;
+  readonly #partitionBytes: number;
+  /** For each DataNode, the number of partitions that its heartbeat may not show yet. */
+  readonly #arriving = new Map<NodeNumber, number>();
+
+  /** `justJoined` names a DataNode once for each partition that it has received too recently for its heartbeat. */
+  constructor(map: ClusterMap, heartbeat: LastHeartbeat, justJoined: readonly NodeNumber[]) {
+    this.#map = map;
+    this.#heartbeat = heartbeat;
+    this.#dead = deadOf(map);
+    this.#partitionBytes = averagePartitionBytes(map, heartbeat, justJoined.length);
+    this.#charge([...justJoined, ...map.partitions.flatMap(joiningIn)]);
+  }
+
+  /** Whether not even one partition fits on the DataNode. Moves in progress do not count, so this lasts until space is freed. */
+  lacksRoom(node: NodeNumber, partition?: number): boolean {
+    return !this.#fits(node, 1, partition);
+  }
+
+  /** Reserves the space for a partition on the DataNodes that join it. Returns false if it does not fit now. */
+  reserve(partition: number, joining: readonly NodeNumber[]): boolean {
+    if (!joining.every((node) => this.#fits(node, 1 + (this.#arriving.get(node) ?? 0), partition))) return false;
+    this.#charge(joining);
+    return true;
+  }
+
+  #charge(nodes: readonly NodeNumber[]): void {
+    for (const node of nodes) this.#arriving.set(node, 1 + (this.#arriving.get(node) ?? 0));
+  }
+
+  /** The replacement of a replica that was declared dead gets more space, because a new disk must take all that the old one had. */
+  #fits(node: NodeNumber, count: number, partition = -1): boolean {
+    const usage = this.#heartbeat(node);
+    const replacesDead = this.#map.partitions[partition]?.sets[0]?.nodes.some((replica) => this.#dead.has(replica));
+    return (
+      usage === undefined || count * this.#partitionBytes <= spareBytes(usage, replacesDead ? REPAIR_HEADROOM : MOVE_HEADROOM)
+    );
+  }
+}
+
+/** The space that one replica of a partition takes. Shards do not count, because they do not move with it. */
+function averagePartitionBytes(map: ClusterMap, heartbeat: LastHeartbeat, unreported: number): number {
+  const up = upIn(map);
+  const replicas = map.partitions.flatMap(
+    ({ sets: [set] }) => set?.nodes.filter((node) => up.has(node) && heartbeat(node)) ?? [],
+  );
+  let sumBytes = 0;
+  for (const node of new Set(replicas))
+    sumBytes += (heartbeat(node)?.usedBytes ?? 0) - (heartbeat(node)?.storage?.shardBytes ?? 0);
+  // The newest replicas may be missing from the sum. Leaving them out errs on the safe side, by a factor of two at most.
+  return Math.max(0, sumBytes) / Math.max(1, replicas.length - unreported, replicas.length / 2);
+}

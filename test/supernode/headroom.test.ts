@@ -1,0 +1,95 @@
+/** The leader's replacements and moves leave room for clients, and do not double the copies of an absent machine. */
+import { expect, test } from "bun:test";
+import { partitionsOf } from "../../src/cluster/leave.ts";
+import { begun, movesOf, redirectsOf } from "../../src/cluster/moves.ts";
+import { FREE_BYTES_MIN, MIB } from "../../src/limits.ts";
+import { gauges } from "../../src/supernode/metrics.ts";
+import { LeaveStep } from "../../src/wire/messages.ts";
+import { ScriptedCluster } from "./scripted-cluster.ts";
+
+const PARTITION_BYTES = 1024 * MIB;
+
+/** Machines with two disks each. `sizes` says how many partitions fit on each disk; at first, `share` of that is used. */
+async function machines(count: number, share: number, quorum?: string) {
+  const cluster = new ScriptedCluster(quorum, { expect: 2 * count, replaceAfterMs: 10_000 });
+  const sizes = new Map<number, number>();
+  const held = (node: number) => partitionsOf(cluster.superNode.map, node).length;
+  const add = async (hostId: string) => {
+    const node = cluster.addNode();
+    await cluster.join(node, { hostId });
+    sizes.set(node.number, (3 * 1024) / (2 * count) / share);
+    node.report = () => {
+      const usedBytes =
+        PARTITION_BYTES * cluster.superNode.map.partitions.filter(({ sets }) => sets[0].nodes.includes(node.number)).length;
+      return { usedBytes, freeBytes: FREE_BYTES_MIN + sizes.get(node.number) * PARTITION_BYTES - usedBytes };
+    };
+  };
+  for (let disk = 0; disk < 2 * count; disk++) await add(`machine${1 + (disk >> 1)}`);
+  cluster.runtime.advance(2_000);
+  const settle = () => cluster.runtime.advance(30_000);
+  const status = () => cluster.until(cluster.superNode.status({ eventual: true }));
+  return {
+    ...{ cluster, sizes, held, add, settle, status },
+    used: (node: number) => held(node) / sizes.get(node),
+    waits: async () =>
+      (await status()).raised.flatMap(({ node, alarm }) => (/-waits$/.test(alarm.kind) ? `${node} ${alarm.kind}` : [])),
+    leave: (node: number, step: LeaveStep) =>
+      cluster.until(cluster.superNode.leave({ node, step, dryRun: false, acceptLoss: true })),
+    fail: (...nodes: number[]) => {
+      for (const node of nodes) cluster.node(node).reach = "unreachable";
+      settle();
+    },
+  };
+}
+
+test("the copies of one machine of three are doubled on the others only when an operator drains it", async () => {
+  const { cluster, fail, held, leave, settle, status, waits } = await machines(3, 0.2);
+  const before = cluster.superNode.map.partitions;
+  fail(5, 6);
+  expect(cluster.superNode.map.partitions).toEqual(before);
+  expect(await waits()).toEqual(["5 replacement-waits", "6 replacement-waits"]);
+  expect(gauges(await status(), cluster.superNode.map, 0)).toContain('qdfs_repair_waiting_nodes{reason="placement"} 2');
+  for (const node of [5, 6]) await leave(node, LeaveStep.DRAIN);
+  settle();
+  expect([held(5), held(6), await waits()]).toEqual([0, 0, []]);
+});
+
+test("one machine of four is replaced on the others, and a disk without room is passed over", async () => {
+  const { fail, held, sizes, used } = await machines(4, 0.4);
+  sizes.set(1, held(1) / 0.85);
+  fail(7, 8);
+  expect([held(7), held(8)]).toEqual([0, 0]);
+  expect(used(1)).toBeWithin(0.88, 0.9);
+  expect([1, 3, 5].map((node) => held(node) + held(node + 1))).toEqual([1024, 1024, 1024]);
+});
+
+test("a dead disk fills its sibling only to 90 %, and a new disk ends the wait", async () => {
+  const { add, fail, held, leave, settle, status, used, waits } = await machines(3, 0.7);
+  fail(5);
+  expect(used(6)).toBeWithin(0.89, 0.9);
+  expect(await waits()).toEqual(["6 repair-waits"]);
+  expect((await status()).rebalance).toMatchObject({ moving: 0, waitsFor: ["dn-6 has no room"] });
+  await add("machine3");
+  await leave(5, LeaveStep.REMOVE_DEAD);
+  settle();
+  expect([held(6) + held(7), (await status()).rebalance, await waits()]).toEqual([1024, null, []]);
+});
+
+test("the copies that wait for a sibling do not go to other machines when the sibling stops, too", async () => {
+  const { fail, held } = await machines(3, 0.7);
+  fail(5);
+  fail(6);
+  expect([held(1) + held(2), held(3) + held(4)]).toEqual([1024, 1024]);
+});
+
+test("a move whose DataNode has run out of space goes to a disk that was added meanwhile", async () => {
+  const { add, cluster, leave } = await machines(3, 0.2);
+  await leave(5, LeaveStep.DRAIN);
+  const partitions = [...cluster.superNode.map.partitions];
+  for (const { partition, to } of movesOf(cluster.superNode.map)) partitions[partition] = begun(partitions[partition], to);
+  expect(redirectsOf({ ...cluster.superNode.map, partitions }, new Set([6]))).toEqual([]);
+  await add("machine3");
+  const map = { ...cluster.superNode.map, partitions };
+  expect(redirectsOf(map)).toEqual([]);
+  expect(new Set(redirectsOf(map, new Set([6])).map(({ next }) => next.sets[1].nodes.includes(7)))).toEqual(new Set([true]));
+});
