@@ -15,6 +15,8 @@ function runProgram(): void {
 if (first !== undefined && rest.length === 0 && OVERVIEW.includes(first)) {
   // If this fails, the program tries again, and reports the reason.
   Bun.write(Bun.stdout, `${overview()}\n`).then(() => process.exit(0), runProgram);
+} else if (first === "--disk-helper") {
+  void import("./cli/entry/disk-helper.ts");
 } else {
   runProgram();
 }

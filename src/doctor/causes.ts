@@ -14,13 +14,14 @@ export function byCause(findings: readonly DoctorFinding[]): readonly DoctorFind
   const [first] = causes;
   if (first === undefined) return findings;
   const consequences = findings.filter(({ kind }) => CONSEQUENCES.has(kind));
-  const all = [...consequences, ...causes];
+  const disks = findings.filter(({ disk }) => disk !== undefined);
+  const all = [...disks, ...consequences, ...causes];
   const joined: DoctorFinding = {
     kind: first.kind,
     severity: SEVERITIES.find((severity) => all.some((one) => one.severity === severity)) ?? first.severity,
     what: andList(causes.map(({ what }) => what)),
     count: causes.length,
-    examples: consequences.map(({ what }) => what),
+    examples: [...disks, ...consequences].map(({ what }) => what),
     fix: distinctCommands(all.flatMap(({ fix }) => fix)),
   };
   return [joined, ...findings.filter((one) => !all.includes(one))];

@@ -5,6 +5,7 @@
 
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
+import type { DiskProblem } from "../cluster/disk-problem.ts";
 import type { ObservedMap } from "../cluster/health.ts";
 import type { MirrorStatus } from "../cluster/mirror-status.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
@@ -78,6 +79,8 @@ export interface Observations {
   readonly nodes: ReadonlyMap<NodeNumber, ServerObservation>;
   /** The gateway ports known to any SuperNode. SuperNodes report them only to admins of a secure cluster. */
   readonly gatewayPorts?: readonly GatewayPort[];
+  /** What the machines of `qdfs server` say about their disks. Undefined: they were not asked. */
+  readonly diskProblems?: readonly DiskProblem[] | undefined;
   /** Undefined if no SuperNode answers. */
   readonly status: StatusReply | undefined;
   /** Undefined if the files could not be checked, because no SuperNode lists them. */

@@ -14,6 +14,7 @@ import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
 import { hasSeveral } from "../cluster/supernodes.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
+import { diskFindings, diskStep } from "./disks.ts";
 import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
 import { isListed, managedStart } from "./launch.ts";
 import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
@@ -25,6 +26,7 @@ const DOCTOR_CLOCK_SKEW_MS = 1_000;
 export function serverFindings(observations: Observations): readonly DoctorFinding[] {
   const statuses = new Map(ledStatus(observations)?.nodes.map((node) => [node.node.number, node]));
   return [
+    ...diskFindings(observations, (nodes) => giveUpHints(observations, nodes)),
     ...superNodeFindings(observations),
     ...[...observations.nodes].flatMap(([number, server]) => nodeFindings(observations, number, server, statuses.get(number))),
     ...clockFindings(observations),
@@ -67,7 +69,9 @@ function nodeFindings(
     return [finding("disk-refused", "warning", what, { examples: formatAlarm(refused), fix })];
   }
   const again =
-    managedStart(observations.map, "datanode", addressOf(observations.map, number)) ?? nodeStart(observations.map, number);
+    diskStep(observations, number) ??
+    managedStart(observations.map, "datanode", addressOf(observations.map, number)) ??
+    nodeStart(observations.map, number);
   const state = status?.node.state;
   const found: DoctorFinding[] = [];
   if (typeof answer === "string") {
@@ -188,11 +192,12 @@ export function startHints(observations: Observations, away: Iterable<NodeNumber
   return [...new Set([...away].filter((number) => !dead.has(number)).map((number) => returnHint(observations, number)))];
 }
 
-function returnHint({ map, status }: Observations, number: NodeNumber): string {
+function returnHint(observations: Observations, number: NodeNumber): string {
+  const { map, status } = observations;
   const name = nodeName(number);
   if (alarmAbout(status, number, "not-admitted")) return admission(name);
   if (alarmAbout(status, number, "refused")) return replacement(map, name);
-  const managed = managedStart(map, "datanode", addressOf(map, number));
+  const managed = diskStep(observations, number) ?? managedStart(map, "datanode", addressOf(map, number));
   return managed ?? `${nodeStart(map, number)}   # starts ${name} again; add any other flags that it had`;
 }
 

@@ -3,32 +3,22 @@
  * That DataNode is restarted after increasing pauses, because the disk may come back.
  */
 
-import { type ErrorCode, QdfsError } from "../base/errors.ts";
+import { QdfsError } from "../base/errors.ts";
 import { asFailure, worseOf } from "../base/failure.ts";
 import { formatDuration } from "../base/units.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Ready } from "./child-protocol.ts";
 import { ChildServer } from "./child-server.ts";
-import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
+import { isFinalFailure, RestartLoop, type RestartPolicy } from "./restart-loop.ts";
 
 /** A DataNode that takes longer than this to stop is killed, since it may hang on a dead disk. This exceeds the drain timeout. */
 const STOP_MS = DRAIN_MS + 2_000;
-
-/** After these errors a DataNode is not restarted, because only an operator can fix them. */
-const FINAL: ReadonlySet<ErrorCode> = new Set([
-  "BAD_USAGE",
-  "NOT_ALLOWED",
-  "ACCESS_DENIED",
-  "DISK_REFUSED",
-  "WRONG_CLUSTER",
-  "WRONG_KEY",
-]);
 
 const RESTARTS: RestartPolicy = {
   pauseMs: 1_000,
   pauseMsMax: 300_000,
   steadyMs: 600_000,
-  isFinal: ({ code }) => FINAL.has(code),
+  isFinal: isFinalFailure,
 };
 
 export interface Disk {
@@ -75,14 +65,12 @@ export class DiskServers {
    * @throws QdfsError the worst failure, if no DataNode could be started, or none may be started again
    */
   async serve(): Promise<never> {
-    const tried = await Promise.allSettled(this.#servers.map((server) => server.restarts.start()));
-    const failures = tried.flatMap((result) => (result.status === "rejected" ? [asFailure(result.reason)] : []));
-    // If none starts, the command line is wrong, or the same command is already running.
-    if (failures.length === tried.length) throw worstOf(failures);
-    for (const [index, result] of tried.entries()) {
-      const server = this.#servers[index];
-      if (result.status === "rejected" && server !== undefined) server.restarts.failed(result.reason);
-    }
+    const starts = this.#servers.map(({ restarts }) => ({ restarts, started: restarts.start() }));
+    // If none starts, the command line is wrong, or the same command is already running. A start on a hung disk never ends.
+    await Promise.any(starts.map(({ started }) => started)).catch(({ errors }: AggregateError) => {
+      throw worstOf(errors.map(asFailure));
+    });
+    for (const { restarts, started } of starts) started.catch((error: unknown) => restarts.failed(error));
     return await this.#over.promise;
   }
 

@@ -8,7 +8,7 @@ import { QdfsError } from "../base/errors.ts";
 import { parseJson } from "../base/json.ts";
 import { parseAddress } from "../base/units.ts";
 import { CONNECT_MS } from "../limits.ts";
-import { LOCAL_ROUTE, MACHINE_PORT_OFFSET } from "./machine-route.ts";
+import { LOCAL_ROUTE, type LocalAnswer, MACHINE_PORT_OFFSET } from "./machine-route.ts";
 import type { MachineRecord } from "./machines/machine-record.ts";
 
 const DEFAULT_PORT = 7000;
@@ -21,8 +21,15 @@ const ANSWER_BYTES_MAX = 256 * 1024;
  */
 export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineRecord | undefined> {
   const named = process.env.QDFS_SERVER_DIR;
-  const paths = named ? [named] : await askForDirectories(port);
-  if (paths === undefined) return undefined;
+  const answer = named ? { directories: [named], problems: [] } : await askForDirectories(port);
+  if (answer === undefined) return undefined;
+  const { directories: paths, problems } = answer;
+  if (paths.length === 0 && problems.length > 0) {
+    const hint = "mount the right disks, or empty ones in place of lost ones. Until then, run the command on another machine";
+    throw new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` on this machine waits for its disks. ${problems.join("; ")}`, {
+      hint,
+    });
+  }
   if (paths.length === 0) {
     const hint = "its log says what it waits for";
     throw new QdfsError("CLUSTER_UNREACHABLE", "`qdfs server` on this machine is not a member of a cluster yet", { hint });
@@ -64,7 +71,7 @@ export async function findLocalToken(): Promise<string | undefined> {
  * Undefined: the default address applies. This runs before every command that names no cluster, so it loads no HTTP client.
  * Any program can listen on the machine port. It is not even asked if that could delay or divert a command that needs no token.
  */
-async function askForDirectories(port: number): Promise<readonly string[] | undefined> {
+async function askForDirectories(port: number): Promise<LocalAnswer | undefined> {
   const socket = connect({ host: "127.0.0.1", port: port + MACHINE_PORT_OFFSET }).on("error", () => {});
   socket.setTimeout(CONNECT_MS, () => socket.destroy());
   try {
@@ -78,16 +85,17 @@ async function askForDirectories(port: number): Promise<readonly string[] | unde
   }
 }
 
-function directoriesFrom(socket: Socket): Promise<readonly string[] | undefined> {
-  const { promise, resolve } = Promise.withResolvers<readonly string[] | undefined>();
+function directoriesFrom(socket: Socket): Promise<LocalAnswer | undefined> {
+  const { promise, resolve } = Promise.withResolvers<LocalAnswer | undefined>();
   const late = setTimeout(() => resolve(undefined), CONNECT_MS);
   let answer = "";
   socket.setEncoding("utf8").on("close", () => resolve(undefined));
   socket.on("data", (text: string) => {
     answer += text;
     const body = parseJson(answer.slice(answer.indexOf("\r\n\r\n")));
-    const listed = typeof body === "object" && body !== null && "directories" in body ? body.directories : undefined;
-    if (Array.isArray(listed)) resolve(listed.map(String));
+    const { directories, problems }: Partial<Record<keyof LocalAnswer, unknown>> = typeof body === "object" ? { ...body } : {};
+    if (Array.isArray(directories))
+      resolve({ directories: directories.map(String), problems: [problems ?? []].flat().map(String) });
     else if (answer.length > ANSWER_BYTES_MAX) resolve(undefined);
   });
   socket.write(`GET ${LOCAL_ROUTE} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n`);

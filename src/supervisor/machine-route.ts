@@ -4,3 +4,11 @@
 export const MACHINE_PORT_OFFSET = 100;
 /** Answers programs on the same machine with the server's directories. */
 export const LOCAL_ROUTE = "/local";
+
+/** The answer on LOCAL_ROUTE. */
+export interface LocalAnswer {
+  /** The directories that have the machine's record, and whose disks answer. */
+  readonly directories: readonly string[];
+  /** A sentence about each directory that the machine cannot use. */
+  readonly problems: readonly string[];
+}

@@ -2,8 +2,15 @@
  * Restarts one process after it has exited or failed to start, with exponential backoff. The loop does not know what kind of
  * process it supervises: its owner starts the process, reports its exit, and words the messages.
  */
-import type { QdfsError } from "../base/errors.ts";
+import type { ErrorCode, QdfsError } from "../base/errors.ts";
 import { asFailure } from "../base/failure.ts";
+
+const FINAL: readonly ErrorCode[] = ["NOT_ALLOWED", "ACCESS_DENIED", "DISK_REFUSED", "WRONG_CLUSTER", "WRONG_KEY", "SUPERSEDED"];
+
+/** Whether a server would fail in the same way for as long as it has the same disk and keys. */
+export function isFinalFailure({ code }: QdfsError): boolean {
+  return FINAL.includes(code);
+}
 
 export interface RestartPolicy {
   /** The pause before the first restart. It doubles with each further restart, up to `pauseMsMax`. */
@@ -51,20 +58,24 @@ export class RestartLoop {
     this.#servesSinceMs = performance.now();
   }
 
-  /** Schedules a restart of the process, which has exited unexpectedly. */
-  exited(how: string): void {
+  /** Schedules a restart of the process, which has exited unexpectedly, unless it has reported a final `failure`. */
+  exited(how: string, failure?: QdfsError): void {
     const { pauseMs, steadyMs } = this.#options.policy;
     if (this.#servesSinceMs !== undefined && performance.now() - this.#servesSinceMs >= steadyMs) this.#pauseMs = pauseMs;
     this.#servesSinceMs = undefined;
-    this.#schedule(true, how);
+    this.#schedule(true, how, failure);
   }
 
   /** Schedules another start after a failed one, unless the error is final. */
   failed(error: unknown): void {
-    if (this.#isStopped) return;
     const failure = asFailure(error);
-    if (this.#options.policy.isFinal?.(failure)) this.#options.onGiveUp?.(failure);
-    else this.#schedule(false, failure.message);
+    this.#schedule(false, failure.message, failure);
+  }
+
+  /** Cancels a scheduled restart and resets the backoff, because the caller is going to start the process. */
+  reset(): void {
+    clearTimeout(this.#timer);
+    this.#pauseMs = this.#options.policy.pauseMs;
   }
 
   /** Cancels a scheduled restart, and schedules no more. The caller stops the process itself. */
@@ -73,8 +84,12 @@ export class RestartLoop {
     clearTimeout(this.#timer);
   }
 
-  #schedule(hadStarted: boolean, reason: string): void {
+  #schedule(hadStarted: boolean, reason: string, failure: QdfsError | undefined): void {
     if (this.#isStopped) return;
+    if (failure !== undefined && this.#options.policy.isFinal?.(failure)) {
+      this.#options.onGiveUp?.(failure);
+      return;
+    }
     const pauseMs = this.#pauseMs;
     this.#pauseMs = Math.min(this.#options.policy.pauseMsMax, 2 * pauseMs);
     this.#timer = setTimeout(() => void this.start().catch((error: unknown) => this.failed(error)), pauseMs);

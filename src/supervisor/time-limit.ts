@@ -10,3 +10,11 @@ export async function within<Result>(limitMs: number, working: Promise<Result>, 
     clearTimeout(timer);
   }
 }
+
+/** Whether `working` ends within `limitMs`. The work itself continues. */
+export async function settlesWithin(limitMs: number, working: Promise<unknown>): Promise<boolean> {
+  const { promise, resolve } = Promise.withResolvers<boolean>();
+  const timer = setTimeout(() => resolve(false), limitMs);
+  void Promise.allSettled([working]).then(() => resolve(true));
+  return await promise.finally(() => clearTimeout(timer));
+}

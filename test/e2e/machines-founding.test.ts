@@ -235,7 +235,8 @@ test.if(WITH_MACHINES)("a wrong secret, a wrong list and foreign directories are
   expect(await refusal(node3, wrong(3))).toMatch(/^8 .*has another cluster secret/s);
   expect(await refusal(node3, [join(network.mount, "data1")])).toMatch(/^2 .*belongs to the machine node3/s);
   cpSync(join(node4.disks, "data1"), join(node3.disks, "data2"), { recursive: true });
-  expect(await refusal(node3, network.list(3, 2))).toMatch(/^2 .*different clusters.*data2/s);
+  await node3.start(network.list(3, 2)).says("data2 on node3 is not used: its disk belongs to cluster");
+  await node3.stop();
   await node3.start(args).ready;
   await untilSettled(node3, 3);
   await objects.compare(node3);

@@ -7,12 +7,14 @@ import { recoveredKey, sealedForRecovery } from "../../src/access/recovery-key.t
 import { redacted } from "../../src/base/redact.ts";
 import { clusterShapeOf, requireSeparatePorts } from "../../src/cli/machines/machine-flags.ts";
 import { writeIdentity } from "../../src/storage/files/identity.ts";
-import { inspectDirectories } from "../../src/supervisor/machines/directories.ts";
+import { inspectDirectory, visitDirectory } from "../../src/supervisor/machines/directories.ts";
 import { assignSlots, displacedBy, incompleteMachines, needsSuperNode } from "../../src/supervisor/machines/disk-plan.ts";
+import { Disks } from "../../src/supervisor/machines/disks.ts";
 import { findOwnMachine, parseMachineList } from "../../src/supervisor/machines/machine-list.ts";
 import { askMachine, serveMachinePort } from "../../src/supervisor/machines/machine-port.ts";
 import { readMachineRecord, writeMachineRecord } from "../../src/supervisor/machines/machine-record.ts";
 import { MachineState } from "../../src/supervisor/machines/machine-state.ts";
+import { sortDirectories } from "../../src/supervisor/machines/own-disks.ts";
 import { holdingsOf } from "../../src/supervisor/machines/own-state.ts";
 import { checkRivals, planStart } from "../../src/supervisor/machines/start-plan.ts";
 import { freePort } from "../../src/tools/free-port.ts";
@@ -195,7 +197,7 @@ describe("a start", () => {
   test("believes only a machine that has the same secret", async () => {
     const port = await freePort();
     const report = () => empty("node1");
-    const close = serveMachinePort({ host: "127.0.0.1", port, machineKey: machineKeyOf(SECRET), report, roots: () => [] });
+    const close = serveMachinePort({ host: "127.0.0.1", port, machineKey: machineKeyOf(SECRET), report });
     const ask = (secret, at = port) => askMachine(`127.0.0.1:${at}`, machineKeyOf(secret));
     expect([await ask(SECRET), await ask(OTHER_SECRET)]).toEqual([report(), "other-secret"]);
     close();
@@ -206,7 +208,15 @@ describe("a start", () => {
 
 describe("the directories", () => {
   const holdings = (paths, name = "node1", secret = SECRET) =>
-    holdingsOf({ name, secret, directories: inspectDirectories(paths, undefined), storedMap: () => undefined });
+    holdingsOf({
+      name,
+      secret,
+      directories: sortDirectories(
+        paths.map((path) => inspectDirectory(path, undefined)),
+        { name, list: [], secret },
+      ),
+      storedMap: () => undefined,
+    });
 
   test("are refused if they belong to another cluster, machine or secret, to MinIO, or are one directory", () => {
     const [own, foreign, minio, fresh] = [1, 2, 3, 4].map(() => newDirectory());
@@ -218,7 +228,7 @@ describe("the directories", () => {
     expect(() => holdings([own, foreign])).toThrow("different clusters");
     expect(() => holdings([own], "node2")).toThrow("belongs to the machine node1");
     expect(() => holdings([own], "node1", OTHER_SECRET)).toThrow("another cluster secret");
-    expect(() => holdings([own, minio])).toThrow("drive of MinIO");
+    expect(() => holdings([fresh, minio])).toThrow("drive of MinIO");
     symlinkSync(own, join(fresh, "link"));
     expect(() => holdings([own, join(fresh, "link")])).toThrow("the same directory");
   });
@@ -259,32 +269,34 @@ describe("an empty directory", () => {
     ).toThrow("at most 80");
   });
 
-  test("stands for the missing disk if another one has moved to its path, also on a machine whose disks are mounted late", () => {
+  test("stands for the missing disk if another one has moved to its path, also on a machine whose disks are mounted late", async () => {
     const top = newDirectory();
     const [a, b, c] = ["a", "b", "c"].map((name) => join(top, name));
     for (const [at, path] of [a, b].entries()) {
       mkdirSync(join(path, "dn1"), { recursive: true });
       writeIdentity(join(path, "dn1"), { role: "datanode", clusterId: "c1", node: at + 1, diskId: `${at}`.repeat(16) });
     }
-    const start = (paths, record) => new MachineState(record, inspectDirectories(paths, undefined), undefined);
+    const start = (paths, record) =>
+      MachineState.open(record, new Disks(paths, undefined, { visit: async (call) => visitDirectory(call) }));
     const layoutOf = ({ record }) => [record.superNodeIn, ...[a, b, c].map((path) => record.slots[join(path, "dn1")])];
-    const first = start([a, b], { ...RECORD, superNodeIn: a });
+    const first = await start([a, b], { ...RECORD, superNodeIn: a });
     expect(layoutOf(first)).toEqual([a, 0, 1, undefined]);
 
     renameSync(a, join(top, "failed"));
     renameSync(b, a);
-    const shifted = start([a, b], first.record);
+    const shifted = await start([a, b], first.record);
     expect(layoutOf(shifted)).toEqual([b, 1, 0, undefined]);
 
     renameSync(a, c);
-    const late = start([a, b], { ...RECORD, token: "a new token" });
+    const late = await start([a, b], { ...RECORD, token: "a new token" });
     rmSync(a, { recursive: true });
     renameSync(c, a);
-    late.inspect(() => true);
+    await late.refresh();
+    await late.stored();
     expect(layoutOf(late)).toEqual([b, 1, 0, undefined]);
 
     renameSync(a, c);
-    expect(layoutOf(start([c, b], late.record))).toEqual([b, undefined, 0, 1]);
+    expect(layoutOf(await start([c, b], late.record))).toEqual([b, undefined, 0, 1]);
   });
 
   test("waits while a member has its address, even one whose data was copied elsewhere", () => {

@@ -12,11 +12,11 @@ import type { DoctorFinding } from "../../doctor/finding.ts";
 import { headline } from "../../doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../doctor/health-rows.ts";
 import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
-
 import { formatMirrorLine, mirrorRow } from "../../views/mirrors.ts";
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../views/servers.ts";
 import { formatSuperNodes, superNodeRows } from "../../views/supernodes.ts";
 import { ClientCommand } from "../base-command.ts";
+import { askForDiskProblems } from "../disk-problems.ts";
 import { mirrorsIfAny } from "../mirrors-if-any.ts";
 import { type Output, table } from "../output/output.ts";
 
@@ -54,7 +54,8 @@ export class DoctorCommand extends ClientCommand {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
     return await this.withClient(async (client) => {
       const examined = await client.examine(filesMax);
-      const observations = { ...examined, ...(await examineBuckets(client, examined)) };
+      const diskProblems = await askForDiskProblems(examined.map);
+      const observations = { ...examined, diskProblems, ...(await examineBuckets(client, examined)) };
       const findings = diagnose(observations);
       const healthy = isHealthy(findings);
       const nodes = healthRows(observations);

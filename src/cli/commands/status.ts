@@ -5,6 +5,7 @@ import { formatFiles, formatSize } from "../../base/units.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import type { MirrorStatus } from "../../cluster/mirror-status.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
+import { diskFindings } from "../../doctor/disks.ts";
 import { statusHeadline } from "../../doctor/headline.ts";
 import {
   clusterNews,
@@ -23,6 +24,7 @@ import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } fro
 import { formatWorkers, workerRows } from "../../views/workers.ts";
 import type { ClusterMap, StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
+import { askForDiskProblems } from "../disk-problems.ts";
 import { watchFlag } from "../flags/options.ts";
 import { mirrorsIfAny } from "../mirrors-if-any.ts";
 import { newestMap } from "../newest-map.ts";
@@ -65,7 +67,9 @@ export class StatusCommand extends ClientCommand {
         if (!this.watch) sayIncomplete(output, status); // it is among the alarms, too
         const map = await newestMap(client, status);
         const mirrors = status.state === "unavailable" ? undefined : await mirrorsIfAny(client);
-        return { rows: [rowOf(map, status, this.workers, mirrors)] };
+        const disks = diskFindings({ map, diskProblems: await askForDiskProblems(map) });
+        const alarms = [...disks.map(({ what }) => what), ...status.alarms];
+        return { rows: [rowOf(map, { ...status, alarms }, this.workers, mirrors)] };
       };
       await show(output, { look }, this.watch);
       return Exit.DONE;

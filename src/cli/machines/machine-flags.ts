@@ -19,6 +19,8 @@ import { realRuntime } from "../../runtime/runtime.ts";
 import { newCluster } from "../../supernode/membership/first-map.ts";
 import { MACHINE_PORT_OFFSET } from "../../supervisor/machine-route.ts";
 import { dataNodePort } from "../../supervisor/machines/disk-plan.ts";
+import type { Disks } from "../../supervisor/machines/disks.ts";
+import { awaitOwnMachine } from "../../supervisor/machines/late-start.ts";
 import {
   copiesFor,
   countDisks,
@@ -26,6 +28,7 @@ import {
   type ListedMachine,
   type MachineList,
 } from "../../supervisor/machines/machine-list.ts";
+import type { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
 import { ownHosts } from "../../transport/own-hosts.ts";
 import { NodeState, type SetStorageRequest } from "../../wire/messages.ts";
 import type { UpCommand } from "../commands/up.ts";
@@ -36,12 +39,19 @@ const SECRET_VARIABLE = "QDFS_CLUSTER_SECRET";
 /** The highest --port. It leaves room for the other servers, which listen on higher ports. */
 const PORT_MAX = 65_000;
 
-export function findThisMachine(list: MachineList, chosen: string | undefined): Promise<ListedMachine> {
+/** `disks` has the directories of all listed machines. @throws QdfsError as awaitOwnMachine */
+export function findThisMachine(
+  list: MachineList,
+  chosen: string | undefined,
+  disks: Disks,
+  log: WaitingLog,
+): Promise<ListedMachine> {
   const isOwnAddress = async (name: string): Promise<boolean | undefined> => {
     const found = await lookup(name, { all: true }).catch(() => undefined);
     return found?.some(({ address }) => isOwn(address));
   };
-  return findOwnMachine(list, { chosen, hostName: hostname(), isOwnAddress });
+  const find = (): Promise<ListedMachine> => findOwnMachine(list, { chosen, hostName: hostname(), isOwnAddress });
+  return awaitOwnMachine({ list, find, hasNetwork: () => ownHosts.all().length > 0, disks }, log);
 }
 
 /** The servers listen only on the address in the list. A name may resolve differently here and elsewhere, so it means all. */

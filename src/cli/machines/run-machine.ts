@@ -3,10 +3,14 @@ import { resolve } from "node:path";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { formatAddress, formatMany } from "../../base/units.ts";
 import type { Client } from "../../client/client.ts";
+import { MACHINE_PORT_OFFSET } from "../../supervisor/machine-route.ts";
+import { DiskHelper } from "../../supervisor/machines/disk-helper.ts";
+import { Disks } from "../../supervisor/machines/disks.ts";
+import { awaitDisks } from "../../supervisor/machines/late-start.ts";
 import { Machine } from "../../supervisor/machines/machine.ts";
 import { parseToken } from "../../supervisor/machines/machine-accounts.ts";
 import { countDisks, type ListedMachine, type MachineList, parseMachineList } from "../../supervisor/machines/machine-list.ts";
-import { isMachineDirectory } from "../../supervisor/up-directory.ts";
+import { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
 import type { SetStorageRequest } from "../../wire/messages.ts";
 import { DataNodeCommand } from "../commands/datanode.ts";
 import { SuperNodeCommand } from "../commands/supernode.ts";
@@ -54,7 +58,12 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const { flags } = command;
   const list = parseMachineList(command.volumes);
   const { port, quorum, storage } = clusterShapeOf(flags, list);
-  const own = await findThisMachine(list, flags.machine);
+  const say = (text: string, server?: string): void => output.notice(text, server);
+  const log = new WaitingLog(say);
+  const keyFiles = keyFilesOf(flags);
+  const helper = new DiskHelper();
+  const allPaths = [...new Set(list.flatMap(({ directories }) => directories))];
+  const own = await findThisMachine(list, flags.machine, new Disks(allPaths, keyFiles, helper), log);
   const wanted = frontOf({ ...command.front, s3Port: command.front.s3Port ?? own.s3Port ?? "9000" }, port);
   if (wanted === undefined) throw new QdfsError("BAD_USAGE", "--no-s3 cannot be combined with a list of directories");
   if (own.isHttps && wanted.s3.tls === undefined)
@@ -64,20 +73,27 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const mirror = await prepareMirror(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
   const runtime = await serverRuntime(flags, "s3");
-  const say = (text: string, server?: string): void => output.notice(text, server);
   // The servers get all flags that they know, except for those that the machine chooses.
   const chosen = { host: undefined, data: undefined, port: undefined, restored: undefined, quorum: undefined, secure: undefined };
   const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen };
-  for (const path of own.directories) requireFinishedMove(path, flags.ignoreMinio);
-  const isNew = !own.directories.some(isMachineDirectory);
+  const secret = secretReader(flags.clusterSecretFile);
+  const owner = { name: own.name, list, secret: secret() };
+  const front = new MachineFront({ wanted, list, own, runtime, output });
+  await front.standBy();
+  command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
+  const disks = new Disks(own.directories, keyFiles, helper);
+  await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log);
+  for (const { path, root } of disks.directories) if (root !== path) requireFinishedMove(path, flags.ignoreMinio);
+  const isNew = disks.directories.every(({ record }) => record === undefined);
   for (const notice of secretFileNotices(flags.clusterSecretFile, isNew)) say(notice);
   const machine: Machine = new Machine({
     list,
     own,
     listenHost: listenHostOf(own, command.wildcard),
     port,
-    secret: secretReader(flags.clusterSecretFile),
-    keyFiles: keyFilesOf(flags),
+    disks,
+    secret,
+    keyFiles,
     quorum,
     restored: flags.restored,
     nodeFlags: flagsFor(DataNodeCommand, passedOn),
@@ -87,9 +103,6 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     runtime,
     say,
   });
-  const front = new MachineFront({ wanted, list, own, runtime, output });
-  await front.standBy();
-  command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
   for (const notice of command.notices) say(notice);
   const stopped = stopSignal(() => machine.kill());
   const serve = async (): Promise<void> => {

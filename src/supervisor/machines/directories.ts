@@ -1,15 +1,22 @@
-/** Finds out what the listed directories of this machine hold. It changes nothing. */
+/** Finds out what the listed directories of this machine hold. These calls can block, so disk-helper.ts makes them. */
 import { accessSync, constants, existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { asFailure } from "../../base/failure.ts";
+import type { DiskFault } from "../../cluster/disk-problem.ts";
+import { missingMount, noteMount } from "../../local/expected-mounts.ts";
+import { systemCodeOf } from "../../local/local-failure.ts";
 import { keyOf } from "../../storage/data-dir.ts";
 import { type Identity, readIdentity } from "../../storage/files/identity.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
 import { SqliteMapStore } from "../../storage/supernode/map-store.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
-import { asDataDirFailure, clusterRootOf, SUPER } from "../up-directory.ts";
-import { type MachineRecord, readMachineRecord } from "./machine-record.ts";
+import { asDataDirFailure, clusterRootOf, isServerDirectory, SUPER } from "../up-directory.ts";
+import { LOCAL_MACHINE } from "./machine-list.ts";
+import { type MachineRecord, readMachineRecord, writeMachineRecord } from "./machine-record.ts";
+
+/** The system errors that come from a disk or its driver, and not from a mistake in the command. */
+const DISK_ERRORS: readonly string[] = ["EIO", "ENXIO", "ENODEV", "ENOTCONN", "ECONNABORTED", "ESTALE", "EUCLEAN", "EBADMSG"];
 
 /** The data directory of one server. */
 export interface ServerDirectory {
@@ -18,6 +25,8 @@ export interface ServerDirectory {
   readonly place: string;
   /** Undefined: the directory is empty or missing. */
   readonly identity: Identity | undefined;
+  /** Whether the server has got its keys, which happens before it is admitted. */
+  readonly hasKeys?: boolean;
 }
 
 export interface Directory {
@@ -31,6 +40,23 @@ export interface Directory {
   readonly superNode: ServerDirectory;
   /** Why the directory cannot be read, as when its disk has failed. The other fields then describe an empty directory. */
   readonly failure?: QdfsError | undefined;
+  /** Set if the cause of `failure` is the disk, so that it is worth waiting for. */
+  readonly fault?: DiskFault | undefined;
+  /** Why the record could not be stored, as on a full disk. */
+  readonly writeFailure?: QdfsError | undefined;
+  /** The path without symbolic links, if it exists. */
+  readonly realPath?: string | undefined;
+}
+
+export interface DirectoryCall {
+  readonly path: string;
+  readonly keyFiles: KeyFiles | undefined;
+  /** The record to store there. */
+  readonly record?: MachineRecord | undefined;
+}
+
+export function hasData({ dataNodes, superNode }: Directory): boolean {
+  return [superNode, ...dataNodes].some(isMember);
 }
 
 /** Whether a cluster has admitted the server of this directory. */
@@ -44,37 +70,86 @@ export function clusterIdsOf({ record, dataNodes, superNode }: Directory): reado
   return [...new Set(ids)].filter((id) => id !== "");
 }
 
-export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): Directory {
-  const root = clusterRootOf(path);
-  const server = (name: string, identity?: Identity) => ({ path: join(root, name), place: join(path, name), identity });
+export function unusableDirectory(path: string, failure: QdfsError, fault: DiskFault | undefined): Directory {
+  const server = (name: string): ServerDirectory => ({ path: join(path, name), place: join(path, name), identity: undefined });
+  return { path, root: path, record: undefined, dataNodes: [server("dn1")], superNode: server(SUPER), failure, fault };
+}
+
+/** Returns the directory as an unusable one if it belongs to another cluster or machine than `own`. */
+export function unlessForeign(directory: Directory, own: MachineRecord): Directory {
+  const foreign = (owner: string): Directory =>
+    unusableDirectory(directory.path, new QdfsError("WRONG_CLUSTER", `its disk belongs to ${owner}`), "foreign");
+  const other = clusterIdsOf(directory).find((id) => id !== own.clusterId);
+  if (other !== undefined) return foreign(`cluster ${other}, not to ${own.clusterId}`);
+  const { name = own.name, disks = {} } = directory.record ?? {};
+  // A disk that the machine knows may have been away when the machine got another name.
+  const isIn = (id: string): boolean => directory.dataNodes.some(({ identity }) => identity?.diskId === id);
+  if (name === own.name || name === LOCAL_MACHINE || Object.values(own.disks ?? {}).some(isIn)) return directory;
+  const [place] = Object.entries(disks).find(([, id]) => isIn(id)) ?? [];
+  return foreign(`the machine ${name}${place === undefined ? "" : `, at ${dirname(place)}`}`);
+}
+
+/** Inspects a directory. It gets the record only if it is usable and the machine's own at this moment. */
+export function visitDirectory({ path, keyFiles, record }: DirectoryCall): Directory {
+  const directory = inspectDirectory(path, keyFiles);
+  if (record === undefined || unlessForeign(directory, record).failure !== undefined) return directory;
   try {
-    const isMoved = root !== path && existsSync(join(root, "dn1"));
-    if (!isMoved && existsSync(join(path, ".minio.sys"))) throw minioDrive(path);
-    requireWritable(root);
-    const more = existsSync(root) ? readdirSync(root).filter((name) => /^dn\d+$/.test(name) && name !== "dn1") : [];
-    const names = ["dn1", ...more.sort((a, b) => a.length - b.length || a.localeCompare(b))];
-    const read = (name: string): ServerDirectory => server(name, identityIn(join(root, name), keyFiles));
-    return { path, root, record: readMachineRecord(root, keyFiles), dataNodes: names.map(read), superNode: read(SUPER) };
+    writeMachineRecord(directory.root, record, keyFiles);
+    return { ...directory, record };
   } catch (error) {
-    const failure = asFailure(error instanceof QdfsError ? error : asDataDirFailure(error, path));
-    return { path, root, record: undefined, dataNodes: [server("dn1")], superNode: server(SUPER), failure };
+    return { ...directory, writeFailure: asFailure(asDataDirFailure(error, directory.root)) };
   }
 }
 
-/**
- * Inspects the directories at the start of a machine. A failed disk must not keep the others from serving, but a mistake in the
- * command stops the start.
- * @throws QdfsError BAD_USAGE, WRONG_KEY; LOCAL_FILE or DATA_DIR_UNUSABLE, unless the other directories belong to a member
- */
-export function inspectDirectories(paths: readonly string[], keyFiles: KeyFiles | undefined): readonly Directory[] {
-  const directories = paths.map((path) => inspectDirectory(path, keyFiles));
-  const hasRecord = directories.some(({ record }) => record !== undefined);
-  for (const { failure } of directories)
-    if (failure !== undefined && (!hasRecord || failure.code === "WRONG_KEY" || failure.details.isMinio)) throw failure;
-  const existing = directories.filter(({ path, failure }) => failure === undefined && existsSync(path));
-  for (const [one, other] of Map.groupBy(existing, ({ path }) => realpathSync(path)).values())
-    if (one && other) throw new QdfsError("BAD_USAGE", `${one.path} and ${other.path} are the same directory`);
-  return directories;
+/** The directories whose mount points this process has noted. */
+const noted = new Set<string>();
+
+export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): Directory {
+  const root = clusterRootOf(path);
+  try {
+    const servers = namesIn(root).filter(isServerDirectory);
+    const missing = servers.length === 0 ? missingMount(path) : undefined;
+    if (missing !== undefined) return unusableDirectory(path, new QdfsError("DATA_DIR_UNUSABLE", missing), "unmounted");
+    const isMoved = root !== path && servers.includes("dn1");
+    if (!isMoved && existsSync(join(path, ".minio.sys"))) throw minioDrive(path);
+    requireWritable(root);
+    if (servers.length === 0) noted.delete(path);
+    else if (!noted.has(path)) {
+      noteMount(path);
+      noted.add(path);
+    }
+    const more = servers.filter((name) => name.startsWith("dn") && name !== "dn1");
+    const names = ["dn1", ...more.sort((a, b) => a.length - b.length || a.localeCompare(b))];
+    const read = (name: string): ServerDirectory => ({
+      path: join(root, name),
+      place: join(path, name),
+      identity: identityIn(join(root, name), keyFiles),
+      hasKeys: existsSync(join(root, name, "keys.json")),
+    });
+    const realPath = existsSync(path) ? realpathSync(path) : undefined;
+    return {
+      path,
+      root,
+      realPath,
+      record: readMachineRecord(root, keyFiles),
+      dataNodes: names.map(read),
+      superNode: read(SUPER),
+    };
+  } catch (error) {
+    const failure = asFailure(error instanceof QdfsError ? error : asDataDirFailure(error, path));
+    return unusableDirectory(path, failure, DISK_ERRORS.includes(systemCodeOf(error) ?? "") ? "failed" : undefined);
+  }
+}
+
+function namesIn(path: string): readonly string[] {
+  try {
+    return readdirSync(path);
+  } catch (error) {
+    if (systemCodeOf(error) === "ENOENT") return [];
+    // An unused mount point is often closed to everybody but root.
+    if (systemCodeOf(error) === "EACCES" && missingMount(path) !== undefined) return [];
+    throw error;
+  }
 }
 
 /** The map in a SuperNode's directory. No SuperNode may be running there. */

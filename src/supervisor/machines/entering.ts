@@ -5,10 +5,11 @@ import { formatToken, type Token } from "../../access/token.ts";
 import { assert, codeOf, QdfsError } from "../../base/errors.ts";
 import { formatAddress } from "../../base/units.ts";
 import { connect } from "../../client/connect.ts";
+import { formatDiskProblem } from "../../cluster/disk-problem.ts";
 import { parseQuorumSpec } from "../../cluster/quorum-spec.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
-import { type Directory, inspectDirectories, storedMapOf } from "./directories.ts";
+import { type Directory, storedMapOf } from "./directories.ts";
 import { assignSlots, slotsInMap } from "./disk-plan.ts";
 import { Founding } from "./founding.ts";
 import { refuseIfGivenUp } from "./given-up.ts";
@@ -18,6 +19,7 @@ import type { MachineOptions } from "./machine-options.ts";
 import { askMachine, type MachineReport } from "./machine-port.ts";
 import type { MachineRecord } from "./machine-record.ts";
 import { MachineState, placesOf } from "./machine-state.ts";
+import { type DiskOwner, mustAwaitDisks, problemsOf, sortDirectories } from "./own-disks.ts";
 import { type Holdings, holdingsOf } from "./own-state.ts";
 import { type Answers, planStart, type StartPlan } from "./start-plan.ts";
 import type { WaitingLog } from "./waiting-log.ts";
@@ -64,7 +66,7 @@ export class Entering {
   #directories: readonly Directory[] = [];
   #holdings: Holdings;
 
-  /** Changes nothing. @throws QdfsError as inspectDirectories and holdingsOf; BAD_USAGE: the secret is needed */
+  /** Changes nothing. @throws QdfsError as sortDirectories and holdingsOf; BAD_USAGE: the secret is needed */
   constructor(options: MachineOptions, log: WaitingLog) {
     this.#options = options;
     this.#log = log;
@@ -89,14 +91,20 @@ export class Entering {
       list: createHash("sha256").update(listed).digest("hex"),
       clusterId: this.#holdings.clusterId,
       givenUp: this.#holdings.record?.givenUp,
+      diskProblems: problemsOf(own.name, this.#directories),
     };
   }
 
   /** Undefined: the machine must wait, and try again. @throws QdfsError as planStart, Founding.run and the constructor */
   async attempt(): Promise<MachineState | undefined> {
-    const { list, keyFiles, say } = this.#options;
+    const { list, disks, keyFiles, say } = this.#options;
     const answers = await askOthers(this.#options, this.machineKey);
-    this.#holdings = this.#inspect(); // a disk may have been mounted meanwhile
+    this.#directories = sortDirectories(await disks.inspect(), this.#owner); // a disk may have been mounted meanwhile
+    if (mustAwaitDisks(this.#directories, this.#owner)) {
+      this.#log.note("start", problemsOf(this.#owner.name, this.#directories).map(formatDiskProblem).join("; "));
+      return undefined;
+    }
+    this.#holdings = this.#inspect();
     const own = { ...this.report(), ...this.#holdings, first: list[0].name, listedCopies: copiesFor(list) };
     const plan = planStart(own, answers);
     this.#log.note("start", plan.step === "wait" ? plan.why : undefined);
@@ -106,10 +114,15 @@ export class Entering {
     if (record === undefined) return undefined;
     const token = parseToken(record.token);
     const known = plan.step === "found" ? [] : token.addresses;
-    const directories = plan.step === "found" ? inspectDirectories(this.#options.own.directories, keyFiles) : this.#directories;
-    const state = new MachineState(record, directories, keyFiles);
-    state.update({ token: withAddresses(this.#options, token, known) });
-    refuseIfGivenUp(state, answers);
+    // After a rotation of the key file, the records must be sealed again.
+    const revision = record.revision + (keyFiles?.old === undefined ? 0 : 1);
+    const state = await MachineState.open({ ...record, revision }, disks);
+    try {
+      state.update({ token: withAddresses(this.#options, token, known) });
+      refuseIfGivenUp(state, answers);
+    } finally {
+      await state.stored();
+    }
     return state;
   }
 
@@ -173,9 +186,13 @@ export class Entering {
     return this.#directories.find(({ superNode }) => superNode.identity !== undefined);
   }
 
+  get #owner(): DiskOwner {
+    return { name: this.#options.own.name, list: this.#options.list, secret: this.#given };
+  }
+
   #inspect(): Holdings {
-    const { own, keyFiles } = this.#options;
-    this.#directories = inspectDirectories(own.directories, keyFiles);
+    const { own, disks, keyFiles } = this.#options;
+    this.#directories = sortDirectories(disks.directories, this.#owner);
     const home = this.#home();
     const storedMap = () => home && storedMapOf(home.superNode, keyFiles);
     return holdingsOf({ name: own.name, secret: this.#given, directories: this.#directories, storedMap });

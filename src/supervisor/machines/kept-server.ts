@@ -1,38 +1,55 @@
 /**
  * The server of one data directory, as a child process. Its owner inspects the directory before each start, because the disk may
- * have been mounted or replaced meanwhile. This class says when the next start is due.
+ * have been mounted or replaced meanwhile. So the restart loop does not start the server, but only makes its start due.
  */
-import type { ErrorCode, QdfsError } from "../../base/errors.ts";
+import type { QdfsError } from "../../base/errors.ts";
 import { asFailure } from "../../base/failure.ts";
 import { formatDuration } from "../../base/units.ts";
 import { DRAIN_MS } from "../../limits.ts";
+import { BlockedThreads } from "../blocked-threads.ts";
 import type { Ready } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
+import { isFinalFailure, RestartLoop, type RestartPolicy } from "../restart-loop.ts";
+import { settlesWithin } from "../time-limit.ts";
 
-const PAUSE_MS = 500;
-const PAUSE_MS_MAX = 30_000;
-/** After a server has served for this long, the backoff is reset. */
-const STEADY_MS = 60_000;
+const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 60_000 };
 /** A server that takes longer than this to stop is killed, since it may hang on a dead disk. */
 const STOP_MS = DRAIN_MS + 2_000;
-/** After these errors, a server is started again only with another disk. */
-const FINAL: ReadonlySet<ErrorCode> = new Set(["NOT_ALLOWED", "DISK_REFUSED", "WRONG_CLUSTER", "WRONG_KEY", "SUPERSEDED"]);
+const KILL_MS = 500;
 
 export type Launch = Pick<ChildOptions, "role" | "port" | "args" | "supernode" | "env">;
 
 export class KeptServer {
   readonly #path: string;
   readonly #say: (text: string, server?: string) => void;
+  readonly #prepare: () => Promise<void>;
+  readonly #threads = new BlockedThreads();
+  readonly #restarts: RestartLoop;
   #child: ChildServer | undefined;
   #diskId: string | undefined;
-  #pauseMs = PAUSE_MS;
-  #dueMs = 0;
+  #name = "";
+  #isDue = true;
   #failure: QdfsError | undefined;
   #isStopped = false;
 
-  constructor(path: string, say: (text: string, server?: string) => void) {
+  /** Each start waits for `prepare`. */
+  constructor(path: string, say: (text: string, server?: string) => void, prepare: () => Promise<void>) {
+    this.#prepare = prepare;
     this.#path = path;
     this.#say = say;
+    // The machine gets new keys for an empty directory, and for a DataNode whose keys were revoked.
+    const getsNewKeys = ({ code }: QdfsError): boolean => this.#diskId === undefined || code === "ACCESS_DENIED";
+    this.#restarts = new RestartLoop({
+      policy: { ...RESTARTS, isFinal: (failure) => isFinalFailure(failure) && !getsNewKeys(failure) },
+      start: async () => {
+        this.#isDue = true;
+      },
+      onRestart: ({ hadStarted, reason, pauseMs }) =>
+        say(
+          `${this.#name} in ${path} ${hadStarted ? "ended" : "did not start"} (${reason}); the next attempt is in ${formatDuration(pauseMs)}`,
+        ),
+      onGiveUp: ({ message }) => say(`${this.#name} in ${path} ended (${message}); it stays down`),
+    });
   }
 
   /** True while the process starts or serves. */
@@ -44,26 +61,47 @@ export class KeptServer {
     return this.#child?.serving;
   }
 
+  /** Whether the process has been stuck in one system call for many seconds. */
+  get isBlocked(): boolean {
+    return this.#threads.isBlocked(this.#child?.pid, performance.now());
+  }
+
   /** The error with which the last process ended. */
   get failure(): QdfsError | undefined {
     return this.#failure;
   }
 
-  /** Whether the server should be started now. `diskId` is that of its directory; another disk ends the backoff. */
-  isDue(diskId: string | undefined): boolean {
-    const isOtherDisk = diskId !== this.#diskId && this.#diskId !== undefined;
-    return !this.#isStopped && !this.isRunning && (isOtherDisk || performance.now() >= this.#dueMs);
+  /** Whether the server should be started now. */
+  get isDue(): boolean {
+    return !this.#isStopped && !this.isRunning && this.#isDue;
+  }
+
+  /**
+   * Notes which disk is in the directory now. If the server's disk has gone, the backoff ends, and the process is killed. It would
+   * acknowledge changes that no restart finds, and even a clean stop would write into the mount point, or onto another disk.
+   */
+  seeDisk(diskId: string | undefined): void {
+    if (this.serving !== undefined) this.#diskId ??= diskId;
+    if (this.#diskId === undefined || diskId === this.#diskId) return;
+    if (this.#child !== undefined) this.#say(`${this.#name} is stopped, because ${this.#path} no longer holds its data`);
+    void this.#child?.kill();
+    this.#child = undefined;
+    this.#diskId = undefined;
+    this.#failure = undefined;
+    this.#restarts.reset();
+    this.#isDue = true;
   }
 
   /** Resolves with the ready line, or with undefined after a failure, which has been reported. */
   async start(diskId: string | undefined, launch: Launch): Promise<Ready | undefined> {
     if (this.#isStopped) return undefined;
-    const startedMs = performance.now();
-    const ended = (what: string, failure: QdfsError | undefined): void => {
+    const ended = (failure: QdfsError | undefined, how?: string): void => {
       if (this.#child !== child) return;
       this.#child = undefined;
-      if (performance.now() - startedMs >= STEADY_MS) this.#pauseMs = PAUSE_MS;
-      this.#postpone(`${child.ready ? `${child.name} in` : `the ${launch.role} in`} ${this.#path} ${what}`, failure);
+      this.#failure = failure;
+      this.#isDue = false;
+      if (how === undefined) this.#restarts.failed(failure);
+      else this.#restarts.exited(how, failure);
     };
     const child: ChildServer = new ChildServer({
       ...launch,
@@ -71,17 +109,20 @@ export class KeptServer {
       samePorts: false,
       parent: "kept",
       say: this.#say,
-      onDeath: (_, how, failure) => ended(`ended (${how})`, failure),
+      onDeath: (_, how, failure) => ended(failure, how),
     });
     this.#child = child;
     this.#diskId = diskId;
+    this.#name = `the ${launch.role}`;
     try {
+      await this.#prepare();
+      if (this.#child !== child || this.#isStopped) return undefined;
       const ready = await child.start();
+      this.#name = ready.id;
       this.#failure = undefined;
       return ready;
     } catch (error) {
-      const failure = asFailure(error);
-      ended(`did not start (${failure.message})`, failure);
+      ended(asFailure(error));
       return undefined;
     }
   }
@@ -90,31 +131,23 @@ export class KeptServer {
   async end(): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
-    const late = setTimeout(() => void child.kill(), STOP_MS);
     this.#child = undefined;
-    this.#dueMs = Number.POSITIVE_INFINITY;
-    await Promise.race([child.stop(), Bun.sleep(STOP_MS + PAUSE_MS)]);
-    clearTimeout(late);
-    this.#dueMs = 0;
+    this.#restarts.reset();
+    this.#isDue = false;
+    if (!(await settlesWithin(STOP_MS, child.stop()))) await settlesWithin(KILL_MS, child.kill());
+    this.#isDue = true;
   }
 
   /** Ends the process for good. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#restarts.stop();
     await this.end();
   }
 
   kill(): void {
     this.#isStopped = true;
+    this.#restarts.stop();
     void this.#child?.kill();
-  }
-
-  #postpone(what: string, failure: QdfsError | undefined): void {
-    if (this.#isStopped) return;
-    this.#failure = failure;
-    const isFinal = failure !== undefined && FINAL.has(failure.code) && this.#diskId !== undefined;
-    this.#dueMs = isFinal ? Number.POSITIVE_INFINITY : performance.now() + this.#pauseMs;
-    this.#say(`${what}; ${isFinal ? "it stays down" : `the next attempt is in ${formatDuration(this.#pauseMs)}`}`);
-    this.#pauseMs = Math.min(PAUSE_MS_MAX, 2 * this.#pauseMs);
   }
 }

@@ -73,7 +73,7 @@ export interface OwnNames {
 
 /**
  * Finds this machine in the list: by --machine, else by its host name, else by its addresses.
- * @throws QdfsError BAD_USAGE; CLUSTER_UNREACHABLE: DNS may not be ready yet, so a service manager should try again
+ * @throws QdfsError BAD_USAGE; CLUSTER_UNREACHABLE: DNS may not be ready yet
  */
 export async function findOwnMachine(list: MachineList, { chosen, hostName, isOwnAddress }: OwnNames): Promise<ListedMachine> {
   const names = (machines: readonly ListedMachine[]): string => andList(machines.map(({ name }) => name));
@@ -91,7 +91,7 @@ export async function findOwnMachine(list: MachineList, { chosen, hostName, isOw
   const hint = "add its directories to the list, or say with --machine NAME which of the listed machines it is";
   const why = `this machine, ${hostName}, is not in the list, which has ${names(list)}`;
   const unknown = list.filter((_, index) => areOwn[index] === undefined);
-  if (unknown.length === 0) throw new QdfsError("BAD_USAGE", why, { hint });
+  if (unknown.length === 0) throw new QdfsError("BAD_USAGE", why, { hint, isUnlisted: true });
   throw new QdfsError("CLUSTER_UNREACHABLE", `${why}. No address was found for ${names(unknown)}`, { hint });
 }
 

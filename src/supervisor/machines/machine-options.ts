@@ -2,12 +2,15 @@
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
+import type { Disks } from "./disks.ts";
 import type { ListedMachine, MachineList } from "./machine-list.ts";
 
 export interface MachineOptions {
   readonly list: MachineList;
   /** This machine's entry in the list. */
   readonly own: ListedMachine;
+  /** Its directories, which have been inspected once. */
+  readonly disks: Disks;
   /** The address on which the servers listen. It may be a wildcard. */
   readonly listenHost: string;
   /** The SuperNode's port, from which all other ports follow. It is the same on all machines. */

@@ -11,8 +11,9 @@ import { asFailure } from "../../base/failure.ts";
 import { parseJson } from "../../base/json.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { isLoopback, parseAddress } from "../../base/units.ts";
+import { DISK_FAULTS } from "../../cluster/disk-problem.ts";
 import { listenFailure } from "../../transport/listen-failure.ts";
-import { LOCAL_ROUTE } from "../machine-route.ts";
+import { LOCAL_ROUTE, type LocalAnswer } from "../machine-route.ts";
 import { RepairRequest } from "./repair-requests.ts";
 
 const REPORT_ROUTE = "/machine";
@@ -24,6 +25,14 @@ const ASK_MS = 2_000;
 const REPAIR_MS = 90_000;
 const REPORT_BYTES_MAX = 256 * 1024;
 
+const ReportedProblem = v.object({
+  machine: v.string(),
+  directory: v.string(),
+  fault: v.picklist(DISK_FAULTS),
+  error: v.string(),
+  addresses: v.pipe(v.array(v.string()), v.readonly()),
+});
+
 const Report = v.object({
   name: v.string(),
   /** A hash of the machine's list. */
@@ -32,6 +41,7 @@ const Report = v.object({
   clusterId: v.string(),
   /** As in the machine's record. */
   givenUp: v.optional(v.array(v.string())),
+  diskProblems: v.optional(v.pipe(v.array(ReportedProblem), v.readonly())),
   /** Missing until the machine is a member, and others can join through it. */
   member: v.optional(
     v.object({
@@ -56,18 +66,21 @@ export interface MachinePortOptions {
   readonly port: number;
   readonly machineKey: string;
   readonly report: () => MachineReport;
-  /** The directories that have the machine's record. Only programs on this machine are told (local-machine.ts). */
-  readonly roots: () => readonly string[];
+  /** Only programs on this machine are told this (local-machine.ts). */
+  readonly local: () => Promise<LocalAnswer>;
   /** @throws QdfsError */
   readonly repair: (request: RepairRequest) => Promise<void>;
 }
 
 /** Returns the function that closes the port. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE */
-export function serveMachinePort({ host, port, machineKey, report, roots, repair }: MachinePortOptions): () => void {
+export function serveMachinePort(options: MachinePortOptions | Pick<MachinePortOptions, "host" | "port" | "local">): () => void {
+  const { host, port, local } = options;
   const answer = async (asked: Request, from: string): Promise<Response> => {
     const { url, headers } = asked;
     const route = URL.parse(url)?.pathname;
-    if (route === LOCAL_ROUTE && isLoopback(from)) return Response.json({ directories: roots() });
+    if (route === LOCAL_ROUTE && isLoopback(from)) return Response.json(await local());
+    if (!("machineKey" in options)) return new Response("this machine waits for its disks\n", { status: 503 });
+    const { machineKey, report, repair } = options;
     if (route === REPAIR_ROUTE && isLoopback(from)) return await answerRepair(asked, machineKey, repair);
     if (route !== REPORT_ROUTE) return new Response("this port is for the machines of a qdfs cluster\n", { status: 404 });
     const nonce = headers.get(NONCE) ?? "";

@@ -3,20 +3,19 @@
  * asking anybody. An empty directory starts only when the cluster's map shows that it takes no member's place.
  */
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { isLoopback } from "../../base/units.ts";
 import type { Client } from "../../client/client.ts";
+import { type DiskProblem, formatDiskProblem } from "../../cluster/disk-problem.ts";
 import { hostOf } from "../../cluster/hosts.ts";
 import { parseQuorumSpec } from "../../cluster/quorum-spec.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { ZONE_CHARS_MAX } from "../../limits.ts";
 import { type ClusterMap, Standing } from "../../wire/messages.ts";
 import { type Ready, SECRET_ENV } from "../child-protocol.ts";
-import { clusterIdsOf, type Directory, isMember, type ServerDirectory } from "./directories.ts";
+import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
 import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
 import { vouchFor } from "./founding.ts";
 import { KeptServer } from "./kept-server.ts";
@@ -68,7 +67,7 @@ export class MachineServers {
       isMember(superNode) || path === this.#state.record.superNodeIn;
     this.#state.inspect((one) => one.dataNodes.some(mayChange) || (hasSuperNode(one) && mayChange(one.superNode)));
     const usable = this.#usable();
-    for (const { superNode } of usable) this.#endIfDiskIsGone(superNode);
+    this.#watchDisks();
     const superNode = this.#superNodeAmong(usable);
     if (superNode !== undefined && this.#isDue(superNode)) void this.#startSuperNode(superNode, ["--existing"]);
     for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
@@ -141,26 +140,41 @@ export class MachineServers {
     for (const server of this.#servers.values()) server.kill();
   }
 
-  /**
-   * A DataNode notices that its disk is gone, and ends. A SuperNode would continue with its open files, and acknowledge changes
-   * that no restart finds. `qdfs replace` would also take it for healthy, and leave the new disk without one.
-   */
-  #endIfDiskIsGone(superNode: ServerDirectory): void {
-    const server = this.#serverOf(superNode);
-    if (superNode.identity !== undefined || server.serving === undefined) return;
-    this.#options.say(`${server.serving.id} is stopped, because ${superNode.path} no longer holds its data`);
-    void server.end();
+  /** Stops the servers whose disks are gone, and logs why directories are not used. */
+  #watchDisks(): void {
+    for (const directory of this.#state.directories) {
+      const { path, failure, fault, dataNodes, superNode } = directory;
+      const isKnown = failure === undefined || fault === "unmounted" || fault === "foreign";
+      if (isKnown) for (const one of [superNode, ...dataNodes]) this.#serverOf(one).seeDisk(one.identity?.diskId);
+      const problem = this.#problemOf(directory);
+      // Servers that end, and empty directories, have messages of their own.
+      this.#log.note(path, problem && (failure || problem.fault === "hung") ? formatDiskProblem(problem) : undefined);
+    }
   }
 
-  /** The directories that can be read, and that no other cluster owns. The others are reported. */
+  get diskProblems(): readonly DiskProblem[] {
+    return this.#state.directories.flatMap((directory) => this.#problemOf(directory) ?? []);
+  }
+
+  #problemOf({ path, failure, fault = "failed", dataNodes, superNode }: Directory): DiskProblem | undefined {
+    const { own, port } = this.#options;
+    const addresses = dataNodes.map(({ place }) =>
+      dataNodeAddress({ name: own.name, port }, this.#state.record.slots[place] ?? 0),
+    );
+    const disk = { machine: own.name, directory: path, addresses };
+    if (failure !== undefined) return { ...disk, fault, error: failure.message };
+    const servers = [...dataNodes, superNode].map((one) => this.#serverOf(one));
+    if (servers.some(({ isBlocked }) => isBlocked))
+      return { ...disk, fault: "hung", error: "a call on its disk does not return" };
+    const ended = servers.find((server) => server.failure?.code === "DATA_DIR_UNUSABLE")?.failure;
+    if (ended !== undefined) return { ...disk, fault: "failed", error: ended.message };
+    const isEmpty = !dataNodes.some(isMember) && !servers.some(({ isRunning }) => isRunning);
+    return isEmpty ? { ...disk, fault: "empty", error: "it is empty" } : undefined;
+  }
+
+  /** The directories that can be read, and are the machine's own. */
   #usable(): readonly Directory[] {
-    const { clusterId } = this.#state.record;
-    return this.#state.directories.filter((directory) => {
-      const other = clusterIdsOf(directory).find((id) => id !== clusterId);
-      const problem = other === undefined ? directory.failure?.message : `it belongs to cluster ${other}, not to ${clusterId}`;
-      this.#log.note(directory.path, problem && `${directory.path} is not used: ${problem}`);
-      return problem === undefined;
-    });
+    return this.#state.directories.filter(({ failure }) => failure === undefined);
   }
 
   /** If a disk comes back with a SuperNode that has been replaced, the record says which one is current. */
@@ -183,7 +197,7 @@ export class MachineServers {
       const member = displacedBy(map, dataNodeAddress({ name: own.name, port }, slot), identity?.diskId);
       this.#log.note(place, member && formatHeld(path, nodeName(member.number)));
       if (member !== undefined) return;
-      if (existsSync(join(path, "keys.json")) && !this.#lacksKeys(directory)) return void this.#startDataNode(directory);
+      if (directory.hasKeys && !this.#lacksKeys(directory)) return void this.#startDataNode(directory);
     }
     const account = await addJoinAccount(client, parseToken(token), own.name, slot);
     // Whoever has such a token can add DataNodes, so it is revoked once it has been used. Otherwise it expires.
@@ -241,7 +255,7 @@ export class MachineServers {
   }
 
   #isDue(directory: ServerDirectory): boolean {
-    return this.#serverOf(directory).isDue(directory.identity?.diskId);
+    return this.#serverOf(directory).isDue;
   }
 
   /** Whether the DataNode has ended because its keys were revoked. */
@@ -250,7 +264,7 @@ export class MachineServers {
   }
 
   #serverOf({ place, path }: ServerDirectory): KeptServer {
-    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say);
+    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say, () => this.#state.stored());
     this.#servers.set(place, server);
     return server;
   }

@@ -1,11 +1,15 @@
 /** The record of a machine that is a member, and what its directories held when they were last inspected. */
 import { isDeepStrictEqual } from "node:util";
-import { asFailure } from "../../base/failure.ts";
-import type { KeyFiles } from "../../storage/files/key-file.ts";
-import { asDataDirFailure } from "../up-directory.ts";
-import { clusterIdsOf, type Directory, inspectDirectory, isMember } from "./directories.ts";
+import { settlesWithin } from "../time-limit.ts";
+import { type Directory, hasData, unlessForeign } from "./directories.ts";
 import { assignSlots, followDisks } from "./disk-plan.ts";
-import { type MachineRecord, writeMachineRecord } from "./machine-record.ts";
+import type { Disks } from "./disks.ts";
+import type { MachineRecord } from "./machine-record.ts";
+
+/** How often the directories of running servers are inspected. */
+const WATCH_MS = 2_000;
+/** How long a command on this machine waits for a disk. */
+const ANSWER_MS = 1_500;
 
 export function placesOf(directories: readonly Directory[]): readonly string[] {
   return directories.flatMap(({ dataNodes }) => dataNodes.map(({ place }) => place));
@@ -20,22 +24,30 @@ function disksIn(directories: readonly Directory[], clusterId: string): Readonly
 }
 
 export class MachineState {
-  readonly #keyFiles: KeyFiles | undefined;
+  readonly #disks: Disks;
   #record: MachineRecord;
   #directories: readonly Directory[];
+  #watchedMs = performance.now();
+
+  private constructor(record: MachineRecord, disks: Disks) {
+    this.#disks = disks;
+    this.#record = record;
+    this.#directories = this.#seen();
+  }
 
   /**
-   * Stores the record in every directory that lacks it.
-   * @throws QdfsError LOCAL_FILE if no directory has the machine's credentials afterwards; BAD_USAGE: there are too many
+   * Stores the record in the directories that lack it. A machine without a usable directory keeps it in memory.
+   * @throws QdfsError LOCAL_FILE if that fails everywhere; BAD_USAGE: there are too many directories
    */
-  constructor(record: MachineRecord, directories: readonly Directory[], keyFiles: KeyFiles | undefined) {
-    this.#keyFiles = keyFiles;
-    this.#record = record;
-    this.#directories = directories;
-    // After a rotation of the key file, the records must be sealed again.
-    this.update({ revision: record.revision + (keyFiles?.old === undefined ? 0 : 1) });
-    const [failure] = this.#store();
-    if (failure !== undefined && this.#directories.every((directory) => directory.record?.token !== record.token)) throw failure;
+  static async open(record: MachineRecord, disks: Disks): Promise<MachineState> {
+    await disks.inspect();
+    const state = new MachineState(record, disks);
+    state.update({});
+    await state.stored();
+    const failure = disks.directories.find(({ writeFailure }) => writeFailure)?.writeFailure;
+    if (failure !== undefined && disks.directories.every((directory) => directory.record?.token !== record.token)) throw failure;
+    state.#adopt();
+    return state;
   }
 
   get record(): MachineRecord {
@@ -46,11 +58,34 @@ export class MachineState {
     return this.#directories;
   }
 
-  /** Inspects the chosen directories again. Others are left alone, because a call on a failing disk can block this process. */
+  /** Takes over the results of earlier inspections, and begins new ones: of the chosen directories, and now and then of all. */
   inspect(isChosen: (directory: Directory) => boolean): void {
-    const hasData = ({ dataNodes, superNode }: Directory): boolean => [superNode, ...dataNodes].some(isMember);
+    this.#adopt();
+    const isAll = performance.now() - this.#watchedMs >= WATCH_MS;
+    if (isAll) this.#watchedMs = performance.now();
+    for (const one of this.#directories)
+      if ((isAll || isChosen(one)) && !this.#disks.isBusy(one.path)) void this.#disks.visit(one.path);
+  }
+
+  /** Inspects all directories now. */
+  async refresh(): Promise<void> {
+    await this.#disks.inspect();
+    this.#adopt();
+  }
+
+  /** Where a command finds the record. A disk may just have begun to hang, so those that have answered now come first. */
+  async recordRoots(): Promise<readonly string[]> {
+    const answering = await this.#disks.answering(ANSWER_MS);
+    if (this.#seen().every(({ record }) => record === undefined)) await settlesWithin(ANSWER_MS, this.stored());
+    const rank = (one: Directory): number =>
+      2 * Number(answering.includes(one.path)) + Number(one.record?.token === this.#record.token);
+    const holders = this.#seen().filter(({ record }) => record !== undefined);
+    return holders.sort((a, b) => rank(b) - rank(a)).map(({ root }) => root);
+  }
+
+  #adopt(): void {
     const wasEmpty = !this.#directories.some(hasData);
-    this.#directories = this.#directories.map((one) => (isChosen(one) ? inspectDirectory(one.path, this.#keyFiles) : one));
+    this.#directories = this.#seen();
     // A machine that has started before its disks were mounted has only guessed where its servers are. The disks know it.
     const { clusterId, name } = this.#record;
     const stored = wasEmpty ? this.#directories.find(hasData)?.record : undefined;
@@ -58,7 +93,7 @@ export class MachineState {
     else this.update({ slots: stored.slots, disks: stored.disks, superNodeIn: stored.superNodeIn });
   }
 
-  /** A full or failing disk keeps its older copy, and gets the new one with a later update. */
+  /** Writes the record in the background. A full or failing disk keeps its older copy until a later update. */
   update(change: Partial<MachineRecord>): void {
     const wanted = { ...this.#record, ...change };
     const layout = followDisks(wanted, disksIn(this.#directories, wanted.clusterId));
@@ -66,24 +101,23 @@ export class MachineState {
     const disks = Object.fromEntries(Object.entries(layout.disks ?? {}).filter(([place]) => place in slots));
     const changed = { ...wanted, ...layout, slots, disks };
     if (!isDeepStrictEqual(changed, this.#record)) this.#record = { ...changed, revision: changed.revision + 1 };
-    this.#store();
+    for (const { path } of this.#outdated()) if (!this.#disks.isBusy(path)) void this.#disks.visit(path, () => this.#record);
   }
 
-  /** Returns the failures. */
-  #store(): readonly unknown[] {
-    const record = this.#record;
-    const failures: unknown[] = [];
-    this.#directories = this.#directories.map((directory) => {
-      const isOwn = directory.failure === undefined && clusterIdsOf(directory).every((id) => id === record.clusterId);
-      if (!isOwn || (directory.record?.revision === record.revision && directory.record.token === record.token)) return directory;
-      try {
-        writeMachineRecord(directory.root, record, this.#keyFiles);
-        return { ...directory, record };
-      } catch (error) {
-        failures.push(asFailure(asDataDirFailure(error, directory.root)));
-        return directory;
-      }
-    });
-    return failures;
+  /** Resolves when the current record is durable on all disks that take it. */
+  async stored(): Promise<void> {
+    await Promise.all(this.#outdated().map(({ path }) => this.#disks.visit(path, () => this.#record)));
+  }
+
+  #seen(): readonly Directory[] {
+    return this.#disks.directories.map((directory) => unlessForeign(directory, this.#record));
+  }
+
+  /** The record has secrets, and any empty directory may be a mount point, so it gets the record only if no other one has data. */
+  #outdated(): readonly Directory[] {
+    const { revision, token } = this.#record;
+    const usable = this.#seen().filter(({ failure }) => failure === undefined);
+    const holders = usable.some(hasData) ? usable.filter((one) => hasData(one) || one.record !== undefined) : usable;
+    return holders.filter(({ record }) => record?.revision !== revision || record.token !== token);
   }
 }

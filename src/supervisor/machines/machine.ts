@@ -4,9 +4,10 @@
  * the others have gone on without it.
  */
 import { QdfsError } from "../../base/errors.ts";
+import { formatDiskProblem } from "../../cluster/disk-problem.ts";
 import { isWildcard } from "../../cluster/hosts.ts";
 import type { Ready } from "../child-protocol.ts";
-import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
+import { type LocalAnswer, MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import { ClusterTasks, type Member } from "./cluster-tasks.ts";
 import { askOthers, Entering } from "./entering.ts";
 import { noteGivenUp, refuseIfGivenUp } from "./given-up.ts";
@@ -73,6 +74,7 @@ export class Machine {
     this.#isStopped = true;
     for (const close of this.#closePorts) close();
     await Promise.all([this.#entering.stop(), this.#member?.servers.stop(), this.#tasks?.stop()]);
+    await this.#member?.state.stored();
   }
 
   kill(): void {
@@ -85,6 +87,7 @@ export class Machine {
   async #repair(request: RepairRequest): Promise<void> {
     if (this.#member === undefined) throw new QdfsError("CLUSTER_WAITING", "this machine is not a member of a cluster yet");
     const { state, servers } = this.#member;
+    await state.refresh();
     switch (request.step) {
       case "continue-alone":
         return await servers.restartSuperNode(["--without-others"]);
@@ -112,17 +115,26 @@ export class Machine {
 
   #listen(): void {
     const { listenHost, port } = this.#options;
-    const roots = () => (this.#member?.state.directories ?? []).flatMap(({ root, record }) => (record ? [root] : []));
+    const local = async (): Promise<LocalAnswer> => ({
+      directories: (await this.#member?.state.recordRoots()) ?? [],
+      problems: this.#report().diskProblems?.map(formatDiskProblem) ?? [],
+    });
     const served = {
       port: port + MACHINE_PORT_OFFSET,
       machineKey: this.#entering.machineKey,
       report: () => this.#report(),
-      roots,
+      local,
     };
     // Commands on this machine look for the port on loopback.
     const hosts = isWildcard(listenHost) || listenHost.startsWith("127.") ? [listenHost] : [listenHost, LOCAL_MACHINE];
     for (const host of hosts)
-      this.#closePorts.push(serveMachinePort({ ...served, host, repair: (request) => this.#repair(request) }));
+      this.#closePorts.push(
+        serveMachinePort({
+          ...served,
+          host,
+          repair: (request) => this.#repair(request).finally(() => this.#member?.state.stored()),
+        }),
+      );
   }
 
   #report(): MachineReport {
@@ -132,7 +144,7 @@ export class Machine {
     const { fingerprint, addresses } = parseToken(token);
     const cluster = { fingerprint: Buffer.from(fingerprint).toString("base64"), supernodes: [...addresses] };
     const member = { ...cluster, isFounding, copies, listedCopies: copiesFor(this.#options.list) };
-    return { ...this.#entering.report(), clusterId, givenUp, member };
+    return { ...this.#entering.report(), clusterId, givenUp, member, diskProblems: this.#member?.servers.diskProblems };
   }
 
   async #keepServers({ servers }: Member): Promise<void> {

@@ -9,7 +9,7 @@ import { NO_ADDRESS } from "../../cluster/map.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
 import { type ClusterMap, Standing } from "../../wire/messages.ts";
-import { clusterIdsOf, type Directory, isMember } from "./directories.ts";
+import { clusterIdsOf, type Directory, hasData, isMember } from "./directories.ts";
 import { LOCAL_MACHINE } from "./machine-list.ts";
 import type { MachineRecord } from "./machine-record.ts";
 import { type OwnState, twoClusters } from "./start-plan.ts";
@@ -49,17 +49,17 @@ export function holdingsOf({ name, secret, directories, storedMap }: OwnFacts): 
       "DATA_DIR_UNUSABLE",
       `no listed directory has the SuperNode of cluster ${clusterId}. Is a disk not mounted?`,
     );
-  const hasData = directories.some(({ dataNodes }) => dataNodes.some(isMember));
+  const hasDataNode = directories.some(({ dataNodes }) => dataNodes.some(isMember));
   if (map === undefined || !isOnLoopback(map)) return { clusterId, holds: clusterId === "" ? "empty" : "unrecorded", record };
   // A founding that was interrupted before it wrote the record has admitted nobody, so it begins again.
-  if (map.nodes.length === 0 && !hasData && record === undefined) return { clusterId: "", holds: "empty", record };
+  if (map.nodes.length === 0 && !hasDataNode && record === undefined) return { clusterId: "", holds: "empty", record };
   requireWhole(map, directories);
   return { clusterId, holds: "standalone", record };
 }
 
 /** A record on an empty directory may be on the mount point of a disk, so those beside data come first. */
 function newestRecord(directories: readonly Directory[]): MachineRecord | undefined {
-  const rank = ({ dataNodes, superNode }: Directory): number => Number([superNode, ...dataNodes].some(isMember));
+  const rank = (directory: Directory): number => Number(hasData(directory));
   const recorded = directories.filter(({ record }) => record !== undefined);
   return recorded.sort((a, b) => rank(b) - rank(a) || (b.record?.revision ?? 0) - (a.record?.revision ?? 0))[0]?.record;
 }

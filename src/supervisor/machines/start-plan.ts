@@ -7,6 +7,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
+import { type DiskProblem, formatDiskProblem } from "../../cluster/disk-problem.ts";
 import type { MachineAnswer, MachineReport, Silence } from "./machine-port.ts";
 
 export interface OwnState {
@@ -22,6 +23,7 @@ export interface OwnState {
    * have the machine's record. `unrecorded`: they hold servers of a larger cluster, but no record.
    */
   readonly holds: "empty" | "standalone" | "member" | "unrecorded";
+  readonly diskProblems?: readonly DiskProblem[] | undefined;
 }
 
 export type Membership = NonNullable<MachineReport["member"]>;
@@ -88,6 +90,8 @@ export function planStart(own: OwnState, answers: Answers): StartPlan {
   if (own.holds === "unrecorded") return wait(`waiting for a machine that is a member of cluster ${own.clusterId}`);
   const holder = reports.find(({ clusterId }) => clusterId !== "");
   if (holder !== undefined) return wait(`waiting for ${holder.name} to start its cluster`);
+  const absent = [own, ...reports].flatMap(({ diskProblems = [] }) => diskProblems.map(formatDiskProblem));
+  if (absent.length > 0) return wait(`waiting for disks that may hold a cluster. ${absent.join("; ")}`);
   const differing = reports.filter(({ list }) => list !== own.list).map(({ name }) => name);
   if (differing.length > 0) return wait(`a new cluster needs the same list everywhere, but it differs on ${andList(differing)}`);
   return isFirst ? { step: "found" } : wait(`waiting for ${own.first} to create the cluster`);
