@@ -10,7 +10,8 @@ import type { Observations } from "./observations.ts";
 
 const STEPS: Readonly<Record<DiskFault, (directory: string) => string>> = {
   unmounted: (directory) => `mount the disk of ${directory}, or an empty one if it is lost`,
-  hung: (directory) => `check the disk of ${directory} and its cable (see dmesg). If it stays hung, mount an empty disk there`,
+  hung: (directory) =>
+    `check the disk of ${directory} and its cable (see dmesg). If it stays hung, reboot with an empty disk there`,
   foreign: (directory) => `put the disk in ${directory} back where it belongs, and mount the right one. Do not erase it`,
   failed: (directory) => `correct the error of ${directory}. If its disk is broken, mount an empty one there`,
   empty: (directory) => `mount the disk of ${directory}, unless you have replaced it`,

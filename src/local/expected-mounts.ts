@@ -32,9 +32,11 @@ export function missingMount(directory: string, sources: MountSources = systemSo
   const real = withoutLinks(directory);
   const listed = mountPointsIn(sources.fstab);
   const units = mountUnitsIn(sources.units);
-  for (const point of new Set([...withParents(real), ...withParents(resolve(directory))])) {
-    // A disk that is mounted further down holds the directory, whatever is missing above it.
-    if (mounted.includes(withoutLinks(point))) return undefined;
+  // A disk that is mounted further down holds the directory, whatever is missing above it.
+  const holder = withParents(real).find((point) => mounted.includes(point)) ?? "/";
+  const candidates = withParents(real).filter((point) => point.length > holder.length);
+  const aliases = withParents(resolve(directory)).filter((point) => candidates.includes(withoutLinks(point)));
+  for (const point of new Set([...candidates, ...aliases])) {
     const absent = `no disk is mounted at ${point}`;
     const source = listed.includes(point) ? sources.fstab : units.get(point);
     if (source !== undefined) return `${absent}, although ${source} lists one`;
@@ -60,6 +62,18 @@ export function noteMount(directory: string, sources: MountSources = systemSourc
   });
 }
 
+/** A text that changes when a disk is mounted or unmounted at or above the path. This does not touch the disk. */
+export function mountsAbove(path: string): string {
+  const parents = withParents(path);
+  return linesOf("/proc/self/mountinfo")
+    .filter((line) => parents.includes(unescaped(line.split(" ")[4] ?? "")))
+    .join("\n");
+}
+
+function unescaped(field: string): string {
+  return field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
+}
+
 function noteOf(point: string, { notes }: MountSources): string {
   return join(notes, encodeURIComponent(point.slice(1)));
 }
@@ -69,7 +83,7 @@ function mountPointsIn(table: string): readonly string[] {
   return linesOf(table).flatMap((line) => {
     const [source = "", point = "", type] = line.trim().split(/\s+/);
     if (source.startsWith("#") || !point.startsWith("/") || type === "autofs" || type === "swap") return [];
-    return [resolve(point.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))))];
+    return [resolve(unescaped(point))];
   });
 }
 

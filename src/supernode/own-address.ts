@@ -4,8 +4,10 @@ import { QdfsError } from "../base/errors.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
 import { candidatesFor, hostOf, isWildcard } from "../cluster/hosts.ts";
 import { NO_ADDRESS } from "../cluster/map.ts";
-import type { OwnHosts } from "../ports.ts";
+import type { OwnHosts, Runtime } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
+
+const NETWORK_POLL_MS = 500;
 
 export interface OwnAddress {
   readonly host: string;
@@ -48,9 +50,28 @@ export function checkNotHidden(
   recoverFrom: readonly string[] = [],
 ): void {
   if (advertise !== undefined || !isLoopback(host)) return;
-  const isElsewhere = (address: string): boolean => address !== NO_ADDRESS && !isLoopback(parseAddress(address).host);
-  const hasMoved = stored?.supernodes.some(isElsewhere) && stored.nodes.some(({ grpc }) => isElsewhere(grpc));
-  if (!hasMoved && !recoverFrom.some(isElsewhere)) return;
+  if (!isOnNetwork(stored) && !recoverFrom.some(isElsewhere)) return;
   const why = `the DataNodes are on other machines, and cannot connect to ${host}`;
   throw new QdfsError("BAD_USAGE", `${why}. Start the SuperNode with --host and the address of this machine`);
+}
+
+/** Waits while a SuperNode that listens on a wildcard, and serves other machines, has no address yet, as early in a boot. */
+export async function awaitNetwork(
+  { log, timers }: Runtime,
+  own: OwnHosts,
+  { host, advertise }: OwnAddress,
+  stored: ClusterMap | undefined,
+): Promise<void> {
+  const isOffline = (): boolean => candidatesFor(host, own.all()).length === 0;
+  if (advertise !== undefined || !isWildcard(host) || !isOnNetwork(stored) || !isOffline()) return;
+  log.warn("waiting until this machine has a network address");
+  while (isOffline()) await new Promise<void>((resolve) => timers.after(NETWORK_POLL_MS, resolve));
+}
+
+function isOnNetwork(stored: ClusterMap | undefined): boolean {
+  return stored?.supernodes.some(isElsewhere) === true && stored.nodes.some(({ grpc }) => isElsewhere(grpc));
+}
+
+function isElsewhere(address: string): boolean {
+  return address !== NO_ADDRESS && !isLoopback(parseAddress(address).host);
 }

@@ -39,7 +39,7 @@ import { otherQuorum } from "./membership/first-map.ts";
 import { INCARNATION_DIGITS } from "./membership/incarnations.ts";
 import { LastSeenAccounts } from "./membership/last-seen.ts";
 import { GatewayPorts } from "./monitoring/gateway-ports.ts";
-import { type OwnAddress, reachableHost } from "./own-address.ts";
+import { awaitNetwork, type OwnAddress, reachableHost } from "./own-address.ts";
 import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import { beginMap } from "./recovery/begin.ts";
 import { refuseIfLeftOut } from "./recovery/generation-guard.ts";
@@ -131,6 +131,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     const stored = maps.load();
     checkOwn(dataDir, stored);
     const { diskId } = dataDir.identity;
+    await awaitNetwork(runtime, ownHosts, options, stored);
     const reachable = reachableHost(host, ownHosts, stored && (memberWith(stored, diskId)?.address ?? stored.supernodes[0]));
     const keysNow = await keysAtStart({ ...options, host: reachable, timeoutMs }, dataDir, maps, stored);
     const { keys, kept, former, before, name } = keysNow;

@@ -21,6 +21,8 @@ export interface ChildOptions {
   readonly args: readonly string[];
   /** Further arguments for the child's first start only. */
   readonly firstArgs?: readonly string[] | undefined;
+  /** Further arguments for all later starts. */
+  readonly laterArgs?: readonly string[] | undefined;
   /** The addresses or token with which the child joins. They are not put on the command line, which all users can read. */
   readonly supernode?: string | undefined;
   /** A wrapper command, such as one that enters a network namespace, to put before the server's command line. */
@@ -76,8 +78,8 @@ export class ChildServer {
    */
   async start(): Promise<Ready> {
     this.#stopping = false;
-    const { role, args: usual, firstArgs = [] } = this.#options;
-    const flags = this.#ready === undefined ? [...usual, ...firstArgs] : usual;
+    const { role, args: usual, firstArgs = [], laterArgs = [] } = this.#options;
+    const flags = [...usual, ...(this.#ready === undefined ? firstArgs : laterArgs)];
     const self = [process.execPath, ...programArguments(), role, ...this.#ports(), ...flags, "--json"];
     const { command = [], parent, supernode, say, onDeath } = this.#options;
     const readyLine = Promise.withResolvers<Ready>();

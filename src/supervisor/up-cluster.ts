@@ -223,6 +223,8 @@ export class UpCluster {
       port,
       args: ["--data", join(dataDir, directory), ...(restart ? [`--supervised-nodes=${nodes}`] : []), ...args],
       ...more,
+      // A server that has served has data. If its directory is empty later, the disk is not mounted.
+      laterArgs: ["--existing"],
       samePorts: true,
       parent: temporary ? "temporary" : "kept",
       say,

@@ -6,10 +6,10 @@ import { commonLaunch } from "../../src/doctor/launch.ts";
 import { observedMembers } from "./fakes.ts";
 
 /** The commands for three machines with two disks each: dn-1 and dn-4 on h1, and so on. */
-function commands(launch, failures) {
+function commands(launch, failures, diskProblems = []) {
   const observations = observedMembers({ nodes: 6, hosts: ["h1", "h2", "h3", "h1", "h2", "h3"], ...failures });
   const nodes = observations.map.nodes.map((node) => ({ ...node, grpc: `${node.hostId}:710${node.number}` }));
-  const findings = byCause(diagnose({ ...observations, map: { ...observations.map, nodes, launch } }));
+  const findings = byCause(diagnose({ ...observations, diskProblems, map: { ...observations.map, nodes, launch } }));
   const lines = findings.filter(({ severity }) => severity !== "note").flatMap(({ fix }) => fix);
   return [...new Set(lines.map((line) => line.split("   #")[0]))].filter((line) => !/^qdfs (ls|drain)/.test(line));
 }
@@ -22,6 +22,18 @@ test("with a list, a failed disk, a failed machine and a lost majority each have
   expect(commands(PACKAGED, { dead: [2, 5], away: [2] })).toEqual([start, "qdfs replace h2"]);
   expect(commands(PACKAGED, { dead: [2, 3, 5, 6], away: [2, 3], leader: 0 })).toEqual([start, "qdfs recover"]);
   expect(commands({ listed: true, unit: "" }, { dead: [2] })).toEqual(["qdfs server LIST", "qdfs replace dn-2"]);
+});
+
+test("a disk that its machine reports gets a physical step in place of a restart", () => {
+  const reported = (fault, address = "h2:7102") => [
+    { machine: "h2", directory: "/my disk", fault, error: "why", addresses: [address] },
+  ];
+  for (const fault of ["unmounted", "hung", "foreign", "failed", "empty"])
+    expect(commands(PACKAGED, { dead: [2] }, reported(fault))).toEqual([
+      expect.stringMatching(/^# on h2: .*'\/my disk'/),
+      "qdfs replace dn-2",
+    ]);
+  expect(commands(PACKAGED, {}, reported("empty", "h2:7109"))).toEqual([]);
 });
 
 test("servers that their parent restarts are not started by hand, unless the cluster has others", () => {

@@ -107,6 +107,7 @@ export class DataNodeCommand extends ServerCommand {
     if (more.length > 0) return await this.#serveDisks(output, this.#disks(dataDirs, listening), supernode, next);
     const [{ serveDataNode }, runtime] = await Promise.all([import("../../datanode/serve.ts"), serverRuntime(this, "datanode")]);
     endWithParent(dataDir);
+    await this.awaitBoot(output, dataDir, this.existing);
     await this.requirePorts(listening, dataDir);
     const own = { zone, hostId: this.hostId, weight, capacityBytes, scrubPeriodMs, audit, existing: this.existing };
     const page = this.pageFor(listening, runtime);

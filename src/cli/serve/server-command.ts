@@ -15,12 +15,14 @@ import { auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
+import { awaitHosts, awaitMount, hasRunIn } from "./late-boot.ts";
 import { ServedPage } from "./served-page.ts";
 import { READY_ROUTE, ServiceCommand } from "./service-command.ts";
 import { serveUntilStopped } from "./serving.ts";
 
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
 export const HTTP_PORT_OFFSET = 80;
+const DISK_WATCH_MS = 1_000;
 /** The largest number of DataNodes that a flag may name. */
 export const NODES_MAX = 1_000;
 
@@ -79,6 +81,12 @@ export abstract class ServerCommand extends ServiceCommand {
     return { host: this.host, port, httpPort, ...parseAdvertised(this, { port, httpPort }) };
   }
 
+  /** Waits for a late disk and address. With --existing, a directory without data is refused instead. */
+  protected async awaitBoot(output: Output, dataDir: string, existing: boolean): Promise<void> {
+    if (!existing) await awaitMount(output, dataDir);
+    await awaitHosts(output, [this.host], () => hasRunIn(dataDir));
+  }
+
   /**
    * Checks the ports before the first start with a data directory. TLS needs a certificate. So before they listen, a SuperNode
    * makes the keys of a secure cluster, and a DataNode gets an account there. A port in use must not leave these behind.
@@ -111,11 +119,19 @@ export abstract class ServerCommand extends ServiceCommand {
     const { admin, join, recoveryKey } = founded ?? {};
     const ready: Ready = { event: "ready", role, id, grpc, http, pid: process.pid, dataDir, admin, join, recoveryKey };
     this.noteHealth(output, http, READY_ROUTE);
-    return await serveUntilStopped(output, ready, formatReady(ready, next), async () => {
+    const serving = serveUntilStopped(output, ready, formatReady(ready, next), async () => {
       await this.#page?.close();
       await server.drain();
     });
+    return await Promise.race([serving, failOnceUnmounted(dataDir)]);
   }
+}
+
+/** The server then ends without draining, which would write into the mount point. @throws QdfsError DATA_DIR_UNUSABLE */
+async function failOnceUnmounted(path: string): Promise<never> {
+  const isUnmounted = (await import("../../storage/files/same-disk.ts")).watchDisk(path);
+  while (!isUnmounted()) await Bun.sleep(DISK_WATCH_MS);
+  throw new QdfsError("DATA_DIR_UNUSABLE", `the disk of ${path} was unmounted`, { path });
 }
 
 /** @throws QdfsError BAD_USAGE */

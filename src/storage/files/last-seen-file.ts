@@ -6,12 +6,14 @@ import * as v from "valibot";
 import type { LastSeenFile } from "../../supernode-ports.ts";
 import type { LastSeen } from "../../wire/messages.ts";
 import { fileFailure } from "./file-failure.ts";
+import { watchDisk } from "./same-disk.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
 const FORMAT = 1;
 const FILE = "last-seen.json";
 
 export function lastSeenFile(directory: string): LastSeenFile {
+  const isUnmounted = watchDisk(directory);
   return {
     read: () => {
       try {
@@ -21,6 +23,7 @@ export function lastSeenFile(directory: string): LastSeenFile {
       }
     },
     write: ({ sinceMs, accounts }) => {
+      if (isUnmounted()) return;
       const atMs = Object.fromEntries(accounts.map((seen) => [seen.keyId, seen.atMs]));
       try {
         replaceSmallFile(directory, FILE, `${JSON.stringify({ format: FORMAT, sinceMs, atMs })}\n`, 0o600);

@@ -13,6 +13,7 @@ import { FREE_BYTES_MIN, MIB } from "../../limits.ts";
 import type { Cancel, Timers } from "../../ports.ts";
 import { diskSpace } from "./disk-space.ts";
 import { isOutOfSpace, systemCode } from "./file-failure.ts";
+import { watchDisk } from "./same-disk.ts";
 
 export const RESERVE_FILE = "reserve";
 
@@ -25,9 +26,10 @@ const STAT_BLOCK_BYTES = 512;
 
 /** Creates the reserve, and refills it whenever the disk has room again, until the result is called. */
 export function keepReserve(timers: Timers, directory: string, sizeBytes: number): Cancel {
+  const isUnmounted = watchDisk(directory);
   let cancel: Cancel;
   const refill = (): void => {
-    fillReserve(directory, sizeBytes);
+    if (!isUnmounted()) fillReserve(directory, sizeBytes);
     cancel = timers.after(REFILL_EVERY_MS, refill);
   };
   refill();

@@ -53,6 +53,8 @@ export interface DirectoryCall {
   readonly keyFiles: KeyFiles | undefined;
   /** The record to store there. */
   readonly record?: MachineRecord | undefined;
+  /** Whether a directory without any files of the machine gets the record, too. */
+  readonly evenIfEmpty?: boolean;
 }
 
 export function hasData({ dataNodes, superNode }: Directory): boolean {
@@ -90,9 +92,10 @@ export function unlessForeign(directory: Directory, own: MachineRecord): Directo
 }
 
 /** Inspects a directory. It gets the record only if it is usable and the machine's own at this moment. */
-export function visitDirectory({ path, keyFiles, record }: DirectoryCall): Directory {
+export function visitDirectory({ path, keyFiles, record, evenIfEmpty }: DirectoryCall): Directory {
   const directory = inspectDirectory(path, keyFiles);
   if (record === undefined || unlessForeign(directory, record).failure !== undefined) return directory;
+  if (!evenIfEmpty && !hasData(directory) && directory.record === undefined) return directory;
   try {
     writeMachineRecord(directory.root, record, keyFiles);
     return { ...directory, record };

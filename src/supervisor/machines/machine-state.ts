@@ -101,12 +101,16 @@ export class MachineState {
     const disks = Object.fromEntries(Object.entries(layout.disks ?? {}).filter(([place]) => place in slots));
     const changed = { ...wanted, ...layout, slots, disks };
     if (!isDeepStrictEqual(changed, this.#record)) this.#record = { ...changed, revision: changed.revision + 1 };
-    for (const { path } of this.#outdated()) if (!this.#disks.isBusy(path)) void this.#disks.visit(path, () => this.#record);
+    for (const { path } of this.#outdated()) if (!this.#disks.isBusy(path)) void this.#store(path);
   }
 
   /** Resolves when the current record is durable on all disks that take it. */
   async stored(): Promise<void> {
-    await Promise.all(this.#outdated().map(({ path }) => this.#disks.visit(path, () => this.#record)));
+    await Promise.all(this.#outdated().map(({ path }) => this.#store(path)));
+  }
+
+  #store(path: string): Promise<void> {
+    return this.#disks.visit(path, () => ({ record: this.#record, evenIfEmpty: !this.#seen().some(hasData) }));
   }
 
   #seen(): readonly Directory[] {
