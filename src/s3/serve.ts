@@ -80,6 +80,8 @@ export interface S3Options {
   readonly cache?: CacheOptions | undefined;
   /** The data directory of a DataNode on this machine. If the cluster has no other, the gateway uses its chunk files directly. */
   readonly nodeDirectory?: string | undefined;
+  /** Where slow uploads keep their unfinished chunks. Default: the directory for temporary files. */
+  readonly spillDirectories?: readonly string[] | undefined;
   /** The other gateways that share the port. */
   readonly siblings?: Siblings | undefined;
   readonly runtime: Runtime;

@@ -15,6 +15,17 @@ export function machineLimits(): MachineLimits {
   return { cores: Math.min(cores, availableParallelism()), memoryBytes: Math.min(memoryBytes, totalmem()) };
 }
 
+export interface AvailableMemory {
+  readonly sizeBytes: number;
+  /** True if the size is the limit of a container or a systemd unit, and false if it is the machine's memory. */
+  readonly isLimit: boolean;
+}
+
+export function availableMemory(): AvailableMemory {
+  const { memoryBytes } = machineLimits();
+  return { sizeBytes: memoryBytes, isLimit: memoryBytes < totalmem() };
+}
+
 /** The lowest limits of this process's cgroups, v1 or v2; Infinity where there is none. `read` gives "" for a missing file. */
 export function cgroupLimits(read: (path: string) => string): MachineLimits {
   const cores: number[] = [];

@@ -10,6 +10,7 @@ import { stopSignal } from "../entry/signals.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { childOptions, parseZone } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
+import { applyMemory } from "../flags/memory-flag.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
 import { parseRebalanceRate, rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
@@ -104,7 +105,11 @@ export class DataNodeCommand extends ServerCommand {
     const stripesSpeed = parseCount(this.stripesSpeed, "--stripes-speed", 1, STRIPES_SPEED_MAX);
     const dataDirs = (this.data ?? [""]).map(parseDataDir);
     const [dataDir = "", ...more] = dataDirs;
-    if (more.length > 0) return await this.#serveDisks(output, this.#disks(dataDirs, listening), supernode, next);
+    if (more.length > 0) {
+      const memoryOf = applyMemory(this.memory, "supervisor", { supervisor: 1, datanode: dataDirs.length }, output);
+      return await this.#serveDisks(output, this.#disks(dataDirs, listening, memoryOf("datanode")), supernode, next);
+    }
+    applyMemory(this.memory, "datanode", { datanode: 1 }, output);
     const [{ serveDataNode }, runtime] = await Promise.all([import("../../datanode/serve.ts"), serverRuntime(this, "datanode")]);
     endWithParent(dataDir);
     await this.awaitBoot(output, dataDir, this.existing);
@@ -128,10 +133,10 @@ export class DataNodeCommand extends ServerCommand {
   }
 
   /**
-   * Each DataNode gets the flags of this command, except for its directory and its ports.
+   * Each DataNode gets the flags of this command, except for its directory, its ports and its share of the memory.
    * @throws QdfsError BAD_USAGE
    */
-  #disks(dataDirs: readonly string[], { port, httpPort, advertise, advertiseHttp }: Listening): readonly Disk[] {
+  #disks(dataDirs: readonly string[], { port, httpPort, advertise, advertiseHttp }: Listening, memory: string): readonly Disk[] {
     const twice = dataDirs.find((dir, index) => dataDirs.indexOf(dir) !== index);
     if (twice !== undefined) throw new QdfsError("BAD_USAGE", `--data is given twice for ${twice}`);
     const count = dataDirs.length;
@@ -144,6 +149,7 @@ export class DataNodeCommand extends ServerCommand {
       const args = flagsFor(DataNodeCommand, {
         ...this,
         ...NOT_FOR_CHILDREN,
+        memory,
         data: undefined,
         port: undefined,
         httpPort: this.httpPort === undefined ? undefined : String(nthPort(httpPort, index)),

@@ -6,6 +6,7 @@ import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { cacheSizeOption, parseCacheSize } from "../flags/cache-size-flag.ts";
 import { gatewayCountOf } from "../flags/gateways-flag.ts";
+import { applyMemory } from "../flags/memory-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import { addressesOf } from "../locations/clusters.ts";
@@ -61,12 +62,15 @@ export class S3Command extends GatewayCommand {
   readonly cacheSize = cacheSizeOption();
 
   override async run(output: Output): Promise<Exit> {
-    if (process.env[PARENT_ENV] === "gateway") return await (await import("../serve/child-gateway.ts")).serveAsChild(this);
+    const isChild = process.env[PARENT_ENV] === "gateway";
+    const gateways = isChild ? 1 : gatewayCountOf(this.gateways, false);
+    applyMemory(this.memory, "gateway", { gateway: gateways }, output);
+    if (isChild) return await (await import("../serve/child-gateway.ts")).serveAsChild(this);
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     validateHost(this.host);
     const settings = gatewaySettingsOf(this);
     const cache = cacheOf(this);
-    const group = groupOptionsOf(gatewayCountOf(this.gateways, false), this, output);
+    const group = groupOptionsOf(gateways, this, output);
     if (cache !== undefined && group.count > 1)
       throw new QdfsError("BAD_USAGE", "--cache needs --gateways 1, because several gateways cannot share a cache");
     const given = givenSupernode(this);

@@ -15,6 +15,7 @@ import { SecurityMode } from "../../wire/messages.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { childOptions, parseReplaceAfter } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
+import { applyMemory } from "../flags/memory-flag.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
 import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
 import { isBySize } from "../flags/weights-rule.ts";
@@ -169,6 +170,7 @@ export class SuperNodeCommand extends ServerCommand {
   readonly moves = Option.Array("--moved", { hidden: true });
 
   override async run(output: Output): Promise<Exit> {
+    applyMemory(this.memory, "supernode", { supernode: 1 }, output);
     const { parseQuorumSpec } = await import("../../cluster/quorum-spec.ts");
     const quorum = this.quorum === undefined ? undefined : parseQuorumSpec(this.quorum);
     const expect = this.expect === undefined ? undefined : parseCount(this.expect, "--expect", 1, NODES_MAX);

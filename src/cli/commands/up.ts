@@ -26,6 +26,7 @@ import { auditOptions } from "../flags/audit-flags.ts";
 import { bucketOption } from "../flags/bucket-flag.ts";
 import { checkChildFlags, childOptions } from "../flags/child-flags.ts";
 import { encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
+import { applyMemory } from "../flags/memory-flag.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
 import { rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
 import { retentionOptions } from "../flags/retention-flags.ts";
@@ -163,6 +164,8 @@ export class UpCommand extends GatewayCommand {
     const storage = storageFor(this, nodes);
     checkChildFlags(this);
     const wanted = frontOf(flags, port);
+    const supernode = supernodes ?? (this.temp ? 1 : Math.max(1, superNodeDirectories(flags.data ?? DATA_DEFAULT).length));
+    const memoryOf = applyMemory(this.memory, "gateway", { gateway: wanted?.gateways ?? 1, datanode: nodes, supernode }, output);
     const mirror = await prepareMirror(this, output);
     const keyFiles = keyFilesOf(this);
     if (this.temp && flags.data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
@@ -174,7 +177,7 @@ export class UpCommand extends GatewayCommand {
     if (!this.temp) refuseMachineDirectory(flags.data ?? DATA_DEFAULT);
     const dataDir = makeDataDir(flags.data, this.temp);
     // The servers get all flags that they know. UpCluster chooses their directories and ports, and who gets --restored.
-    const passedOn = {
+    const passedOn: object = {
       ...this,
       ...NOT_FOR_CHILDREN,
       host: undefined,
@@ -191,8 +194,8 @@ export class UpCommand extends GatewayCommand {
       temporary: this.temp,
       restart: this.restartNodes ?? flags.host !== undefined,
       restored: this.restored,
-      nodeFlags: flagsFor(DataNodeCommand, passedOn),
-      superFlags: flagsFor(SuperNodeCommand, passedOn),
+      nodeFlags: flagsFor(DataNodeCommand, { ...passedOn, memory: memoryOf("datanode") }),
+      superFlags: flagsFor(SuperNodeCommand, { ...passedOn, memory: memoryOf("supernode") }),
       keyFiles,
       joinToken: async (client, addresses) => (await newToken(client, addresses, forDataNodes())).token,
       onServing: async (client) => {
@@ -206,7 +209,7 @@ export class UpCommand extends GatewayCommand {
     for (const notice of notices) output.notice(notice);
     const unstarted = unstartedNodes(dataDir, nodes);
     if (unstarted.length > 0) output.notice(`${dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
-    const isSole = (supernodes ?? superNodeDirectories(dataDir).length) <= 1;
+    const isSole = supernode === 1;
     output.notice(`starting ${isSole ? "a SuperNode" : "the SuperNodes"} and ${formatMany(nodes, "DataNode")} …`);
     try {
       const started = await Promise.race([cluster.start(), stopped]);
@@ -216,7 +219,7 @@ export class UpCommand extends GatewayCommand {
       if (started !== undefined) await flags.hooks?.beforeServing(running);
       if (started !== undefined && !stopping.signal.aborted) {
         const nodeDirectory = started.find(({ role }) => role === "datanode")?.dataDir;
-        const local = wanted && { ...wanted, s3: { ...wanted.s3, nodeDirectory } };
+        const local = wanted && { ...wanted, s3: { ...wanted.s3, nodeDirectory, spillDirectories: [dataDir] } };
         front = local && (await serveFront(local, runtime, cluster.address, output));
         if (front === undefined) this.noteHealth(output, started[0]?.http ?? "", READY_ROUTE);
         else this.noteHealth(output, front.s3.endpoint, CLUSTER_HEALTH_ROUTE);

@@ -1,7 +1,7 @@
 /** `--gateways`: how many processes answer S3 requests on one port. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
-import { parseCount } from "../../base/units.ts";
+import { parseCount, parseSize } from "../../base/units.ts";
 import { MIB } from "../../limits.ts";
 import { type MachineLimits, machineLimits } from "../../supervisor/machine-limits.ts";
 
@@ -20,11 +20,12 @@ export function gatewaysOption() {
   });
 }
 
-/** `isForOthers`: the command runs a whole cluster for other machines. @throws QdfsError BAD_USAGE */
-export function gatewayCountOf(typed: string | undefined, isForOthers: boolean): number {
+/** `isForOthers`: the command runs a whole cluster for other machines. `memory` is --memory. @throws QdfsError BAD_USAGE */
+export function gatewayCountOf(typed: string | undefined, isForOthers: boolean, memory?: string): number {
   // Other systems let processes share a port, but give all connections to one of them.
   const canShare = process.platform === "linux";
-  if (typed === undefined) return isForOthers && canShare ? defaultGatewayCount(machineLimits()) : 1;
+  const budget = memory === undefined ? undefined : { memoryBytes: parseSize(memory) };
+  if (typed === undefined) return isForOthers && canShare ? defaultGatewayCount({ ...machineLimits(), ...budget }) : 1;
   const count = parseCount(typed, "--gateways", 1, GATEWAYS_MAX);
   if (count > 1 && !canShare) throw new QdfsError("BAD_USAGE", "--gateways can be more than 1 only on Linux");
   return count;

@@ -19,6 +19,7 @@ import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
+import { applyMemory } from "../flags/memory-flag.ts";
 import type { Output } from "../output/output.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
@@ -70,6 +71,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     throw new QdfsError("BAD_USAGE", "the list has https URLs, but there is no certificate: give --certs-dir, or write http");
   requireSeparatePorts([wanted.s3Port.number, ...(wanted.page ? [wanted.page.port.number] : [])], port, own);
   checkChildFlags(flags);
+  const processes = { gateway: wanted.gateways, datanode: own.directories.length, supernode: 1 };
+  const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
   const mirror = await prepareMirror(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
   const runtime = await serverRuntime(flags, "s3");
@@ -78,7 +81,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen };
   const secret = secretReader(flags.clusterSecretFile);
   const owner = { name: own.name, list, secret: secret() };
-  const front = new MachineFront({ wanted, list, own, runtime, output });
+  const s3 = { ...wanted.s3, spillDirectories: own.directories };
+  const front = new MachineFront({ wanted: { ...wanted, s3 }, list, own, runtime, output });
   await front.standBy();
   command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
   const disks = new Disks(own.directories, keyFiles, helper);
@@ -96,8 +100,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     keyFiles,
     quorum,
     restored: flags.restored,
-    nodeFlags: flagsFor(DataNodeCommand, passedOn),
-    superFlags: flagsFor(SuperNodeCommand, passedOn),
+    nodeFlags: flagsFor(DataNodeCommand, { ...passedOn, memory: memoryOf("datanode") }),
+    superFlags: flagsFor(SuperNodeCommand, { ...passedOn, memory: memoryOf("supernode") }),
     carryOver: (admin, anonymous) => carryOver(admin, anonymous, runtime, say),
     onComplete: storage && ((admin) => applyStorage(admin, storage, machine.record?.isFounding === true, say)),
     runtime,

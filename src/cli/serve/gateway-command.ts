@@ -3,10 +3,12 @@
 import { Option } from "clipanion";
 import { parseAddressRange } from "../../base/address-range.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { processMemoryBytes } from "../../base/memory-budget.ts";
 import { secretOfVariable } from "../../local/small-file.ts";
 import type { S3Options } from "../../s3/serve.ts";
 import { asFlags } from "../entry/arguments.ts";
 import { gatewaysOption } from "../flags/gateways-flag.ts";
+import { memoryOption } from "../flags/memory-flag.ts";
 import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import type { Output } from "../output/output.ts";
 import type { GroupOptions } from "./gateway-group.ts";
@@ -41,6 +43,7 @@ export abstract class GatewayCommand extends ServiceCommand {
   });
   readonly webhook = webhookOption();
   readonly gateways = gatewaysOption();
+  readonly memory = memoryOption();
 }
 
 export type GatewayFlags = Omit<GatewayCommand, keyof ServiceCommand>;
@@ -74,9 +77,10 @@ export function gatewaySettingsOf({
   };
 }
 
-/** How `count` gateways run. The further ones log as this command does, and through its output. */
+/** How `count` gateways run. The further ones get as much memory as this process, and log through its output. */
 export function groupOptionsOf(count: number, { quiet, verbose, logFormat }: LogFlags, output: Output): GroupOptions {
-  return { count, logFlags: asFlags({ quiet, verbose, logFormat }), say: (text, server) => output.notice(text, server) };
+  const memory = processMemoryBytes()?.toString();
+  return { count, flags: asFlags({ quiet, verbose, logFormat, memory }), say: (text, server) => output.notice(text, server) };
 }
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */

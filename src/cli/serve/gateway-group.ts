@@ -29,8 +29,8 @@ const UNSUMMED = /_info$|_start_time_seconds$/;
 export interface GroupOptions {
   /** The number of gateways, including the one in this process. */
   readonly count: number;
-  /** The flags that say what the children log. */
-  readonly logFlags: readonly string[];
+  /** The children's flags for logging and memory. */
+  readonly flags: readonly string[];
   /** Called with every line that a child writes on stderr and its name, and with the group's own notices. */
   readonly say: (line: string, server?: string) => void;
 }
@@ -130,10 +130,10 @@ class GatewayGroup implements Siblings {
 
   /** Resolves when the child is listening. `onExit` is called if it exits after that. @throws QdfsError why it ended before */
   async #startChild(number: number, options: SharedOptions, onExit: (how: string) => void): Promise<Child> {
-    const { count, logFlags, say } = this.#options;
+    const { count, flags, say } = this.#options;
     const ready = Promise.withResolvers<undefined>();
     let failure: QdfsError | undefined;
-    const child = new Child([runningExecutable(), ...programArguments(), "s3", ...logFlags, "--json"], {
+    const child = new Child([runningExecutable(), ...programArguments(), "s3", ...flags, "--json"], {
       endsWithInput: true,
       env: { ...process.env, ...ALLOCATOR_ENV, [PARENT_ENV]: "gateway" satisfies ParentKind },
       stdout: (line) => link.receive(line),

@@ -13,6 +13,7 @@ import type { Ready } from "../../supervisor/child-protocol.ts";
 import type { Launch } from "../../wire/messages.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
+import { memoryOption } from "../flags/memory-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { awaitHosts, awaitMount, hasRunIn } from "./late-boot.ts";
@@ -54,6 +55,7 @@ export abstract class ServerCommand extends ServiceCommand {
     description: "HOST[:PORT] where others reach the HTTP port, if different",
   });
 
+  readonly memory = memoryOption();
   readonly audit = auditOptions.audit();
   readonly auditSize = auditOptions.auditSize();
   readonly encrypt = encryptionOptions.encrypt();

@@ -60,7 +60,7 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
   if (host !== undefined) validateHost(host);
   if (host === undefined && consolePort !== undefined) throw new QdfsError("BAD_USAGE", "--console-port needs --host");
   const settings = gatewaySettingsOf(flags);
-  const gateways = gatewayCountOf(flags.gateways, host !== undefined);
+  const gateways = gatewayCountOf(flags.gateways, host !== undefined, flags.memory);
   const buckets = flags.bucket.map((text) => parseBucket(text));
   if (flags.noS3) {
     if (host === undefined && buckets.length === 0) return undefined;

@@ -3,6 +3,7 @@
  * time than the encoding.
  */
 import { type AllocateBytes, BufferPool } from "../../base/buffer-pool.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import { MIB } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
@@ -15,8 +16,8 @@ const KEPT_BYTES_MAX = 2 * ENCODING_BYTES_MAX;
 const FREE_EVERY_MS = 10_000;
 
 export class ChunkBuffers {
-  readonly #pool = new BufferPool(KEPT_BYTES_MAX);
-  readonly #encoding = new Semaphore(ENCODING_BYTES_MAX);
+  readonly #pool = new BufferPool(budgeted("backgroundWork", KEPT_BYTES_MAX));
+  readonly #encoding = new Semaphore(budgeted("backgroundWork", ENCODING_BYTES_MAX));
   readonly #clock: Clock;
   #freeAtMs = 0;
 

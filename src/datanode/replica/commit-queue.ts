@@ -2,6 +2,7 @@
  * The entries that wait for a replica's next batches (replica.ts), in order of arrival. Their number and their bytes are bounded.
  */
 import type { Path } from "../../base/ids.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { COMMIT_REQUESTS_MAX, KIB, MIB } from "../../limits.ts";
 import { storedBytes } from "../../wire/stored-bytes.ts";
 import { type Entry, writtenBy } from "./commit-batch.ts";
@@ -23,7 +24,7 @@ export class CommitQueue {
 
   /** Whether new requests must be refused. */
   get isFull(): boolean {
-    return this.#entries.length >= REPLICA_QUEUE_MAX || this.#bytes >= REPLICA_QUEUE_BYTES_MAX;
+    return this.#entries.length >= REPLICA_QUEUE_MAX || this.#bytes >= budgeted("commitQueue", REPLICA_QUEUE_BYTES_MAX);
   }
 
   writes(path: Path): boolean {

@@ -17,6 +17,7 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import { assert } from "../../base/errors.ts";
 import { lendBytes } from "../../base/free-bytes.ts";
 import { HeapCollector } from "../../base/heap-collector.ts";
+import { budgeted, setAsideMemory } from "../../base/memory-budget.ts";
 import { KIB, MIB } from "../../limits.ts";
 import type { CacheCounts, CacheRead, Log, OpenChunkCache } from "../../ports.ts";
 import { blockBytesOf } from "../../wire/blocks.ts";
@@ -41,7 +42,7 @@ const RANGED_KEYS_MAX = 16 * KIB;
 const CLOSE_MS = 2_000;
 
 export interface CacheSizes {
-  /** Default: 128 MiB. */
+  /** Default: 128 MiB, or less with a small memory budget. */
   readonly memoryBytes?: number | undefined;
   readonly diskBytes: number;
 }
@@ -52,7 +53,7 @@ export interface CacheSizes {
  */
 export function openChunkCache(directory: string | undefined, sizes: CacheSizes, log: Log): OpenChunkCache {
   const disk = directory === undefined ? undefined : new DiskCache(directory, sizes.diskBytes, log);
-  return new TieredCache(sizes.memoryBytes ?? MEMORY_BYTES, disk);
+  return new TieredCache(sizes.memoryBytes ?? setAsideMemory(MEMORY_BYTES), disk);
 }
 
 /** A chunk in memory. */
@@ -72,7 +73,7 @@ interface Fetch {
 
 class TieredCache implements OpenChunkCache {
   readonly #bytesMax: number;
-  readonly #buffers = new BufferPool(SPARE_BYTES);
+  readonly #buffers = new BufferPool(budgeted("spareBuffers", SPARE_BYTES));
   readonly #collector = new HeapCollector({ monotonicMs: () => performance.now() }, () => Bun.gc(true));
   /** The chunks in memory, least recently used first. */
   readonly #held = new Map<string, Held>();

@@ -6,7 +6,7 @@
  * Paths are never removed. Once it would need more than PATH_FILTER_BYTES, it holds every path.
  */
 import type { Path } from "../../base/ids.ts";
-
+import { budgeted } from "../../base/memory-budget.ts";
 import { MIB } from "../../limits.ts";
 
 /** Size of a DataNode's in-memory filter of the paths in its path index: enough for 16 million files. */
@@ -29,7 +29,7 @@ export class PathFilter {
   readonly #parts: Part[] = [newPart(FIRST_PATHS)];
   #full = false;
 
-  constructor(bytesMax = PATH_FILTER_BYTES) {
+  constructor(bytesMax = budgeted("pathFilter", PATH_FILTER_BYTES)) {
     this.#bytesMax = bytesMax;
   }
 

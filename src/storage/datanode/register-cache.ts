@@ -4,6 +4,7 @@
  */
 import { BoundedCache } from "../../base/bounded-cache.ts";
 import type { Path } from "../../base/ids.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import type { StoredRegister } from "../../datanode-ports.ts";
 import { MIB } from "../../limits.ts";
 
@@ -22,7 +23,7 @@ export interface CachedRegister extends StoredRegister {
 const ENTRY_BYTES = 400;
 
 export class RegisterCache extends BoundedCache<Path, CachedRegister | null> {
-  constructor(bytesMax = REGISTER_CACHE_BYTES) {
+  constructor(bytesMax = budgeted("registerCache", REGISTER_CACHE_BYTES)) {
     super(bytesMax, sizeOf);
   }
 

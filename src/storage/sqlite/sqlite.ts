@@ -11,6 +11,7 @@ import { dirname } from "node:path";
 import type { DetailsOf } from "../../base/error-details.ts";
 import { assert, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { STORE_LEVEL } from "../../cluster/store-level.ts";
 import { MIB } from "../../limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
@@ -446,7 +447,7 @@ function setModes(driver: Connection, path: string, synchronous: "FULL" | "NORMA
     });
   }
   driver.pragma(`wal_autocheckpoint = ${Math.floor(WAL_BYTES_MAX / pageBytesOf(driver))}`);
-  driver.pragma(`cache_size = -${Math.floor(PAGE_CACHE_BYTES / 1024)}`);
+  driver.pragma(`cache_size = -${Math.floor(budgeted("databaseCache", PAGE_CACHE_BYTES) / 1024)}`);
   driver.pragma("temp_store = MEMORY");
 }
 

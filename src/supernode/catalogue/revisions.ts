@@ -10,6 +10,7 @@
 import { sha256 } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { checkedDirectory } from "../../base/register-name.ts";
 import { MIB } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
@@ -38,7 +39,7 @@ export class Revisions {
   readonly #logs = new Map<Path, Log>();
   #sizeBytes = 0;
 
-  constructor(random: Random, bytesMax = LOGS_BYTES_MAX) {
+  constructor(random: Random, bytesMax = budgeted("listingCache", LOGS_BYTES_MAX)) {
     this.#random = random;
     this.#bytesMax = bytesMax;
   }

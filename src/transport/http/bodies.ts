@@ -1,6 +1,7 @@
 /** Receives the bodies of HTTP requests, within limits. A client may leave before it has sent everything. */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { freeBytes } from "../../base/free-bytes.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { MIB } from "../../limits.ts";
 import type { Caller } from "../../ports.ts";
 import { OpenLimit } from "../open-limit.ts";
@@ -25,7 +26,7 @@ export async function* receivedPieces(request: Request, { address }: Caller): As
   if (request.body === null) return;
   const sizeBytes = Number(request.headers.get("content-length") ?? Number.POSITIVE_INFINITY);
   const leave = slotFor(sizeBytes, address);
-  const whole = takenWholeBytes + sizeBytes <= BODIES_WHOLE_BYTES_MAX;
+  const whole = takenWholeBytes + sizeBytes <= budgeted("receivedChunks", BODIES_WHOLE_BYTES_MAX);
   if (whole) takenWholeBytes += sizeBytes;
   try {
     for await (const piece of whole ? [request.bytes()] : piecesOf(request.body)) {

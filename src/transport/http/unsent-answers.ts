@@ -3,6 +3,8 @@
  * then. It does not say when an answer has been sent, only how many requests are open. If N of those may have a large answer, at
  * most the N largest of these answers are still in memory.
  */
+
+import { budgeted } from "../../base/memory-budget.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { Timers } from "../../ports.ts";
 
@@ -45,6 +47,6 @@ export class UnsentAnswers {
   #fits(sizeBytes: number): boolean {
     this.#sizes.splice(Math.max(0, this.#openRequests() - this.#working));
     const unsentBytes = this.#sizes.reduce((sum, size) => sum + size, 0);
-    return unsentBytes === 0 || unsentBytes + sizeBytes <= UNSENT_ANSWERS_BYTES_MAX;
+    return unsentBytes === 0 || unsentBytes + sizeBytes <= budgeted("unsentChunks", UNSENT_ANSWERS_BYTES_MAX);
   }
 }

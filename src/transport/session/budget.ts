@@ -4,6 +4,8 @@
  * first and light ones are unaffected. There is no deadlock: a session that uses nothing may always start a request, and the
  * requests between DataNodes that clients depend on (prepare, accept) wait only for a disk.
  */
+
+import { budgeted } from "../../base/memory-budget.ts";
 import { SESSION_BUFFER_BYTES_MAX } from "../../limits.ts";
 import { OpenLimit } from "../open-limit.ts";
 
@@ -16,6 +18,7 @@ export const SESSIONS_MAX = 8_192;
 
 export class SessionBudget {
   readonly slots = new OpenLimit("sessions", SESSIONS_MAX);
+  readonly #bytesMax = budgeted("sessions", BUDGET_BYTES);
   #usedBytes = 0;
   /** Sessions that use any memory. */
   #users = 0;
@@ -35,13 +38,13 @@ export class SessionBudget {
 
   /** Answers were sent. Their contents and the encoded batch are garbage now. */
   sent(sizeBytes: number): void {
-    if (this.#usedBytes >= BUDGET_BYTES) this.#moved(2 * sizeBytes);
+    if (this.#usedBytes >= this.#bytesMax) this.#moved(2 * sizeBytes);
   }
 
   /** Whether a session that uses this much may begin one more request. */
   allows(usedBytes: number): boolean {
     if (usedBytes >= SESSION_BUFFER_BYTES_MAX) return false;
-    const shareBytes = Math.min(SHARE_BYTES, BUDGET_BYTES / this.#users);
-    return this.#usedBytes < BUDGET_BYTES || usedBytes < shareBytes;
+    const shareBytes = Math.min(SHARE_BYTES, this.#bytesMax / this.#users);
+    return this.#usedBytes < this.#bytesMax || usedBytes < shareBytes;
   }
 }
