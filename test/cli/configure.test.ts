@@ -1,6 +1,6 @@
 /** Settings of servers from the environment and from a file, and the files that hold secrets. */
 
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -83,6 +83,8 @@ test("a file may come from an editor on Windows", async () => {
 
 test.each([
   ["# one\n\n[s3]\nhost = localhost\nport = 1\n", ":4: this is not valid TOML"],
+  ['[s3] # [\nhost = "a[\\"#"\nregion = """\n{\n"""\ncolour = 1', ':6: qdfs s3 has no setting "colour"'],
+  ["[s3]\nhost = '[\\'\nregion = '''\n[\n'''\nport = [\n1,\n", ":6: this is not valid TOML"],
   ["[s3\n", ":1: this is not valid TOML"],
   ["port = 1\nport = 2\n", ":2: this is not valid TOML"],
   ['[datanode]\ndata = [\n  "/a",\n]\nhttp_port = 1\n', ':5: qdfs datanode has no setting "http_port". Did you mean http-port?'],
@@ -94,6 +96,13 @@ test.each([
   ['config = "other"', ":1: a configuration file cannot name another one"],
 ])("a mistake in %j is named by its line, whichever server it is for", async (toml, said) => {
   await expect(wordsOf("s3", toml)).rejects.toThrow(`.toml${said}`);
+});
+
+test("the line of a mistake in a long file is found without parsing it once for each line", async () => {
+  const comments = "#\n".repeat(10_000);
+  using parse = spyOn(Bun.TOML, "parse");
+  await expect(wordsOf("s3", `${comments}colour = [\n${comments}]\n${comments}`)).rejects.toThrow(".toml:10001: ");
+  expect(parse.mock.calls.length).toBeWithin(2, 20);
 });
 
 test("a token that lacks its quotes is not shown", async () => {

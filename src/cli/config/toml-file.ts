@@ -1,12 +1,14 @@
 /**
  * Reads a TOML file, and finds the line numbers of its keys and errors. Bun's parser reports no positions, so they are found by
- * parsing prefixes: a statement begins right after the longest valid prefix that does not contain it.
+ * a binary search: a statement begins right after the longest valid prefix that does not contain it.
  */
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { readSmallFile } from "../../local/small-file.ts";
 
 /** A key whose value is neither in quotes or brackets, nor a whole number or a boolean. */
 const UNQUOTED = /^\s*[\w-]+\s*=\s*(?!(?:\d+|true|false)\s*(?:#|$))[^\s"'[{]/;
+/** Strings and comments, which may contain any of the other tokens: brackets and line breaks. */
+const TOKENS = /"""(?:\\[\s\S]|[^\\])*?(?:"{3,5}|$)|'''[\s\S]*?(?:'{3,5}|$)|"(?:\\.|[^"\\\n])*"?|'[^'\n]*'?|#[^\n]*|[[\]{}\n]/g;
 
 export type Table = Readonly<Record<string, unknown>>;
 
@@ -21,11 +23,15 @@ export function readTomlFile(file: string): TomlFile {
   const text = readSmallFile(file);
   const lines = text.split("\n");
   const locationAfter = (isBefore: (root: Table) => boolean): string => {
-    const last = lines.findLastIndex((_, index) => {
-      const root = parseIfValid(`${lines.slice(0, index + 1).join("\n")}\n`);
-      return root !== undefined && isBefore(root);
-    });
-    return `${file}:${last + 2}`;
+    const starts = statementStarts(text);
+    let [low, high] = [0, starts.length - 1];
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2);
+      const root = parseIfValid(text.slice(0, starts[middle]));
+      if (root !== undefined && isBefore(root)) low = middle;
+      else high = middle - 1;
+    }
+    return `${file}:${text.slice(0, starts[low]).split("\n").length}`;
   };
   try {
     return { root: parse(text), locationOf: (keys) => locationAfter((root) => valueAt(root, keys) === undefined) };
@@ -35,6 +41,18 @@ export function readTomlFile(file: string): TomlFile {
     const hint = lines.some((line) => UNQUOTED.test(line)) ? 'text needs straight quotes, as in host = "10.0.0.1"' : undefined;
     throw new QdfsError("BAD_USAGE", `${locationAfter(() => true)}: this is not valid TOML: ${why}`, hint ? { hint } : {});
   }
+}
+
+/** The offsets of the lines that do not continue a value. Up to the first mistake, the text before each of them is valid. */
+function statementStarts(text: string): readonly number[] {
+  const starts = [0];
+  let depth = 0;
+  for (const { 0: token, index } of text.matchAll(TOKENS)) {
+    if (token === "[" || token === "{") depth += 1;
+    else if (token === "]" || token === "}") depth -= 1;
+    else if (token === "\n" && depth === 0) starts.push(index + 1);
+  }
+  return starts;
 }
 
 export function isTable(value: unknown): value is Table {
