@@ -97,6 +97,7 @@ export class LockedContent {
       return { offset, bytes: Buffer.concat(await file.draft.read(offset, 1)) };
     });
     if (last === undefined) return;
+    node.cache.sizeSent(last.offset + last.bytes.length);
     await kernel.store(node.id, last.offset, last.bytes);
     // A program without the lock may have written to that page meanwhile.
     await kernel.invalidate(node.id, true);

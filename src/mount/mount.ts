@@ -80,7 +80,7 @@ export async function mount(ports: MountPorts, options: MountOptions): Promise<F
     open: told((id, flags, caller) => files.open(tree.node(id), flags, caller)),
     create: told((parent, name, mode, flags, caller) => entries.create(tree.node(parent), name, mode, flags, caller)),
     read: told((handle, offset, sizeBytes) => files.read(handle, offset, sizeBytes)),
-    write: told((handle, offset, bytes, writer) => files.write(handle, offset, bytes, writer)),
+    write: told((handle, offset, bytes, writer, appends) => files.write(handle, offset, bytes, writer, appends)),
     flush: told((handle, closer) => files.flush(handle, closer)),
     sync: told((handle) => files.sync(handle)),
     release: told((handle) => files.release(handle)),

@@ -182,7 +182,7 @@ export class OpenFile {
     this.#noteRange(at, at + bytes.length);
     const { sizeBytes } = this.#draft;
     try {
-      await this.#draft.write(at, bytes);
+      await this.#draft.write(at, bytes, { isScratch: this.#isUnlinked });
     } catch (error) {
       // A failed write may still have extended the file. Those bytes stay, so the journal needs them too.
       const keptBytes = this.#draft.sizeBytes - at;

@@ -101,6 +101,7 @@ export class OpenFiles {
     this.#retrying.delete(caller.pid);
     if (flags.writes || flags.truncates) tree.writable(node);
     return await tree.locked(node, async () => {
+      if (flags.truncates) node.cache.sizeSent(0);
       let inline = await tree.refresh(node, calledMs, true);
       // With an old size, the kernel would read too little. Only a new look-up is sure to correct it in time.
       const isOutdated = !node.cache.hasCurrentAttributes && !flags.truncates;
@@ -179,6 +180,7 @@ export class OpenFiles {
     const { node, file, reader } = this.#get(id);
     if (file.failure !== undefined) throw file.failure;
     const { stored } = node;
+    if (offset + sizeBytes > file.draft.sizeBytes) node.cache.sizeSent(file.draft.sizeBytes);
     const read = file.draft.read(offset, sizeBytes, reader.isRandom(offset));
     this.#readAhead.follow(reader, node.register, file.draft, offset, sizeBytes);
     try {
@@ -191,9 +193,11 @@ export class OpenFiles {
     }
   }
 
-  async write(id: HandleId, offset: number | "end", bytes: Uint8Array, writer: number | "mapping"): Promise<void> {
+  async write(id: HandleId, at: number, bytes: Uint8Array, writer: number | "mapping", appends = false): Promise<void> {
     const handle = this.#get(id);
     const { node } = handle;
+    // Linux does not pass RWF_NOAPPEND on. But it sends an append with its own size as the offset, which may be outdated.
+    const offset = appends && node.cache.mayHaveSize(at) ? "end" : at;
     await this.#tree.locked(node, async () => {
       // A failed write of a mapped page is not reported to any program, so remember the file for the report at unmount.
       if (writer === "mapping" && this.#tree.isStopped && node.standing !== "unlinked") this.#tooLate.add(handle.file);
@@ -206,6 +210,7 @@ export class OpenFiles {
         this.#touch(node);
         this.#writeBacks.schedule(node, file);
       }
+      if (writer !== "mapping") node.cache.written(at + bytes.length, file.handles.size === 1);
     });
   }
 

@@ -5,7 +5,7 @@ import type { Path } from "../base/ids.ts";
 import { several } from "../base/parallel.ts";
 import { joinPath } from "../base/path.ts";
 import { markerOf } from "../base/register-name.ts";
-import { again, retry } from "../base/retry.ts";
+import { again, backoff, deadline, retry } from "../base/retry.ts";
 import { checkBucketRename } from "../buckets/bucket-rename.ts";
 import { isLostToRival } from "../client/files/one-winner.ts";
 import type { ObjectMoveOptions } from "../client/objects.ts";
@@ -17,7 +17,7 @@ import type { Version } from "../wire/messages.ts";
 import { bucketOf } from "./bucket-rules.ts";
 import { commit } from "./commit.ts";
 import type { Entries } from "./entries.ts";
-import { MountError } from "./errors.ts";
+import { MountError, mountErrorOf } from "./errors.ts";
 import { inherit } from "./inherit.ts";
 import type { Node } from "./node.ts";
 import { discardTemporary, isTemporary } from "./temporary-names.ts";
@@ -25,6 +25,8 @@ import type { Tree } from "./tree.ts";
 
 /** Renaming a directory with more entries than this fails with EXDEV. `mv` then copies it file by file. */
 const MOVED_ENTRIES_MAX = 10_000;
+/** The longest pause before another attempt to move a file that somebody else is writing. */
+const CONTENDED_MAX_MS = 50;
 
 export interface Name {
   readonly parent: Node;
@@ -52,6 +54,8 @@ class Renaming {
   readonly #fromPath: Path;
   readonly #toPath: Path;
   #mayReplace: boolean;
+  /** An attempt has copied the file to the target, but could not remove the source. */
+  #hasCopied = false;
 
   constructor(tree: Tree, entries: Entries, from: Name, to: Name, mayReplace: boolean) {
     this.#tree = tree;
@@ -66,7 +70,6 @@ class Renaming {
   /** `hasAllBelow`: the caller also holds the locks on the subtrees of both paths. */
   async run(hasAllBelow: boolean): Promise<void> {
     const tree = this.#tree;
-    const { parent, name } = this.#from;
     if (this.#to.parent.standing !== "named") throw new MountError("ESTALE");
     if (this.#fromPath === this.#toPath) return;
     const replaced = this.#to.parent.children?.get(this.#to.name);
@@ -74,7 +77,26 @@ class Renaming {
     // Commit open files first, because the chunks that they have already uploaded belong to the old path.
     await several(tree.dirtyWithin(this.#fromPath), FILES_IN_FLIGHT, (node) => commit(tree, node));
 
-    await retry({ limit: RACE_ATTEMPTS_MAX }, async (tries) => {
+    try {
+      await this.#moveUntilDone(replaced, hasAllBelow);
+    } catch (error) {
+      if (!this.#hasCopied) throw error;
+      // POSIX lets a failed rename affect its target only with EIO.
+      const { errno, message } = mountErrorOf(error);
+      throw new MountError("EIO", `${this.#fromPath} was copied to ${this.#toPath}, but not renamed: ${message || errno}`);
+    }
+  }
+
+  /** A file that another machine is writing, such as a log, can only be moved between two of its commits. */
+  async #moveUntilDone(replaced: Node | undefined, hasAllBelow: boolean): Promise<void> {
+    const tree = this.#tree;
+    const { runtime, clock, options } = tree.ports;
+    const { parent, name } = this.#from;
+    const isLate = deadline(clock, options.timeoutMs);
+    const limit = (tries: number): boolean => tries >= RACE_ATTEMPTS_MAX && isLate();
+    const pause = backoff(runtime, 1, CONTENDED_MAX_MS);
+    const between = async (tries: number): Promise<void> => (tries < RACE_ATTEMPTS_MAX ? undefined : await pause(tries));
+    await retry({ limit, between }, async (tries) => {
       const known = tries === 1 ? parent.children?.get(name) : undefined;
       if (known !== undefined) known.references += 1;
       const node = known ?? (await tree.find(parent, name));
@@ -146,6 +168,7 @@ class Renaming {
       if (codeOf(error) !== "VERSION_DIFFERS" && codeOf(error) !== "NOT_FOUND") throw error;
       if (detailsOf(error, "VERSION_DIFFERS").to === undefined) return false;
       // The target has the old version. If another writer has changed the source since, that version must be moved too.
+      this.#hasCopied = true;
       const current = await client.head(this.#fromPath);
       this.#mayReplace = true;
       if (current !== undefined && fileIdOf(current) === fileIdOf(source)) return false;

@@ -289,6 +289,7 @@ export class Tree {
     // An open through a link must find where it points now, so the kernel looks links up each time.
     const isKept = node.standing === "named" && node.type !== "link";
     const stat = statOf(node, this.ports.options.owner, isKept ? Math.max(0, FRESH_MS - ageMs) : 0);
+    node.cache.sizeSent(stat.sizeBytes);
     node.cache.inodeSent(stat.inode);
     return this.mayCacheNames || node.type === "directory" ? stat : { ...stat, isNameUncached: true };
   }

@@ -126,9 +126,9 @@ export interface FileSystem {
   read(handle: HandleId, offset: number, sizeBytes: number): Promise<readonly Uint8Array[]>;
   /**
    * The caller must not modify `bytes` until the call has finished. `writer` is the thread's ID, or "mapping" if the kernel is
-   * writing back memory-mapped pages.
+   * writing back memory-mapped pages. `appends` says that the descriptor has O_APPEND.
    */
-  write(handle: HandleId, offset: number | "end", bytes: Uint8Array, writer: number | "mapping"): Promise<void>;
+  write(handle: HandleId, offset: number, bytes: Uint8Array, writer: number | "mapping", appends?: boolean): Promise<void>;
   /** Called for every `close`. Commits the changes, unless they belong to a process that still has the file open. */
   flush(handle: HandleId, closer: Closer): Promise<void>;
   sync(handle: HandleId): Promise<void>;

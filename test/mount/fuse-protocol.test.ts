@@ -232,8 +232,8 @@ describe("open files", () => {
     expect((await mount.ask(...writing(0, O_WRONLY))).body).toEqual(pack(3, 0));
     await mount.ask(...writing(0, O_APPEND));
     await mount.ask(...writing(1, O_APPEND));
-    const call = (offset, writer) => ["write", 9, offset, Buffer.from("abc"), writer];
-    expect(mount.calls).toEqual([call(2 ** 33, CALLER.pid), call("end", CALLER.pid), call(2 ** 33, "mapping")]);
+    const call = (appends, writer) => ["write", 9, 2 ** 33, Buffer.from("abc"), writer, appends];
+    expect(mount.calls).toEqual([call(false, CALLER.pid), call(true, CALLER.pid), call(false, "mapping")]);
   });
 
   test.each([

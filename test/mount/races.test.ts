@@ -1,5 +1,7 @@
 /** Requests that the kernel sends in an unlucky order. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
+import { ChunkUpload } from "../../src/client/files/chunk-upload.ts";
+import { MoveSteps } from "../../src/client/files/move-steps.ts";
 import { ModelKernel } from "../../src/verify/sim/kernel/kernel.ts";
 import { before, CHUNK, errnoOf, Stage, TIMEOUT_MS, textOf } from "./mounted.ts";
 
@@ -15,6 +17,91 @@ test(
     await file.dup().close();
     expect(await text("f")).toBe("first");
     await file.close();
+  }),
+);
+
+describe("the rename of a log that another mount appends to", () => {
+  const stage = new Stage();
+  /** Appends a line before each of the next `count` steps of this kind. */
+  function appendBefore(step: "copy" | "remove", { b, wait }, count: number) {
+    const original = MoveSteps.prototype[step];
+    let left = count;
+    return spyOn(MoveSteps.prototype, step).mockImplementation(async function (...inputs) {
+      if (left-- > 0) await b.append("log", "x").then(() => wait(TIMEOUT_MS / 50));
+      return await original.apply(this, inputs);
+    });
+  }
+
+  test(
+    "succeeds as soon as the writer pauses",
+    stage.scene(async (scene) => {
+      await scene.a.writeFile("log", "");
+      using _ = appendBefore("remove", scene, 12);
+      await scene.a.rename("log", "old");
+      expect([await scene.names(), await scene.text("old")]).toEqual([["old"], "x".repeat(12)]);
+    }),
+  );
+
+  for (const [step, errno, isKept] of [
+    ["copy", "EBUSY", true],
+    ["remove", "EIO", false],
+  ] as const)
+    test(
+      `fails with ${errno} if its target is ${isKept ? "unchanged" : "replaced"}`,
+      stage.scene(async (scene) => {
+        await scene.a.writeFile("log", "today");
+        await scene.a.writeFile("old", "yesterday");
+        using _ = appendBefore(step, scene, Number.POSITIVE_INFINITY);
+        expect(await errnoOf(scene.a.rename("log", "old"))).toBe(errno);
+        expect((await scene.text("old")) === "yesterday").toBe(isKept);
+      }),
+    );
+});
+
+test(
+  "a write with O_APPEND goes to its offset if the kernel cannot have that size, as with RWF_NOAPPEND",
+  new Stage().scene(async ({ a, b, text }) => {
+    await b.writeFile("f", "0123");
+    const file = await a.open("f", "a");
+    await file.write("45");
+    const { write } = a.files;
+    for (const offset of [4, 7]) {
+      a.files.write = (handle, _, ...rest) => write(handle, offset, ...rest);
+      await file.write("X");
+    }
+    await file.close();
+    expect(await text("f")).toBe("0123X5\0X");
+  }),
+);
+
+test(
+  "a removed file is not uploaded while the spool has room",
+  new Stage().scene(async ({ a }) => {
+    await a.writeFile("scratch", "");
+    const file = await a.open("scratch", "r+");
+    await a.unlink("scratch");
+    using uploads = spyOn(ChunkUpload.prototype, "put");
+    await file.write(textOf(2 * CHUNK));
+    expect(`${await file.readAll()}`).toBe(textOf(2 * CHUNK));
+    await file.close();
+    expect(uploads).not.toHaveBeenCalled();
+    await a.writeFile("kept", textOf(2 * CHUNK));
+    expect(uploads).toHaveBeenCalled();
+  }),
+);
+
+test(
+  "an append overwrites nothing if the kernel applies another open's O_TRUNC late",
+  new Stage().scene(async ({ a, text }) => {
+    const log = await a.open("log", "a");
+    const emptying = await a.open("log", "w");
+    await log.write("one");
+    await emptying.close();
+    const { write } = a.files;
+    a.files.write = (handle, _, ...rest) => write(handle, 0, ...rest);
+    await log.write("two");
+    await log.close();
+    expect(await text("log")).toBe("onetwo");
   }),
 );
 

@@ -130,8 +130,11 @@ export class Draft {
     }
   }
 
-  /** @throws QdfsError BAD_USAGE: the file would be too large; what the spool, and uploads or downloads of chunks, throw */
-  async write(offset: number, bytes: Uint8Array): Promise<void> {
+  /**
+   * `isScratch`: the draft will never be committed, so its chunks are uploaded only if the spool is full.
+   * @throws QdfsError BAD_USAGE: the file would be too large; what the spool, and uploads or downloads of chunks, throw
+   */
+  async write(offset: number, bytes: Uint8Array, { isScratch = false } = {}): Promise<void> {
     if (bytes.length === 0) return;
     this.#sent.clear();
     if (offset > this.sizeBytes) await this.resize(offset);
@@ -143,7 +146,7 @@ export class Draft {
       await block.write(at - block.start, piece);
       if (isLast && block !== this.#blocks.at(-1)) this.#blocks.push(block);
       done += piece.length;
-      if (block.isFilled && block.sizeBytes >= this.#chunkSizeBytes) await this.#uploadEarly(block);
+      if (!isScratch && block.isFilled && block.sizeBytes >= this.#chunkSizeBytes) await this.#uploadEarly(block);
     }
   }
 

@@ -226,7 +226,7 @@ export class Operations {
     if (how & WRITE_KILL_SUIDGID) await this.#setId.clear(request.node, handle);
     if (how & WRITE_FROM_CACHE) this.#files.locks?.noteMappedWrite(request.node);
     const writer = how & WRITE_FROM_CACHE ? "mapping" : request.caller.pid;
-    await this.#files.write(handle, appends ? "end" : request.i64(8), request.bytes(40, sizeBytes), writer);
+    await this.#files.write(handle, request.i64(8), request.bytes(40, sizeBytes), writer, appends);
     // The kernel follows a synchronous write with an FSYNC, but not if it bypasses the page cache.
     if (flags & O.DSYNC && this.#uncached.has(handle)) await this.#files.sync(handle);
     return { body: [encodeSize(sizeBytes)] };

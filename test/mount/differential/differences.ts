@@ -48,8 +48,8 @@ export const DIFFERENCES: readonly KnownDifference[] = [
     result: "./../3/",
   },
   {
-    because: "a write with `RWF_NOAPPEND` is still appended",
-    program: `${CREATE}|O_APPEND; 0 write 0 10; 0 pwrite 0 2 3 RWF_NOAPPEND; 0 seek 0 0 SEEK_END`,
+    because: "is still appended if its offset lies between two sizes",
+    program: `${CREATE}|O_APPEND; 0 ftruncate 0 10; 0 pwrite 0 2 3 RWF_NOAPPEND; 0 seek 0 0 SEEK_END`,
     result: "13",
     sinceLinux: "6.9.0",
   },

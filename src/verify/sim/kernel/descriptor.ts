@@ -147,7 +147,7 @@ export class Descriptor {
       const written = flags.appends ? new Set<number>() : await this.#copyToPages(at, bytes);
       inode.isResizing = !flags.appends && at + bytes.length > inode.stat.sizeBytes;
       try {
-        const request = kernel.ask((files) => files.write(handle, flags.appends ? "end" : at, bytes, this.#holder.pid));
+        const request = kernel.ask((files) => files.write(handle, at, bytes, this.#holder.pid, flags.appends));
         await (flags.appends ? request : inode.transfer(request));
       } catch (error) {
         written.clear();
