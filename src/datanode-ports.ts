@@ -131,6 +131,7 @@ export interface NodeWrites {
   readonly heard?: readonly HeardDisk[];
   /** The time of this write, Unix epoch. It later shows how old the disk's state is. */
   readonly writtenAtMs?: number;
+  readonly clockJumpMs?: number;
   /** This incarnation has moved (P35). */
   readonly moved?: boolean;
   /** Why no DataNode may use this disk any more. */
@@ -189,6 +190,8 @@ export interface DiskState {
   readonly refused: string | undefined;
   /** When the disk was last written to, accurate to about a second, Unix epoch; 0: never. */
   readonly writtenAtMs: number;
+  /** The size of a forward jump of the clock that was not accepted (P59); 0: none. */
+  readonly clockJumpMs: number;
 }
 
 export interface NodeStore {

@@ -224,6 +224,16 @@ export const SUPERNODE_RESERVE_BYTES = 8 * MIB;
 /** Every stored byte is read again within this time (`--scrub-period`): well before a second copy is likely to be damaged. */
 export const SCRUB_PERIOD_MS = 14 * 24 * 3_600_000;
 
+// ------------------------------------------------------------------------------------------------------ clocks
+/** How often a DataNode reads the clocks of the other machines (P59). */
+export const CLOCK_CHECK_MS = 2_000;
+/** Clocks that differ by at most this much agree. */
+export const CLOCK_AGREEMENT_MS = 60_000;
+/** With one or two machines, a larger jump of the clock needs an operator's confirmation. */
+export const CLOCK_JUMP_MS_MAX = 15 * 60_000;
+/** With one or two machines, a longer time without a running server counts as a jump of the clock. */
+export const CLOCK_OFF_MS_MAX = 70 * 24 * 3_600_000;
+
 // ---------------------------------------------------------------------------------------------------------- S3
 /** Difference between the clocks of a client and a gateway. */
 export const S3_SKEW_MS_MAX = 15 * 60_000;

@@ -26,10 +26,14 @@ export interface Clock {
   /** For durations and deadlines. Starts at any value and never goes back. */
   monotonicMs(): number;
   /**
-   * Unix epoch. It may be wrong, and it may jump. People see it. It decides when old versions, deleted files and unfinished
-   * uploads are removed, and when a scrub is due. Nothing else may depend on it.
+   * Unix epoch. It may be wrong, and it may jump, so no data is deleted by it. Inside of servers and gateways it is the cluster
+   * time (P59).
    */
   wallMs(): number;
+  /** The machine's own clock, if `wallMs` is the cluster time. */
+  systemMs?(): number;
+  /** The time since the machine booted. Unlike `monotonicMs`, it also advances while the machine is suspended. */
+  uptimeMs?(): number;
 }
 
 export type Cancel = () => void;

@@ -153,12 +153,26 @@ groups:
           summary: "{{ or $labels.server $labels.instance }} is {{ $value }} changes behind, and does not catch up"
           description: "Run: qdfs doctor"
       - alert: QdfsAlarm
-        expr: qdfs_alarms{kind!~"disk-full|scrub-late|forged"} > 0
+        expr: qdfs_alarms{kind!~"disk-full|scrub-late|forged|clock|cluster-time"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.server $labels.instance }} has raised the alarm {{ $labels.kind }}"
           description: "docs/operations/monitoring.md says what it means."
+      - alert: QdfsClockWrong
+        expr: qdfs_alarms{kind="clock"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ or $labels.server $labels.instance }} differs from the cluster time"
+          description: "Set the clock of its machine. Run: qdfs doctor"
+      - alert: QdfsClusterTimeInDoubt
+        expr: qdfs_alarms{kind="cluster-time"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ or $labels.server $labels.instance }} cannot verify the time, so expiry and the end of object locks may be delayed"
+          description: "Run: qdfs doctor"
       - alert: QdfsScrubLate
         expr: qdfs_alarms{kind="scrub-late"} > 0
         for: 1d

@@ -61,11 +61,11 @@ export class S3Secrets {
     return unsealed(secret, this.#keyFor(accessKey));
   }
 
-  /** What a gateway needs to check the signatures of all S3 keys. */
-  signingKeys(accounts: readonly Account[], wallMs: number): readonly SigningKey[] {
-    const today = dayAt(wallMs);
+  /** What a gateway needs to check the signatures of all S3 keys, by the cluster time and by the machine's clock. */
+  signingKeys(accounts: readonly Account[], wallMs: number, systemMs = wallMs): readonly SigningKey[] {
+    const today = `${dayAt(wallMs)} ${dayAt(systemMs)}`;
     if (this.#known?.accounts === accounts && this.#known.today === today) return this.#known.keys;
-    const days = Array.from({ length: PAST_DAYS + 1 + FUTURE_DAYS }, (_, at) => dayAt(wallMs + (at - PAST_DAYS) * DAY_MS));
+    const days = [...new Set([wallMs, systemMs].flatMap(daysAround))];
     const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false, untilMs, signatureV2 }) => {
       const secretKey = s3 ? this.open(s3) : undefined;
       if (!s3 || secretKey === undefined) return []; // somebody has changed the secret, so nobody can use it
@@ -88,6 +88,10 @@ export class S3Secrets {
   #keyFor(accessKey: string): Buffer {
     return Buffer.from(hkdfSync("sha256", this.#clusterKey, "", `qdfs S3 secret\n${accessKey}`, 32));
   }
+}
+
+function daysAround(wallMs: number): readonly string[] {
+  return Array.from({ length: PAST_DAYS + 1 + FUTURE_DAYS }, (_, at) => dayAt(wallMs + (at - PAST_DAYS) * DAY_MS));
 }
 
 function dayAt(wallMs: number): string {

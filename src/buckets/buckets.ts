@@ -218,7 +218,7 @@ export class Buckets {
   /** The settings of a new bucket. `left`: those of a deleted bucket of that name, whose versions may have to stay. */
   async #firstSettings(name: string, left: BucketSettings | undefined, hasLock: boolean): Promise<BucketSettings> {
     // A policy that `qdfs rm -r` left behind still applies its Deny statements.
-    const settings = { ...defaultSettings(this.#runtime.clock.wallMs()), hasDeny: left?.hasDeny };
+    const settings = { ...defaultSettings(this.#client.timeMs()), hasDeny: left?.hasDeny };
     const marker = markerOf(`/${name}`);
     const isEmpty = left === undefined || !(await this.hasVersions(left.versioned, marker, marker));
     const { versioned, objectLock } = isEmpty ? settings : left;
@@ -240,8 +240,8 @@ export class Buckets {
   }
 
   /**
-   * The time at which versioning is turned on or off. DataNodes write the time of their own clock on each version. So the slowest
-   * clock counts when it is turned on, and the fastest when it is turned off. Then no version that has to stay is dropped.
+   * The time at which versioning is turned on or off. The times that DataNodes store with versions may differ. So the slowest
+   * one counts when it is turned on, and the fastest when it is turned off. Then no version that has to stay is dropped.
    */
   async #switchTimeMs(isOn: boolean): Promise<number> {
     const { slowestMs, fastestMs } = await this.#client.clocks();

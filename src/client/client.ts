@@ -41,6 +41,7 @@ import { accounts } from "./admin/accounts.ts";
 import { type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { command, leave, removeAccount, removeSuperNode } from "./admin/commands.ts";
+import { type ClockConfirmation, confirmClock } from "./admin/confirm-clock.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
 import { type ChunkHealth, chunkHealth } from "./admin/file-health.ts";
@@ -540,6 +541,21 @@ export class Client implements FileClient {
    */
   async purge(path: string, options: PurgeOptions): Promise<Purged> {
     return await purge(this.#ports, path === ROOT ? ROOT : checkedName(path), options);
+  }
+
+  /** The cluster time (P59), as the servers have last reported it, plus the time since. */
+  timeMs(): number {
+    return this.#ports.holder.time.nowMs();
+  }
+
+  /** Like `timeMs`, but asks the servers again if their last report is old. */
+  freshTimeMs(): Promise<number> {
+    return this.#ports.holder.freshTimeMs();
+  }
+
+  /** Makes the DataNodes accept their clocks after a jump. `timeMs` is the present time, to within a day. Only for admins. */
+  async confirmClock(timeMs: number): Promise<readonly ClockConfirmation[]> {
+    return await confirmClock(this.#ports, timeMs);
   }
 
   /** The present time by the clocks of the DataNodes. */

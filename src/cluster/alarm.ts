@@ -15,6 +15,8 @@ export const ALARM_KINDS = {
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",
   forged: "another DataNode invents cluster maps, so it is probably compromised",
+  clock: "the clock of its machine is wrong",
+  "cluster-time": "the time is in doubt, so expiry and the end of object locks may be delayed",
   /** Raised by both. */
   "repair-waits": "repair or rebalancing waits, because the remaining disk space is kept for clients",
   /** Raised by the SuperNode about a DataNode. */

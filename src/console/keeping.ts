@@ -62,7 +62,7 @@ export async function keeping(store: Store, folder: string): Promise<Keeping> {
 export async function isLostForGood(store: Store, path: string, current: Version): Promise<boolean | undefined> {
   const settings = await currentSettings(store, path);
   if (settings === null) return undefined;
-  return !hasTrash(store, settings) && !mustStay(settings?.versioned ?? [], current, store.runtime.clock.wallMs());
+  return !hasTrash(store, settings) && !mustStay(settings?.versioned ?? [], current, store.client.timeMs());
 }
 
 export async function atStake(store: Store, path: string): Promise<AtStake> {
@@ -93,7 +93,7 @@ async function quotaCheck(store: Store, path: string): Promise<((sizeBytes: numb
 
 /** The headers that give a new version the default retention of its bucket. Empty if there is none. */
 export async function defaultLock(store: Store, path: string): Promise<Readonly<Record<string, string>>> {
-  return defaultRetention((await settingsOf(store, path))?.objectLock ?? {}, store.runtime.clock.wallMs());
+  return defaultRetention((await settingsOf(store, path))?.objectLock ?? {}, await store.client.freshTimeMs());
 }
 
 /** Undoes a user's write if its bucket has just been deleted. An operator may write anywhere. @throws BucketError NoSuchBucket */

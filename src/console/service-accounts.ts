@@ -60,8 +60,7 @@ async function settingsIn(asked: ConsoleRequest, owner: Owner): Promise<changes.
   parseField("description", () => changes.checkLabels({ name: "", description: description ?? "" }));
   if (owner !== undefined && Buffer.byteLength(policy ?? "") > OWN_POLICY_BYTES_MAX)
     throw fieldError("policy", `Only a manager can give a service account a policy of more than ${OWN_POLICY_BYTES_MAX} bytes.`);
-  const expiryOf = (span: string): number =>
-    Math.round(asked.runtime.clock.wallMs() + parseField("ttl", () => parseDuration(span)));
+  const expiryOf = (span: string): number => Math.round(asked.client.timeMs() + parseField("ttl", () => parseDuration(span)));
   return {
     name: name?.trim(),
     description,

@@ -91,7 +91,7 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   };
   try {
     for await (const version of storedVersions(asked, path, deletion.version)) {
-      if (isLocked(version.headers, asked.runtime.clock.wallMs(), false)) locked += 1;
+      if (isLocked(version.headers, asked.client.timeMs(), false)) locked += 1;
       else deleted += await erase(version).then(() => 1);
     }
   } catch (error) {

@@ -7,7 +7,9 @@ import type { AuditLog } from "../access/audit-log.ts";
 import type { RecentCallers } from "../access/last-seen.ts";
 import type { CountKey } from "../access/signed-count.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
-import type { ChunkFiles, NodeStore } from "../datanode-ports.ts";
+import { ClusterTime } from "../cluster/time/cluster-time.ts";
+import { systemTimeMs, withClusterTime } from "../cluster/time/running-time.ts";
+import type { ChunkFiles, NodeStore, NodeWrites } from "../datanode-ports.ts";
 import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
 import type { BulkClient, DiskWitness, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
 import { BallotCounter } from "../register/counter.ts";
@@ -23,6 +25,7 @@ import { Coordinator } from "./coordinator/coordinator.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { GarbageCollector } from "./garbage/garbage-collector.ts";
 import { Alarms } from "./health/alarms.ts";
+import { ClockCheck } from "./health/clock-check.ts";
 import { CopyFaults } from "./health/copy-faults.ts";
 import { LoadMeter } from "./health/load-meter.ts";
 import { OwnHealth } from "./health/own-health.ts";
@@ -110,7 +113,9 @@ export function assemble(given: DataNodeParts): Assembled {
     report: (wasHeard) => node.metrics.report(node.housekeeping.freeBytes, wasHeard),
     end: (error) => node.startup.end(error),
   };
-  const node: Assembled = withServices(withBackgroundWork(withRegisters(given, upward)));
+  const clusterTime = new ClusterTime(given.runtime.clock, given.store.diskState);
+  const runtime = withClusterTime(given.runtime, clusterTime.nowMs);
+  const node: Assembled = withServices(withBackgroundWork(withRegisters({ ...given, runtime, clusterTime }, upward)));
   node.maps.onBehind(() => node.mapRefresh.seek());
   node.maps.onDisplaced(upward.end);
   node.maps.onForged((from) => {
@@ -121,16 +126,23 @@ export function assemble(given: DataNodeParts): Assembled {
 }
 
 /** Builds the layer of the register protocol: the map, the replica, the connections to other DataNodes and the coordinator. */
-function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, end }: Upward) {
-  const { runtime, store, self, diskId, supernodes, joined, version, checkMap, onFatal } = given;
+function withRegisters(
+  given: DataNodeParts & { readonly clusterTime: ClusterTime },
+  { adopt, follow, submit, report, end }: Upward,
+) {
+  const { runtime, clusterTime, store, self, diskId, supernodes, joined, version, checkMap, onFatal } = given;
   const { writtenAtMs, ceiling, incarnations } = store.diskState;
-  const awayMs = writtenAtMs === 0 ? 0 : Math.max(0, runtime.clock.wallMs() - writtenAtMs);
+  const awayMs = writtenAtMs === 0 ? 0 : Math.max(0, systemTimeMs(runtime.clock) - writtenAtMs);
   const counter = new BallotCounter(ceiling, new LeapBudget(runtime.clock, awayMs));
   const mapDisk: MapDisk = { diskId, incarnations, checkMap, adopt, follow };
   // The map on disk is in force. The one from the admission is adopted like any other (P5).
   const maps = new AdoptedMap(self, store.diskState.map ?? given.map, mapDisk, store.diskState.followed);
   const witness = new Witness(runtime, store, self, { map: () => maps.map, key: given.countKey, onRefused: end });
-  const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside: () => witness.pendingWrites() });
+  const alongside = (): Partial<NodeWrites> | undefined => {
+    const writes = witness.pendingWrites();
+    return writes && { ...writes, ...clusterTime.stored };
+  };
+  const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside });
 
   const heartbeats = new Heartbeats(runtime, supernodes, maps, joined, report, end);
   const own = { node: self, version, diskId, storeLevel: given.joined.storeLevel };
@@ -138,7 +150,7 @@ function withRegisters(given: DataNodeParts, { adopt, follow, submit, report, en
   const dialer = given.sessions(counter, greeting, witness);
   const peers = new Peers(maps, { submit, chosen: (hint) => replica.chosen(hint) }, dialer, runtime, heartbeats);
   const mapRefresh = new MapRefresh(runtime, maps, peers, () => heartbeats.send(false));
-  const coordinator = new Coordinator(runtime, maps, counter, replica, peers);
+  const coordinator = new Coordinator(runtime, clusterTime, maps, counter, replica, peers);
   return { ...given, counter, maps, witness, replica, heartbeats, greeting, dialer, peers, mapRefresh, coordinator };
 }
 
@@ -167,6 +179,7 @@ function withBackgroundWork(below: ReturnType<typeof withRegisters>) {
   return {
     ...node,
     repairs,
+    clockCheck: new ClockCheck(node),
     garbage: new GarbageCollector({ ...node, chunkRepair: repairs.chunks }, () => repairs.catchUp.all()),
     unownedData: new UnownedDataSweep(node),
     migration: new PartitionMigration({ ...node, reconciler: repairs.reconciler }),

@@ -14,6 +14,8 @@ import type { DataNodeCall } from "../wire/calls.ts";
 import type {
   Chosen,
   ClusterMap,
+  ConfirmClockReply,
+  ConfirmClockRequest,
   FollowReply,
   FollowRequest,
   Hello,
@@ -56,6 +58,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
       given.onMap?.(map);
       given.supernodes.know(knownSuperNodes(given.store));
       this.#replicasChanged(map, before);
+      if (map.nodes.length !== before.nodes.length) this.#parts.clockCheck.worker.schedule(0);
     });
   }
 
@@ -79,6 +82,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.chunks.bad.resume();
     this.#parts.housekeeping.start();
     this.#parts.heartbeats.start();
+    this.#parts.clockCheck.worker.start();
     this.#parts.unownedData.later();
     this.#parts.garbage.start();
     void this.#parts.housekeeping.catchUp().then(() => this.repairs.antiEntropy.begin());
@@ -115,12 +119,14 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   async getMap(): Promise<MapReply> {
     const { version, launch } = this.#given;
     const wallMs = this.#given.runtime.clock.wallMs();
-    const { maps, heartbeats, ownHealth } = this.#parts;
+    const { maps, heartbeats, ownHealth, clusterTime } = this.#parts;
     return {
       map: maps.map,
       loads: heartbeats.loads,
       counter: this.counter.current(),
       wallMs,
+      timeMs: clusterTime.nowMs(),
+      clock: clusterTime.report(),
       version,
       health: ownHealth.report(),
       ...(launch && { launch }),
@@ -166,6 +172,12 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
 
   purge(request: PurgeRequest): Promise<PurgeReply> {
     return this.#parts.garbage.purges.answer(request);
+  }
+
+  confirmClock({ timeMs }: ConfirmClockRequest, caller?: Caller): Promise<ConfirmClockReply> {
+    if (caller?.grant?.prefixes.includes("/") === false)
+      return Promise.reject(new QdfsError("ACCESS_DENIED", "only an admin of all directories may confirm the clock"));
+    return this.#parts.clockCheck.confirm(timeMs);
   }
 
   isPurging(request: PurgeRequest): boolean {

@@ -7,6 +7,7 @@ import { checkedName, isWritableWhenFull } from "../base/register-name.ts";
 import { checkedTraceparent } from "../base/trace-context.ts";
 import { chunkPartitionOf } from "../cluster/map.ts";
 import { isBehind } from "../cluster/stale.ts";
+import type { ClusterTime } from "../cluster/time/cluster-time.ts";
 import { CEILING_STEP, OPERATION_BUDGET_MS } from "../limits.ts";
 import type { Caller, Clock, Runtime, Step, Tracer } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
@@ -62,6 +63,7 @@ export const MAP_WAIT_MS = 100;
 
 export interface DispatcherParts {
   readonly runtime: Runtime;
+  readonly clusterTime: ClusterTime;
   readonly maps: AdoptedMap;
   readonly counter: BallotCounter;
   readonly replica: Replica;
@@ -270,7 +272,10 @@ export class Dispatcher {
         },
       },
       changes: { run: (asked, reply) => changes.answer(asked, reply) },
-      sequence: { run: ({ about }, reply) => reply(changes.sequence(parts.heardOf(about ?? 0), alarms.databaseFull)) },
+      sequence: {
+        run: ({ about, clock }, reply) =>
+          reply(changes.sequence(parts.heardOf(about ?? 0), alarms.databaseFull, clock ? parts.clusterTime.report() : undefined)),
+      },
       map: { run: (asked, reply) => this.#answerLater(parts.mapRefresh.answer(asked), (map) => reply({ map }), reply) },
       rescan: { run: ({ of }, reply) => reply({ rescanned: parts.migration.order(of) }) },
       scan: { run: (scan, reply) => parts.inventory.answer(scan, reply) },

@@ -4,6 +4,7 @@ import type { AuditLog } from "../access/audit-log.ts";
 import type { RecentCallers } from "../access/last-seen.ts";
 import { amounts, durations, metric } from "../base/exposition.ts";
 import type { NodeNumber } from "../base/ids.ts";
+import type { ClusterTime } from "../cluster/time/cluster-time.ts";
 import type { NodeStore } from "../datanode-ports.ts";
 import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
 import { type Workers, workerMetrics } from "../workers/workers.ts";
@@ -21,6 +22,7 @@ import type { Replica } from "./replica/replica.ts";
 import type { Stripes } from "./stripes/stripes.ts";
 
 export interface NodeMetricsParts {
+  readonly clusterTime: ClusterTime;
   readonly self: NodeNumber;
   readonly capacityBytes: number;
   readonly store: NodeStore;
@@ -53,6 +55,8 @@ export class NodeMetrics {
   /** The text of /metrics, in the Prometheus exposition format. */
   metrics(freeBytes: number): string {
     const { files, bytes } = this.#parts.store.usage();
+    const { clusterTime } = this.#parts;
+    const clockAheadSec = (clusterTime.report().systemMs - clusterTime.nowMs()) / 1_000;
     const lines: (readonly [string, string, number])[] = [
       ["qdfs_stored_files", "Files of which this node holds a copy.", files],
       ["qdfs_stored_bytes", "Bytes of content that this node holds.", bytes],
@@ -73,6 +77,7 @@ export class NodeMetrics {
       ["qdfs_scrub_bytes", "Bytes read in the last scrub pass.", this.#parts.repairs.scrub.state?.bytes ?? 0],
       ["qdfs_free_bytes", "Free bytes on the disk.", freeBytes],
       ["qdfs_capacity_bytes", "Bytes that this node may use.", this.#parts.capacityBytes],
+      ["qdfs_clock_offset_seconds", "How far the clock of this machine is ahead of the cluster time.", clockAheadSec],
       ...this.#parts.repairs.antiEntropy.findings.metrics(),
       ...this.#parts.garbage.metrics(),
       ...this.#oldMetrics(),

@@ -10,6 +10,7 @@ import { PROBE_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import type { JoinRequest } from "../wire/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
+import type { ClockCheck } from "./health/clock-check.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Heartbeats } from "./membership/heartbeats.ts";
 import { join } from "./membership/joining.ts";
@@ -31,6 +32,7 @@ export interface StartupParts {
   readonly witness: Witness;
   readonly catchUp: CatchUp;
   readonly alarms: Alarms;
+  readonly clockCheck: ClockCheck;
   readonly heartbeats: Heartbeats;
   readonly onFatal: (error: unknown) => void;
 }
@@ -56,7 +58,8 @@ export class Startup {
     await this.#announceIncarnation();
     await this.#fetchLacking();
     witness.serve();
-    await this.#greetOthers(); // our messages now carry the commit count, so the others record this incarnation
+    // Our messages now carry the commit count, so the others record this incarnation. The first write needs the cluster time.
+    await Promise.all([this.#greetOthers(), this.#parts.clockCheck.round(PROBE_MS)]);
     await this.#requireAccepted();
   }
 

@@ -9,7 +9,7 @@ import type { DiskProblem } from "../cluster/disk-problem.ts";
 import type { ObservedMap } from "../cluster/health.ts";
 import type { MirrorStatus } from "../cluster/mirror-status.ts";
 import { isLeaderless } from "../cluster/supernodes.ts";
-import type { Account, GatewayPort, StatusReply } from "../wire/messages.ts";
+import type { Account, ClockReport, GatewayPort, StatusReply } from "../wire/messages.ts";
 
 /** The answer of one server that was asked directly. */
 export interface ServerAnswer {
@@ -17,6 +17,10 @@ export interface ServerAnswer {
   /** How far its clock is ahead of ours (negative: behind), at the midpoint of the round trip, and the possible error. */
   readonly clockAheadMs: number;
   readonly clockErrorMs: number;
+  /** How far the cluster time of this server is ahead of our clock. Undefined if it has none. */
+  readonly timeAheadMs?: number;
+  /** Only from a DataNode of version 0.4 or later. */
+  readonly clock?: ClockReport;
   readonly generation: number;
   readonly mapVersion: number;
 }

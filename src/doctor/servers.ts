@@ -1,4 +1,4 @@
-/** Findings about processes: servers that do not answer or keep failing, and clocks or versions that differ. */
+/** Findings about processes: servers that do not answer or keep failing, and versions that differ. */
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
@@ -14,14 +14,12 @@ import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
 import { hasSeveral } from "../cluster/supernodes.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
+import { clockFindings } from "./clocks.ts";
 import { diskFindings, diskStep } from "./disks.ts";
 import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
 import { isListed, managedStart } from "./launch.ts";
 import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
 import { superNodeFindings } from "./supernodes.ts";
-
-/** A larger difference between clocks, beyond the measurement error, is reported, because it shows in listings. */
-const DOCTOR_CLOCK_SKEW_MS = 1_000;
 
 export function serverFindings(observations: Observations): readonly DoctorFinding[] {
   const statuses = new Map(ledStatus(observations)?.nodes.map((node) => [node.node.number, node]));
@@ -131,26 +129,6 @@ function answered({ superNodes, nodes }: Observations): readonly (ServerAnswer &
   return [...superNodes, ...nodes.values()].flatMap(({ name, answer }) =>
     typeof answer === "string" ? [] : [{ ...answer, name }],
   );
-}
-
-/** Wrong clocks never lose a file's current version. But listings show the times, and retention relies on them. */
-function clockFindings(observations: Observations): readonly DoctorFinding[] {
-  const clocks = answered(observations).toSorted((a, b) => a.clockAheadMs - b.clockAheadMs);
-  const [slowest, fastest] = [clocks.at(0), clocks.at(-1)];
-  if (slowest === undefined || fastest === undefined) return [];
-  const apartMs = fastest.clockAheadMs - slowest.clockAheadMs;
-  if (apartMs - slowest.clockErrorMs - fastest.clockErrorMs < DOCTOR_CLOCK_SKEW_MS) return [];
-  const apart = `the clock of ${fastest.name} is ${formatDuration(apartMs)} ahead of that of ${slowest.name}`;
-  const what = `${apart}: listings show wrong times, and old versions and deleted files may be removed too early or too late`;
-  const examples = clocks.map(({ name, clockAheadMs }) => `${name}: ${signed(clockAheadMs)}`);
-  return [
-    finding("clock-skew", "warning", what, { examples, fix: ["timedatectl set-ntp true   # on the host whose clock is wrong"] }),
-  ];
-}
-
-/** Formats a clock offset relative to the doctor's own clock. */
-export function signed(ms: number): string {
-  return `${ms < 0 ? "-" : "+"}${formatDuration(Math.abs(ms))}`;
 }
 
 function versionFindings(observations: Observations): readonly DoctorFinding[] {

@@ -62,6 +62,8 @@ function roomFinding(node: NodeStatus, raised: readonly NodeAlarm[], fix: readon
 
 /** Kinds of alarms that other findings cover. */
 const TOLD_ELSEWHERE = [
+  "clock",
+  "cluster-time",
   "down",
   "suspect",
   "flapping",

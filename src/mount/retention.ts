@@ -117,7 +117,7 @@ export class Retention {
     const { objectLock = {} } = (await this.#rules.of(path)) ?? {};
     if (objectLock.mode === undefined) return;
     try {
-      await this.#client.amend(path, version, defaultRetention(objectLock, this.#runtime.clock.wallMs()));
+      await this.#client.amend(path, version, defaultRetention(objectLock, await this.#client.freshTimeMs()));
     } catch (error) {
       // Somebody has deleted the version meanwhile, or has given it another lock.
       if (codeOf(error) !== "VERSION_DIFFERS" && codeOf(error) !== "NOT_ALLOWED") throw error;

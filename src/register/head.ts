@@ -134,8 +134,10 @@ export interface Terms {
   readonly keepVersions: number;
   /** Versions that were replaced before this time are dropped, whatever their number. 0: no limit by age. */
   readonly keepSinceMs: number;
-  /** The coordinator's wall clock. */
+  /** The time of the change. */
   readonly nowMs: number;
+  /** Returns the time by which object locks end (P59). Default: `nowMs`. */
+  readonly passedMs?: () => number;
 }
 
 /**
@@ -145,7 +147,7 @@ export interface Terms {
 export function decide(
   base: Head,
   mutate: Mutate,
-  { keepVersions, keepSinceMs, nowMs }: Terms,
+  { keepVersions, keepSinceMs, nowMs, passedMs = () => nowMs }: Terms,
   besides: ExternalLookups = {},
 ): Decision {
   const recorded = base.window.find((outcome) => sameOperation(outcome.operation, mutate.operation));
@@ -154,7 +156,7 @@ export function decide(
   }
   if (mutate.operation.stamp <= base.forgotten) return { kind: "stale" };
 
-  const refusal = refusalOf(base, mutate, nowMs, besides);
+  const refusal = refusalOf(base, mutate, nowMs, passedMs, besides);
   if (refusal !== undefined) {
     const outcome: Outcome = { operation: mutate.operation, refusal, version: base.current.version };
     return { kind: "refused", outcome, head: { ...base, ...remember(base, outcome) }, content: storedContent(base.current) };
@@ -294,7 +296,13 @@ function madeBy(head: Head, outcome: Outcome): Version | undefined {
   return [head.current, ...head.history].find((version) => sameOperation(version.operation, outcome.operation));
 }
 
-function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: ExternalLookups): ErrorCode | undefined {
+function refusalOf(
+  base: Head,
+  mutate: Mutate,
+  nowMs: number,
+  passedMs: () => number,
+  { archived }: ExternalLookups,
+): ErrorCode | undefined {
   const live = isLive(base);
   // P37: of two coordinators, the one that has read the newer head decides what is in the archive.
   if (isArchivedName(mutate.path) && !mutate.amend && mutate.operation.stamp <= newestStamp(base)) return "VERSION_DIFFERS";
@@ -309,7 +317,7 @@ function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: Exte
   const moved = mutate.remove?.moved;
   if (moved && (claimIdOf(base.current) !== moved.claim || !sameAttributes(base.current, moved.copy))) return "VERSION_DIFFERS";
   if (mutate.claim && claimIdOf(base.current) !== mutate.claim.expected) return "CONFLICT";
-  if (mutate.attributes) return live ? attributesRefusal(base.current, mutate.attributes, nowMs) : "VERSION_DIFFERS";
+  if (mutate.attributes) return live ? attributesRefusal(base.current, mutate.attributes, passedMs()) : "VERSION_DIFFERS";
   if (mutate.restore) {
     const version = keptVersion(base, mutate.restore.version);
     if (version === undefined || version.tombstone) return "NOT_FOUND";
@@ -319,7 +327,7 @@ function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: Exte
     if (version === undefined || version.tombstone || version.operation.random !== mutate.amend.random) return "VERSION_DIFFERS";
     const headers = changedHeaders(version, mutate.amend.headers);
     if (textBytes(headers) > HEADERS_BYTES_MAX) return "BAD_USAGE";
-    if (!mayRelock(version.headers, headers, nowMs, mutate.amend.bypass === true)) return "NOT_ALLOWED";
+    if (!mayRelock(version.headers, headers, passedMs(), mutate.amend.bypass === true)) return "NOT_ALLOWED";
   }
   if (mutate.discard) {
     const { version, random, bypass = false } = mutate.discard;
@@ -327,7 +335,7 @@ function refusalOf(base: Head, mutate: Mutate, nowMs: number, { archived }: Exte
     if (kept === undefined && !isArchived(base, version)) return "NOT_FOUND";
     const found = kept ?? archived;
     if (found !== undefined && found.operation.random !== random) return "VERSION_DIFFERS";
-    if (found !== undefined && isLocked(found.headers, nowMs, bypass)) return "NOT_ALLOWED";
+    if (found !== undefined && isLocked(found.headers, passedMs(), bypass)) return "NOT_ALLOWED";
     const ranges = base.older?.archived ?? [];
     const leavesGap = kept !== undefined || withoutArchived(ranges, version).length > ranges.length;
     if (leavesGap && ranges.length >= 2 * ARCHIVED_RANGES_MAX) return "BAD_USAGE";

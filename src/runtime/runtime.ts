@@ -1,6 +1,7 @@
 /** The real clock, timers, randomness and stderr. The deterministic twin is fake-runtime.ts. */
 import { randomBytes } from "node:crypto";
 import { writeSync } from "node:fs";
+import { uptime } from "node:os";
 import type { LogFormat, LogLevel } from "../base/log-line.ts";
 import type { Clock, Random, Runtime, Timers } from "../ports.ts";
 import { lineLog } from "./log.ts";
@@ -12,6 +13,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 const clock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
+  uptimeMs: () => uptime() * 1_000,
 };
 
 const timers: Timers = {

@@ -141,7 +141,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
     const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
     const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };
-    const adminFor: GatewayParts["adminFor"] = (callers, owners) =>
+    const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
       new AdminApi({ callers, owners, runtime, requiredRegion, siblings });
     const gateway = new Gateway({ adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false, options.machine);
@@ -149,7 +149,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     let notifiers: readonly Notifier[] = [];
     let loop: EventLoopWatch | undefined;
     const ownMetrics = (): string => {
-      const ofWebhooks = webhookMetrics(notifiers, runtime.clock.wallMs());
+      const ofWebhooks = webhookMetrics(notifiers, client.timeMs());
       return meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + (loop?.metrics() ?? "") + processMetrics(runtime.tracer);
     };
     const mirrors = new MirrorMetrics(client, runtime);

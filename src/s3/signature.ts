@@ -8,7 +8,9 @@ import { dayKeyOf } from "../access/s3-keys.ts";
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { isSameSecret } from "../base/same-secret.ts";
 import { uriEncoded } from "../base/uri.ts";
+import { systemTimeMs } from "../cluster/time/running-time.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../limits.ts";
+import type { Clock } from "../ports.ts";
 import { type S3Request, uriDecoded } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
 import { checkSkew, SESSION_TOKEN, type Secret, type Secrets, type Signed, secretOf, wrongSignature } from "./secrets.ts";
@@ -43,6 +45,35 @@ export interface Signer {
   /** `20130524/us-east-1/s3/aws4_request` */
   readonly scope: string;
   sign(text: string): string;
+}
+
+const NOT_VALID_YET = "Request is not valid yet";
+
+/**
+ * Like `verifySignature`, at the cluster time. A request may also be dated by this machine's own clock, because after a jump that
+ * clock may be the right one (P59). A link that has expired by the cluster time gets no such second chance.
+ */
+export function verifySignatureNow(
+  request: S3Request,
+  secrets: Secrets,
+  clock: Clock,
+  region?: string,
+  stsBody?: string,
+): Signed | undefined {
+  try {
+    return verifySignature(request, secrets, clock.wallMs(), region, stsBody);
+  } catch (error) {
+    if (!isMisdated(error)) throw error;
+    try {
+      return verifySignature(request, secrets, systemTimeMs(clock), region, stsBody);
+    } catch (second) {
+      throw isMisdated(second) ? error : second; // clients correct their clocks by the time in the error
+    }
+  }
+}
+
+function isMisdated(error: unknown): boolean {
+  return error instanceof S3Error && (error.code === "RequestTimeTooSkewed" || error.message === NOT_VALID_YET);
 }
 
 /**
@@ -200,7 +231,7 @@ function checkExpiry(claim: PresentedSignature, query: ReadonlyMap<string, strin
     throw new S3Error(claim.fault, `X-Amz-Expires must be a number of seconds, at most ${S3_PRESIGNED_SEC_MAX}.`);
   }
   const fromMs = timeOf(claim);
-  if (nowMs < fromMs - S3_SKEW_MS_MAX) throw new S3Error("AccessDenied", "Request is not valid yet");
+  if (nowMs < fromMs - S3_SKEW_MS_MAX) throw new S3Error("AccessDenied", NOT_VALID_YET);
   if (nowMs <= fromMs + validSec * 1_000) return;
   const Expires = new Date(fromMs + validSec * 1_000).toISOString();
   throw new S3Error("AccessDenied", "Request has expired", { Expires, ServerTime: new Date(nowMs).toISOString() });

@@ -94,5 +94,6 @@ export function diskStateAfter(state: DiskState, writes: NodeWrites): DiskState 
     heard: writes.heard ?? state.heard,
     refused: writes.refused ?? state.refused,
     writtenAtMs: writes.writtenAtMs ?? state.writtenAtMs,
+    clockJumpMs: writes.clockJumpMs ?? state.clockJumpMs,
   };
 }

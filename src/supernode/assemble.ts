@@ -9,6 +9,7 @@
 import { codeOf } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import type { Retention } from "../cluster/retention.ts";
+import type { ReportedTime } from "../cluster/time/reported-time.ts";
 import { PROBE_MS } from "../limits.ts";
 import type { ControlDialer, Credentials, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
 import type { CatalogueStore, MapStore } from "../supernode-ports.ts";
@@ -79,11 +80,11 @@ interface Leading {
 export type Assembled = ReturnType<typeof assemble>;
 
 /** Builds the components that every SuperNode runs. `leader` returns undefined while this SuperNode is a standby. */
-export function assemble(parts: SuperNodeParts, leader: () => Leading | undefined) {
+export function assemble(parts: SuperNodeParts, time: ReportedTime, leader: () => Leading | undefined) {
   const { runtime, catalogue: store, dialer, control, diskId, onFatal } = parts;
   const known = new KnownMap(runtime.log, parts.maps, parts.sign?.(parts.map) ?? parts.map, onFatal);
   const map = (): ClusterMap => known.map;
-  const nodes = new DialedNodes(map, dialer, runtime, parts.checkMap);
+  const nodes = new DialedNodes(map, dialer, runtime, parts.checkMap, time);
   const generationGuard = new GenerationGuard(runtime, control, map, onFatal, { diskId, take: (newer) => known.take(newer) });
   const learn = (newer: ClusterMap): void => generationGuard.learn(newer);
   const peers = new Peers({ runtime, control, known, diskId, learn });

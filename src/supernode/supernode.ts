@@ -11,6 +11,8 @@ import { withEncryption } from "../cluster/encryption.ts";
 import { withRetention } from "../cluster/retention.ts";
 import { withStoreLevel } from "../cluster/store-level.ts";
 import { isMajority, memberWith, superNodeName, withMembers } from "../cluster/supernodes.ts";
+import { ReportedTime } from "../cluster/time/reported-time.ts";
+import { systemTimeMs, withClusterTime } from "../cluster/time/running-time.ts";
 import type { Caller } from "../ports.ts";
 import type {
   AccountReply,
@@ -92,6 +94,7 @@ export class SuperNode implements SuperNodeCalls {
   readonly #voting: Voting;
   /** The leader's components; undefined while this SuperNode is a standby. */
   #leader: Leader | undefined;
+  readonly #time: ReportedTime;
   #stopped = false;
 
   constructor(parts: SuperNodeParts) {
@@ -99,9 +102,10 @@ export class SuperNode implements SuperNodeCalls {
       this.stop();
       parts.onFatal(error);
     };
-    const given = { ...parts, onFatal };
+    this.#time = new ReportedTime(parts.runtime.clock);
+    const given = { ...parts, runtime: withClusterTime(parts.runtime, this.#time.nowMs), onFatal };
     this.#given = given;
-    this.#parts = assemble(given, () => this.#leader);
+    this.#parts = assemble(given, this.#time, () => this.#leader);
     this.#voting = new Voting({
       ...given,
       ...this.#parts,
@@ -223,12 +227,13 @@ export class SuperNode implements SuperNodeCalls {
   }
 
   async getMap(): Promise<MapReply> {
-    const wallMs = this.#given.runtime.clock.wallMs();
+    const wallMs = systemTimeMs(this.#given.runtime.clock);
     return {
       map: this.map,
       loads: this.#leader?.membership.loads() ?? [],
       counter: this.#given.counter.current(),
       wallMs,
+      timeMs: this.#time.isKnown ? this.#time.nowMs() : 0,
       version: VERSION,
     };
   }
@@ -384,7 +389,7 @@ export class SuperNode implements SuperNodeCalls {
 
   async signingKeys({ usersOnly }: SigningKeysRequest, caller?: Caller): Promise<SigningKeysReply> {
     const { clusterKey, runtime } = this.#given;
-    return { entries: signingKeysIn(this.map, clusterKey, runtime.clock.wallMs(), caller, usersOnly) };
+    return { entries: signingKeysIn(this.map, clusterKey, runtime.clock, caller, usersOnly) };
   }
 
   /** @throws QdfsError like Members.remove */

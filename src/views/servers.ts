@@ -1,8 +1,8 @@
 /** Tables of the health of servers and machines (doctor/health-rows.ts). */
 import type { Column } from "../base/table.ts";
 import { formatDuration, formatSize } from "../base/units.ts";
+import { signed } from "../doctor/clocks.ts";
 import type { HealthRow, HostRow } from "../doctor/health-rows.ts";
-import { signed } from "../doctor/servers.ts";
 
 export const SERVER_COLUMNS: readonly Column<HealthRow>[] = [
   { title: "server", cell: ({ id }) => id },

@@ -53,7 +53,7 @@ export interface Version {
   /** modification time of the source file, Unix epoch */
   readonly modifiedAtMs: number;
   /**
-   * The writer's wall clock, Unix epoch. It is shown to users, and determines how long old versions and deleted files are kept.
+   * The cluster time (P59), Unix epoch. It is shown to users, and determines how long old versions and deleted files are kept.
    */
   readonly writtenAtMs: number;
   /** "xxh3:" and 16 hex digits, over the whole content. Empty if the content was assembled from parts (format level 3). */
@@ -535,6 +535,8 @@ export interface Changes {
 export interface Sequence {
   /** If set, the answer also reports what the receiver last heard about this DataNode's disk (P34). */
   readonly about?: NodeNumber;
+  /** the answer also reports the receiver's clock (P59) */
+  readonly clock?: boolean;
 }
 
 /** Another node found the file missing, outdated or damaged at the receiver, which checks and repairs its copy. */
@@ -889,6 +891,8 @@ export interface ChangeBatch {
   /** the commit count of its disk (P34) */
   readonly commits?: number;
   readonly health?: NodeHealth | null;
+  /** the cluster time (P59) */
+  readonly timeMs?: number;
 }
 
 export type Noted = Readonly<Record<never, never>>;
@@ -901,6 +905,35 @@ export interface SequenceAt {
   readonly heard?: HeardDisk | null;
   /** it refuses new inline bytes, because its disk is full */
   readonly full?: boolean;
+  /** if it was asked for */
+  readonly clock?: ClockReport | null;
+}
+
+/**
+ * The result of a DataNode's last check of the clocks (P59). UNCHECKED: too few machines have answered. JUMPED: the clocks of a
+ * cluster of one or two machines agree with each other, but not with the elapsed time.
+ */
+export const ClockState = {
+  UNCHECKED: 0,
+  AGREED: 1,
+  DISAGREED: 2,
+  JUMPED: 3,
+} as const;
+export type ClockState = (typeof ClockState)[keyof typeof ClockState];
+
+/** What a DataNode knows about the time. All times count from the Unix epoch. */
+export interface ClockReport {
+  /** the clock of its machine */
+  readonly systemMs: number;
+  /** the last accepted or stored time, plus the elapsed time; 0: unknown */
+  readonly trackedMs: number;
+  /** the time by which data expires and locks end */
+  readonly passedMs: number;
+  /** it has accepted a time since its start */
+  readonly verified: boolean;
+  /** the size of a forward jump that it has not accepted */
+  readonly jumpMs: number;
+  readonly state: ClockState;
 }
 
 /** The latest information that this node has about another node's disk (P34). */
@@ -1517,6 +1550,10 @@ export interface MapReply {
   /** only for admins, and only from a SuperNode */
   readonly lastSeen?: LastSeen | null;
   readonly launch?: Launch | null;
+  /** the cluster time (P59); 0: the server does not know it */
+  readonly timeMs?: number;
+  /** only from a DataNode */
+  readonly clock?: ClockReport | null;
 }
 
 /** How a server was started. The doctor chooses the commands that it suggests by this. */
@@ -2476,6 +2513,16 @@ export interface RemoveSuperNodeReply {
   readonly voters: readonly number[];
 }
 
+/** `timeMs`: the present time according to the operator, Unix epoch. The clock must be within a day of it. */
+export interface ConfirmClockRequest {
+  readonly timeMs: number;
+}
+
+/** `changed` is false if there was no jump to confirm. */
+export interface ConfirmClockReply {
+  readonly changed: boolean;
+}
+
 /** Data of a file that was damaged or missing. */
 export interface Finding {
   /** chunk | shard | content | head | version */
@@ -2675,6 +2722,7 @@ export interface Messages {
   readonly ChangeBatch: ChangeBatch;
   readonly Noted: Noted;
   readonly SequenceAt: SequenceAt;
+  readonly ClockReport: ClockReport;
   readonly HeardDisk: HeardDisk;
   readonly Scanned: Scanned;
   readonly Memory: Memory;
@@ -2798,6 +2846,8 @@ export interface Messages {
   readonly JoinSuperNodeReply: JoinSuperNodeReply;
   readonly RemoveSuperNodeRequest: RemoveSuperNodeRequest;
   readonly RemoveSuperNodeReply: RemoveSuperNodeReply;
+  readonly ConfirmClockRequest: ConfirmClockRequest;
+  readonly ConfirmClockReply: ConfirmClockReply;
   readonly Finding: Finding;
   readonly ScrubRequest: ScrubRequest;
   readonly ScrubReport: ScrubReport;

@@ -48,7 +48,7 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   expect(await until(codeFrom(client.versions("/b/tmp/none")))).toBe("NOT_FOUND");
   expect(await until(client.versions("/b/gone/none"))).toHaveLength(1);
 
-  for (const { number } of cluster.members) cluster.skewClock(number, A_DAY_LATER_MS);
+  cluster.skewAllClocks(A_DAY_LATER_MS);
   cluster.runtime.advance(HOUR_MS / 5);
   expect(await Promise.all(all.map(found))).toEqual([false, false, true, true, true, true]);
   expect((await until(client.versions("/b/doc/d"))).map(({ version }) => version)).toEqual([30, 29, 28, 25, 7]); // two are locked
@@ -66,7 +66,7 @@ test.if(LONG)("an old version that is current again is not discarded", async () 
   for (let version = 1; version <= 10; version += 1) await until(client.put("/b/f", BYTES));
   await until(client.remove("/b/f"));
   const [deletion] = await until(client.versions("/b/f"));
-  for (const { number } of cluster.members) cluster.skewClock(number, A_DAY_LATER_MS);
+  cluster.skewAllClocks(A_DAY_LATER_MS);
   const before = cluster.accepts.length;
   cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
   await until(client.removeVersion("/b/f", { version: 11, random: deletion?.operation.random ?? "" }));
@@ -84,6 +84,7 @@ test("a file with the highest name in its bucket does not stop the search", asyn
   await until(client.put("/b/\u{10FFFF}x", BYTES));
   await until(client.put("/c/f", BYTES));
   cluster.skewClock(1, 2 * HOUR_MS);
+  await until(client.confirmClock(cluster.runtime.clock.wallMs()));
   cluster.runtime.advance(HOUR_MS / 5);
   expect(await until(codeFrom(client.stat("/c/f")))).toBe("NOT_FOUND");
 }, 60_000);
@@ -98,7 +99,7 @@ test.if(LONG)("a rule that was removed discards nothing more", async () => {
   await set([{ id: "old", prefix: "", tags: {}, discardAfterMs: 24 * HOUR_MS }]);
   for (let version = 1; version <= 900; version += 1) await until(client.put("/b/f", BYTES));
   cluster.runtime.advance(1_000); // the last accepts arrive
-  for (const { number } of cluster.members) cluster.skewClock(number, A_DAY_LATER_MS);
+  cluster.skewAllClocks(A_DAY_LATER_MS);
   const before = cluster.accepts.length;
   cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
   await set([]);

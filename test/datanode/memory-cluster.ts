@@ -1,7 +1,7 @@
 /** A simulated cluster without random faults. Tests say which nodes crash and which links are cut. */
 import type { Client } from "../../src/client/client.ts";
 import type { DataNode } from "../../src/datanode/datanode.ts";
-import { HEARTBEAT_MS, PROBE_MS } from "../../src/limits.ts";
+import { CLOCK_CHECK_MS, HEARTBEAT_MS, PROBE_MS } from "../../src/limits.ts";
 import type { ChunkCache } from "../../src/ports.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import type { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
@@ -36,7 +36,11 @@ export class MemoryCluster {
 
   constructor(
     quorum: Pick<ClusterShape, "n" | "w" | "r" | "quorumName" | "upgrades"> &
-      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax" | "isOpen">> = { n: 3, w: 2, r: 2 },
+      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax" | "isOpen" | "machines">> = {
+      n: 3,
+      w: 2,
+      r: 2,
+    },
     seed = 1,
     repairedBy: ClusterShape["repairedBy"] = "both",
   ) {
@@ -118,6 +122,12 @@ export class MemoryCluster {
   /** Sets the node's wall clock ahead of the others. */
   skewClock(number: number, ms: number): void {
     this.#host(number).wall.skewMs = ms;
+  }
+
+  /** Sets the wall clocks of all nodes ahead, and waits until they have checked them. */
+  skewAllClocks(ms: number): void {
+    for (const { wall } of this.#cluster.dataHosts) wall.skewMs = ms;
+    this.runtime.advance(CLOCK_CHECK_MS + PROBE_MS);
   }
 
   /** The node's disk. It outlives the node's processes. */

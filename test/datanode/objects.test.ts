@@ -132,7 +132,7 @@ test.if(LONG)("an abandoned multipart upload and its parts are removed after a w
   for (const name of names) await cluster.until(client.put(name, SMALL));
   const found = async () => (await cluster.until(client.names(""))).entries.map(({ name }) => name);
   expect(await found()).toEqual(names);
-  for (const node of [1, 2, 3]) cluster.skewClock(node, 8 * 24 * 3_600_000);
+  cluster.skewAllClocks(8 * 24 * 3_600_000);
   cluster.runtime.advance(2 * ROUND_INTERVAL_MS_MAX);
   expect(await found()).toEqual([]);
 });

@@ -95,7 +95,7 @@ test("a purge takes only the kinds that it is asked for, and only what is old en
   await put("/f", SMALL, SMALL);
   for (const path of ["/early", "/late"]) await put(path, SMALL);
   await until(client.remove("/early"));
-  for (const { number } of cluster.members) cluster.skewClock(number, 2 * HOUR_MS);
+  cluster.skewAllClocks(2 * HOUR_MS);
   await put("/f", SMALL); // version 2 is old, but was replaced only now
   await until(client.remove("/late"));
   await until(client.purge("/", { versions: true, olderMs: HOUR_MS }));

@@ -185,7 +185,7 @@ test.if(LONG)("an interrupted upload with which nobody goes on is removed after 
   expect(await reported()).toMatchObject({ count: 3 * length, sizeBytes: 3 * length * CHUNK_BYTES });
   // Within these days, the upload is deleted, and a week later what is left of it.
   for (const days of [8, 16]) {
-    for (const node of [1, 2, 3]) cluster.skewClock(node, days * 24 * 3_600_000);
+    cluster.skewAllClocks(days * 24 * 3_600_000);
     cluster.runtime.advance(60 * 60_000);
   }
   expect(chunksIn(cluster)).toEqual([]);

@@ -180,7 +180,7 @@ test("a locked version stays until its time has come, also in the archive", asyn
   expect(await until(codeFrom(client.removeVersion("/b/f", hard, { bypass: true })))).toBe("NOT_ALLOWED");
   await until(client.removeVersion("/b/f", soft, { bypass: true }));
   await until(client.amend("/b/f", hard, { [LOCK.HOLD]: "ON" }));
-  for (const { number } of cluster.members) cluster.skewClock(number, 7_200_000);
+  cluster.skewAllClocks(7_200_000);
   expect(await until(codeFrom(client.removeVersion("/b/f", hard)))).toBe("NOT_ALLOWED");
   await until(client.amend("/b/f", hard, { [LOCK.HOLD]: "" }));
   await until(client.removeVersion("/b/f", hard));
@@ -371,7 +371,7 @@ test("a locked version stays even if the clocks of DataNodes are behind the time
   const client = await cluster.client();
   const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
   const nowMs = cluster.runtime.clock.wallMs();
-  for (const { number } of cluster.members) cluster.skewClock(number, -60_000);
+  cluster.skewAllClocks(-60_000);
   await until(client.put(bucketName("/b"), settings({ fromMs: nowMs })));
   const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(nowMs + 3_600_000).toISOString() };
   await until(client.put("/b/f", contentOf(1), { headers: () => lock }));

@@ -296,9 +296,7 @@ describe("the diagnosis", () => {
   test("clocks that differ by more than the measuring error", () => {
     expect(kinds({ answers: { 1: { clockAheadMs: 900 }, 2: { clockAheadMs: 5_000, clockErrorMs: 4_500 } } })).toEqual([]);
     const skew = found({ answers: { 1: { clockAheadMs: -3_600_000 } } }, "clock-skew");
-    expect(skew.what).toMatch(
-      /^the clock of .* is 1 h ahead of that of dn-1: listings show wrong times, and old versions and deleted files/,
-    );
+    expect(skew.what).toMatch(/^the clock of .* is 1 h ahead of that of dn-1$/);
     expect(skew.examples[0]).toBe("dn-1: -1 h");
   });
 

@@ -1,10 +1,15 @@
 /** Servers whose wall clocks are wrong by years. The clocks of TLS are wrong, too (wrong-clock.c). */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { sign } from "aws4";
+import { LOCK } from "../../src/cluster/locks.ts";
 import { LONG } from "../long.ts";
-import { PATIENCE_MS, putText, scratch, startCluster, textOf } from "./harness.ts";
+import { PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "./harness.ts";
+import { untilSettled } from "./machine-objects.ts";
+import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
+import { FOURTH_RELEASE, releaseOf } from "./old-release.ts";
 import { WrongClock } from "./wrong-clock.ts";
 
-setDefaultTimeout(PATIENCE_MS);
+setDefaultTimeout(2 * PATIENCE_MS);
 
 const YEAR_S = 365 * 24 * 3_600;
 const compiler = process.platform === "linux" ? Bun.which("cc") : null;
@@ -41,5 +46,91 @@ test.if(LONG && compiler !== null)(
     const { nodes }: { readonly nodes: readonly { readonly clockAheadMs: number }[] } = JSON.parse(stdout.toString());
     const years = nodes.map(({ clockAheadMs }) => Math.round(clockAheadMs / 1000 / YEAR_S));
     expect(years).toEqual([10, 13, 5, 10]); // ahead of the last client
+  },
+);
+
+const DAY_MS = 86_400_000;
+
+/** Sends an S3 request that is dated by the right time. */
+function request({ s3 }: TestMachine, method: string, path: string, headers = {}, body = ""): Promise<Response> {
+  const key = { accessKeyId: ROOT_KEY.accessKey, secretAccessKey: ROOT_KEY.secretKey };
+  const signed = sign({ service: "s3", region: "us-east-1", host: new URL(s3).host, method, path, headers, body }, key);
+  return fetch(s3 + path, { method, headers: signed.headers, body: body || null, keepalive: false });
+}
+
+async function createLockedBucket(machine: TestMachine): Promise<void> {
+  const rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>";
+  const body = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
+  expect((await request(machine, "PUT", "/locked", { "x-amz-bucket-object-lock-enabled": "true" })).status).toBe(200);
+  expect((await request(machine, "PUT", "/locked?object-lock", {}, body)).status).toBe(200);
+}
+
+/** New objects get the right time and the right default retention, and cannot be deleted. */
+async function checkLocks(machine: TestMachine): Promise<void> {
+  for (let number = 0; number < 10; number += 1) {
+    const path = `/locked/${crypto.randomUUID()}`;
+    expect((await request(machine, "PUT", path, {}, "x")).status).toBe(200);
+    const { headers } = await request(machine, "HEAD", path);
+    const inDays = (name: string): number => (Date.parse(headers.get(name) ?? "") - Date.now()) / DAY_MS;
+    expect(inDays("last-modified")).toBeCloseTo(0);
+    expect(inDays(LOCK.UNTIL)).toBeCloseTo(1);
+    expect((await request(machine, "DELETE", `${path}?versionId=${headers.get("x-amz-version-id")}`)).status).toBe(403);
+  }
+}
+
+async function clockFindings(machine: TestMachine): Promise<{ kind: string; what: string; fix: string[] }[]> {
+  const { findings } = JSON.parse((await machine.run(["doctor", "--json"])).stdout.toString());
+  return findings.filter(({ kind }) => /^clock-|^cluster-time/.test(kind));
+}
+
+test.if(WITH_MACHINES && compiler !== null)(
+  "a machine with a wrong clock serves S3 by the time of two that run the last release",
+  async () => {
+    using files = scratch();
+    const clock = new WrongClock(files.path);
+    await using network = await TestNetwork.create(3);
+    const [node1, node2, node3] = network.machines;
+    for (const machine of [node1, node2]) machine.binary = releaseOf(FOURTH_RELEASE.commit);
+    Object.assign(node3.variables, clock.env);
+    await network.startAll(network.list(3));
+    await untilSettled(node3, 3);
+    await createLockedBucket(node3);
+    clock.set(YEAR_S);
+    await checkLocks(node3);
+    expect(await clockFindings(node3)).toMatchObject([{ what: expect.stringMatching(/^the clock of node3 is .* ahead/) }]);
+
+    await node3.stop();
+    clock.set(60 - Date.now() / 1_000);
+    await node3.start(network.list(3)).ready;
+    await checkLocks(node3);
+  },
+);
+
+test.if(WITH_MACHINES && compiler !== null)(
+  "a single machine keeps its time after a boot in 1970, and after a jump until that is confirmed",
+  async () => {
+    using files = scratch();
+    const clock = new WrongClock(files.path);
+    await using network = await TestNetwork.create(1);
+    const [machine] = network.machines;
+    Object.assign(machine.variables, clock.env);
+    const start = () => machine.start([`${network.mount}/data1`]).ready;
+    await start();
+    await createLockedBucket(machine);
+    await machine.stop();
+    clock.set(60 - Date.now() / 1_000);
+    await start();
+    await checkLocks(machine);
+    clock.set(0);
+    await until(async () => (await clockFindings(machine)).length === 0, "the clock is accepted");
+
+    clock.set(YEAR_S / 12);
+    await until(async () => (await clockFindings(machine)).length === 1, "the jump is reported");
+    await machine.stop();
+    await start();
+    await checkLocks(machine);
+    const [{ fix }] = await clockFindings(machine);
+    await machine.ok(fix[1].split(" ").slice(1, 3));
+    expect(await clockFindings(machine)).toEqual([]);
   },
 );

@@ -60,6 +60,7 @@ const LINES = [
   "history",
   "events",
   "scrub",
+  "confirm-clock 2027-06-30",
   "repair",
   "quorum",
   "storage",

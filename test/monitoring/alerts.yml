@@ -246,9 +246,25 @@ tests:
   - interval: 4m
     input_series:
       - { series: 'qdfs_alarms{instance="a",kind="scrub-late"}', values: "1x450" }
+      - { series: 'qdfs_alarms{instance="a",kind="clock"}', values: "1x5" }
+      - { series: 'qdfs_alarms{instance="a",kind="cluster-time"}', values: "1x5" }
       - { series: 'qdfs_backup_timestamp_seconds{instance="s"}', values: "-600000x450" }
       - { series: 'qdfs_backup_timestamp_seconds{instance="other"}', values: "0x450" }
     alert_rule_test:
+      - alertname: QdfsClockWrong
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, kind: clock }
+            exp_annotations:
+              summary: "The clock of a differs from the cluster time"
+              description: "Set the clock of its machine. Run: qdfs doctor"
+      - alertname: QdfsClusterTimeInDoubt
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, kind: cluster-time }
+            exp_annotations:
+              summary: "a cannot verify the time, so expiry and the end of object locks may be delayed"
+              description: "Run: qdfs doctor"
       - alertname: QdfsScrubLate
         eval_time: 25h
         exp_alerts:

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { sign } from "aws4";
 import { payloadOf } from "../../src/s3/payload.ts";
 import { parseRequest, type S3Request } from "../../src/s3/request.ts";
-import { verifySignature } from "../../src/s3/signature.ts";
+import { verifySignature, verifySignatureNow } from "../../src/s3/signature.ts";
 import { textOf } from "./streams.ts";
 
 const KEY = { accessKeyId: "AKEY", secretAccessKey: "a/secret+key" };
@@ -58,6 +58,20 @@ function presigned(query = "X-Amz-Expires=60", headers: Readonly<Record<string, 
 
 const verify = (request: S3Request, nowMs = NOW_MS, region?: string) => verifySignature(request, secrets, nowMs, region);
 const error = (code: string, message = "") => expect.objectContaining({ code, message: expect.stringContaining(message) });
+
+test("a request may be dated by the cluster time or by the gateway's clock, but a link expires by the cluster time", () => {
+  const HOUR_MS = 60 * MINUTE_MS;
+  const verifyAt = (request: S3Request, clusterMs: number, systemMs: number) =>
+    verifySignatureNow(request, secrets, {
+      monotonicMs: () => 0,
+      wallMs: () => NOW_MS + clusterMs,
+      systemMs: () => NOW_MS + systemMs,
+    })?.accessKey;
+  for (const request of [signed(), presigned()])
+    expect([verifyAt(request, 0, HOUR_MS), verifyAt(request, -HOUR_MS, 0)]).toEqual(["AKEY", "AKEY"]);
+  expect(() => verifyAt(signed(), -HOUR_MS, HOUR_MS)).toThrow(error("RequestTimeTooSkewed"));
+  expect(() => verifyAt(presigned(), HOUR_MS, 0)).toThrow(error("AccessDenied", "expired"));
+});
 
 describe("signed headers", () => {
   test.each(NAMES)("are accepted for the name %j", (name) => {

@@ -53,7 +53,7 @@ test("whoever proves nothing cannot decide who gets in later", async () => {
     accounts.remove("admin", STRANGER),
     accounts.enroll(newcomer(1), STRANGER),
     accounts.setMode(OPEN, STRANGER),
-    Promise.resolve().then(() => signingKeysIn(maps.map, holder, 0, STRANGER)),
+    Promise.resolve().then(() => signingKeysIn(maps.map, holder, new FakeRuntime().clock, STRANGER)),
   ])
     expect(await refusal(tried)).toStartWith("ACCESS_DENIED: this needs the token of an administrator");
   expect(maps.map).toBe(before);

@@ -249,6 +249,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/repair.ts")).RepairCommand,
   },
   {
+    name: "confirm-clock",
+    category: "Maintenance",
+    summary: "accept the servers' clock after a large jump",
+    load: async () => (await import("../commands/confirm-clock.ts")).ConfirmClockCommand,
+  },
+  {
     name: "drain",
     category: "Maintenance",
     summary: "move all data off a DataNode, so that it can be removed",

@@ -12,6 +12,7 @@ const MISTAKES: readonly ErrorCode[] = ["NOT_FOUND", "BAD_PATH", "BAD_USAGE"];
 /** Commands whose arguments may contain a colon, as in `EC:2` or HOST:PORT, but are not paths. */
 const TAKE_NO_PATHS: readonly string[] = [
   "admit",
+  "confirm-clock",
   "drain",
   "quorum",
   "recover",

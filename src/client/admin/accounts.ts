@@ -8,7 +8,8 @@ import type { SuperNodes } from "../cluster/super-node.ts";
 
 /** @throws QdfsError CLUSTER_UNREACHABLE, WRONG_STATE (the cluster is open), ACCESS_DENIED (we are not an admin) */
 export async function accounts(superNodes: SuperNodes): Promise<readonly KnownAccount[]> {
-  const { map, grant, lastSeen, wallMs } = await superNodes.call((server) => server.getMap());
+  const { map, grant, lastSeen, timeMs, wallMs: systemMs } = await superNodes.call((server) => server.getMap());
+  const wallMs = timeMs || systemMs;
   if (isOpen(map)) throw openCluster();
   if (grant?.role !== "admin")
     throw new QdfsError(

@@ -109,17 +109,27 @@ function launchOf(answers: readonly (Told | string)[]): Launch | undefined {
 export interface Clocks {
   readonly slowestMs: number;
   readonly fastestMs: number;
+  /** A time that has certainly passed (P59). */
+  readonly passedMs: number;
 }
 
-/** The range of the current time on the DataNodes that answer. Falls back to the local clock if none does. */
+/** The range of the times that the answering DataNodes store with new versions. */
 export async function clocks(ports: ReadPorts): Promise<Clocks> {
   const answers = await Promise.all(ports.holder.map.nodes.map(({ grpc }) => question(ports, grpc)));
   const known = answers.flatMap((answer) => (typeof answer === "string" ? [] : [answer.answer]));
   const wallMs = ports.runtime.clock.wallMs();
-  if (known.length === 0) return { slowestMs: wallMs, fastestMs: wallMs };
-  const slowest = Math.min(...known.map(({ clockAheadMs, clockErrorMs }) => clockAheadMs - clockErrorMs));
-  const fastest = Math.max(...known.map(({ clockAheadMs, clockErrorMs }) => clockAheadMs + clockErrorMs));
-  return { slowestMs: Math.floor(wallMs + slowest), fastestMs: Math.ceil(wallMs + fastest) };
+  if (known.length === 0) {
+    const nowMs = ports.holder.time.nowMs();
+    return { slowestMs: nowMs, fastestMs: nowMs, passedMs: nowMs };
+  }
+  const timesMs = known.flatMap(({ clockAheadMs, timeAheadMs = clockAheadMs, clockErrorMs, clock }) => [
+    wallMs + timeAheadMs - clockErrorMs,
+    wallMs + timeAheadMs + clockErrorMs,
+    ...(clock?.trackedMs && !clock.verified ? [clock.trackedMs] : []), // its time is an estimate, and may still go back to this
+  ]);
+  const slowestMs = Math.floor(Math.min(...timesMs));
+  const passedMs = Math.min(slowestMs, Math.max(...known.map(({ clock }) => clock?.passedMs ?? slowestMs)));
+  return { slowestMs, fastestMs: Math.ceil(Math.max(...timesMs)), passedMs };
 }
 
 async function files(
@@ -171,12 +181,19 @@ function getMap(server: SuperNodeApi, events: EventQueue<MapReply | string>): vo
 }
 
 /** The server read its clock at some moment of the round trip. We assume the middle, so the error is at most half of it. */
-function answerOf({ map, version, wallMs }: MapReply, askedWallMs: number, askedMs: number, clock: Clock): ServerAnswer {
+function answerOf(
+  { map, version, wallMs, timeMs, clock: report }: MapReply,
+  askedWallMs: number,
+  askedMs: number,
+  clock: Clock,
+): ServerAnswer {
   const roundTripMs = clock.monotonicMs() - askedMs;
   return {
     version,
     clockAheadMs: wallMs - (askedWallMs + roundTripMs / 2),
     clockErrorMs: roundTripMs / 2,
+    ...(timeMs ? { timeAheadMs: timeMs - (askedWallMs + roundTripMs / 2) } : {}),
+    ...(report && { clock: report }),
     generation: map.generation,
     mapVersion: map.version,
   };

@@ -1,11 +1,11 @@
 /** Leads all DataNodes through the steps of a purge (datanode/garbage/purge.ts), and adds up what they report. */
 
-import { codeOf, hasCode, messageOf } from "../../base/errors.ts";
+import { codeOf, hasCode, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { RETRY_MAX_MS } from "../../limits.ts";
+import { CLOCK_AGREEMENT_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
 import type { ReadPorts } from "../files/read.ts";
@@ -38,15 +38,15 @@ export interface Purged extends PurgeCounts {
 
 type Pass = Omit<Purged, "movingPartitions">;
 
-/** Permanently deletes the selected data below `prefix`. Throws ACCESS_DENIED; other failures are in the result. */
+/** Permanently deletes the selected data below `prefix`. Only ACCESS_DENIED and WRONG_STATE are thrown. */
 export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOptions): Promise<Purged> {
   const { holder } = ports;
   const { olderMs = 0, trash = false, versions = false, uploads = false, versioned = [], dryRun = false } = options;
   await holder.refresh();
-  // Each DataNode timestamps versions with its own clock. For `olderMs`, use the slowest clock, so that skew purges nothing
-  // early.
-  const { slowestMs, fastestMs } = await clocks(ports);
-  const beforeMs = Math.max(0, Math.min(olderMs === 0 ? fastestMs : slowestMs - olderMs, options.untilMs ?? Infinity));
+  const { slowestMs, fastestMs, passedMs } = await clocks(ports);
+  if (olderMs > 0 && slowestMs - passedMs > CLOCK_AGREEMENT_MS)
+    throw new QdfsError("WRONG_STATE", "nothing can be purged by its age while the cluster time is in doubt. See `qdfs doctor`");
+  const beforeMs = Math.max(0, Math.min(olderMs === 0 ? fastestMs : passedMs - olderMs, options.untilMs ?? Infinity));
   const scope = { prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
 
   // Each file is purged by its first replica. If that changes during a pass, both DataNodes may leave the file to the other.

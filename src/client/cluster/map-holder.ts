@@ -11,7 +11,15 @@ import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
-import { HEDGE_MS, OPERATION_BUDGET_MS, RETRY_MAX_MS, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
+import { ReportedTime } from "../../cluster/time/reported-time.ts";
+import {
+  CLOCK_AGREEMENT_MS,
+  HEDGE_MS,
+  OPERATION_BUDGET_MS,
+  PROBE_MS,
+  RETRY_MAX_MS,
+  UNAVAILABLE_TIMEOUT_MS,
+} from "../../limits.ts";
 import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
@@ -20,6 +28,8 @@ import type { MapCache } from "./map-cache.ts";
 
 /** A client that uses a cluster map older than this fetches it again in the background, with the load hints. */
 export const MAP_MAX_AGE_MS = 5_000;
+/** A cluster time older than this is fetched again before it is used. */
+const TIME_MAX_AGE_MS = 60_000;
 /** Half-life of a load hint. The client's own measurements gradually replace it. */
 const LOAD_HINT_HALF_LIFE_MS = 3_000;
 /** How long a client tries to reach a cluster before it reports CLUSTER_UNREACHABLE. Chosen to keep the wait under 5 s. */
@@ -56,6 +66,8 @@ export class MapHolder {
   #keeping: Promise<void> = Promise.resolve();
   /** The server that sent the first map. For a short-lived client, it is the only server known to be alive. */
   firstHeard: string | undefined;
+  /** The cluster time, which arrives with every map. */
+  readonly time: ReportedTime;
   readonly #retryTimeoutMs: number;
   readonly #soleReplicaTimeoutMs: number;
 
@@ -77,6 +89,7 @@ export class MapHolder {
     this.#cache = cache;
     this.#counter = counter;
     this.#runtime = runtime;
+    this.time = new ReportedTime(runtime.clock);
     this.#firstNodesDeadlineMs = runtime.clock.monotonicMs() + Math.min(FIRST_NODES_MS, timeoutMs);
   }
 
@@ -165,6 +178,21 @@ export class MapHolder {
   /** Like `refresh`, but first waits for any refresh in progress, whose answers may be older than what the caller has seen. */
   refreshAnew(): Promise<boolean> {
     return this.#refreshing?.then(() => this.refresh()) ?? this.refresh();
+  }
+
+  /**
+   * The cluster time (P59). It is fetched again once it is old. The caller waits for that only briefly, and only if this client
+   * was idle or its own clock may be wrong, because the servers' clocks may have been set meanwhile.
+   */
+  async freshTimeMs(): Promise<number> {
+    const { clock, timers } = this.#runtime;
+    const ageMs = clock.monotonicMs() - this.#fetchedAtMs;
+    if (ageMs <= MAP_MAX_AGE_MS) return this.time.nowMs();
+    const ended = new EventQueue<boolean>(timers);
+    void this.refresh().then((isAnswered) => ended.push(isAnswered));
+    const isClockRight = this.time.isKnown && Math.abs(this.time.nowMs() - clock.wallMs()) <= CLOCK_AGREEMENT_MS;
+    if (ageMs > TIME_MAX_AGE_MS || !isClockRight) await ended.next(PROBE_MS);
+    return this.time.nowMs();
   }
 
   /**
@@ -305,10 +333,14 @@ export class MapHolder {
 
   #getMaps(addresses: readonly string[], events: EventQueue<Reply>): number {
     for (const address of addresses) {
+      const noteTime = this.time.expect(address);
       this.server(address)
         .getMap()
         .then(
-          (reply) => events.push({ address, reply }),
+          (reply) => {
+            if (this.#isOurs(reply.map, address)) noteTime(reply.timeMs);
+            events.push({ address, reply });
+          },
           (error: unknown) => {
             if (error instanceof QdfsError) this.#refused(error, address);
             events.push({ address, cause: messageOf(error) });
@@ -326,12 +358,16 @@ export class MapHolder {
     if (isUntrustedServer(error)) this.#denied = otherCluster(address);
   }
 
+  /** An address that the user gave may belong to any cluster. Addresses from the cached map must belong to the cached cluster. */
+  #isOurs(map: ClusterMap, address: string): boolean {
+    const meant = this.#map?.clusterId ?? (this.#addresses.includes(address) ? undefined : this.#cachedId);
+    return meant === undefined || map.clusterId === meant;
+  }
+
   /** Adopts the map if it is newer. Returns false if it belongs to another cluster, which may now use one of our addresses. */
   #take(reply: MapReply, address: string): boolean {
     const { map } = reply;
-    // An address that the user gave may belong to any cluster. Addresses from the cached map must belong to the cached cluster.
-    const meant = this.#map?.clusterId ?? (this.#addresses.includes(address) ? undefined : this.#cachedId);
-    if (meant !== undefined && map.clusterId !== meant) {
+    if (!this.#isOurs(map, address)) {
       this.#runtime.log.warn("a server at a known address belongs to another cluster", { address, clusterId: map.clusterId });
       return false;
     }

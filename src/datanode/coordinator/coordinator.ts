@@ -10,6 +10,7 @@ import type { Path } from "../../base/ids.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { unlocked } from "../../cluster/locks.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
+import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
 import type { Runtime } from "../../ports.ts";
 import { newestArchived } from "../../register/archived.ts";
 import type { BallotCounter } from "../../register/counter.ts";
@@ -43,7 +44,14 @@ export class Coordinator {
   readonly #queues = new FileQueues<NextPromise, WaitingChange>();
   #onDropped: (path: Path, dropped: Dropped) => void = () => undefined;
 
-  constructor(runtime: Runtime, maps: AdoptedMap, counter: BallotCounter, replica: Replica, peers: Peers) {
+  constructor(
+    runtime: Runtime,
+    clusterTime: ClusterTime,
+    maps: AdoptedMap,
+    counter: BallotCounter,
+    replica: Replica,
+    peers: Peers,
+  ) {
     const contents = new ContentSource(replica, peers);
     const parts = { runtime, maps, counter, replica, peers, contents };
     this.#rounds = new Rounds(parts);
@@ -52,6 +60,7 @@ export class Coordinator {
     this.archive = new Archive({ ...parts, settler: this.#settler, mutate: (mutate) => this.mutate(mutate) });
     this.#parts = {
       ...parts,
+      clusterTime,
       queues: this.#queues,
       rounds: this.#rounds,
       chunks: new ChunkConfirmer(maps, peers),

@@ -8,6 +8,7 @@ import type { Path } from "../../base/ids.ts";
 import { isArchivedName, isMultipart, USERS } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { keptSinceMs } from "../../cluster/retention.ts";
+import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
 import { HEAD_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { fromArchive } from "../../register/archived.ts";
@@ -28,6 +29,7 @@ import type { BucketSettings } from "./bucket-settings.ts";
 
 export interface DeciderParts {
   readonly runtime: Runtime;
+  readonly clusterTime: ClusterTime;
   readonly maps: AdoptedMap;
   readonly buckets: BucketSettings;
   readonly archive: Archive;
@@ -51,7 +53,7 @@ export class Decider {
   readonly #mutate: Mutate;
   /** Whether the changed register holds an archived version, and not a file. */
   readonly #isArchive: boolean;
-  /** The wall-clock time of the new version. A version that is being archived keeps its original time. */
+  /** The time of the new version. A version that is being archived keeps its original time. */
   readonly #writtenAtMs: number;
   /** The archived version that becomes current again, if the last one in the head is discarded. */
   recalled: Archived | undefined;
@@ -63,7 +65,7 @@ export class Decider {
     this.#mutate = mutate;
     this.#isArchive = isArchivedName(mutate.path);
     const archived = this.#isArchive ? (mutate.put?.version ?? mutate.remove) : undefined;
-    this.#writtenAtMs = archived?.writtenAtMs ?? parts.runtime.clock.wallMs();
+    this.#writtenAtMs = archived?.writtenAtMs ?? parts.clusterTime.nowMs();
   }
 
   get #path(): Path {
@@ -128,13 +130,14 @@ export class Decider {
   }
 
   #with(base: Head, besides: ExternalLookups, hasNoTrash = false): Decision {
-    const { maps, runtime } = this.#parts;
+    const { maps, clusterTime } = this.#parts;
     const { policy } = maps.map;
     const terms = {
       // Earlier versions of the users would keep former secret keys, perhaps from before they were sealed.
       keepVersions: this.#isArchive || hasNoTrash || this.#path === USERS ? 0 : policy.keepVersions,
-      keepSinceMs: keptSinceMs(policy, runtime.clock.wallMs),
+      keepSinceMs: keptSinceMs(policy, clusterTime.passedMs),
       nowMs: this.#writtenAtMs,
+      passedMs: clusterTime.passedMs,
     };
     const decision = decide(base, this.#mutate, terms, besides);
     this.dropped = undefined;

@@ -36,6 +36,7 @@ import type { Path } from "../../base/ids.ts";
 import { isUpload } from "../../base/register-name.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import { orphanAgeMs } from "../../cluster/retention.ts";
+import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
 import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -62,6 +63,7 @@ const ORPHANS_WATCHED_MAX = 16 * KIB;
 
 export interface ChunkCollectorParts {
   readonly runtime: Runtime;
+  readonly clusterTime: ClusterTime;
   readonly store: NodeStore;
   readonly maps: AdoptedMap;
   readonly peers: Peers;

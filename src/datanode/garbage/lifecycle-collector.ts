@@ -10,6 +10,7 @@ import { fileOf, isMultipart } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { DAY_MS, hasPassed, isExpired, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../cluster/lifecycle.ts";
 import { isLocked } from "../../cluster/locks.ts";
+import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -28,6 +29,7 @@ import { roundIntervalMs } from "./scheduling.ts";
 
 export interface LifecycleCollectorParts {
   readonly runtime: Runtime;
+  readonly clusterTime: ClusterTime;
   readonly store: NodeStore;
   readonly maps: AdoptedMap;
   readonly replica: Replica;
@@ -114,16 +116,16 @@ export class LifecycleCollector {
 
   async #abort(upload: Path, key: string, current: Version, { prefix, abortAfterMs }: LifecycleRule): Promise<void> {
     if (current.tombstone || abortAfterMs === undefined || !key.startsWith(prefix)) return;
-    if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.runtime.clock.wallMs())) return;
+    if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.clusterTime.passedMs())) return;
     await this.#rate.spend(1);
     await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
   }
 
   async #applyOne(path: Path, key: string, head: Head, rule: LifecycleRule): Promise<void> {
-    const { coordinator, runtime } = this.#parts;
+    const { coordinator, clusterTime } = this.#parts;
     const { current } = head;
     const isLast = current.version > 0 && head.history.length === 0 && newestArchived(head) === 0;
-    const isDue = ruleApplies(rule, key, current) && isExpired(rule, current, runtime.clock.wallMs());
+    const isDue = ruleApplies(rule, key, current) && isExpired(rule, current, clusterTime.passedMs());
     if (!current.tombstone && isDue) {
       await this.#rate.spend(1);
       await coordinator.remove(path, OPERATION_BUDGET_MS, current);
@@ -136,9 +138,9 @@ export class LifecycleCollector {
 
   /** Old versions were superseded in order. So the search ends at the first one that is too young. */
   async #discardOld(path: Path, key: string, head: Head, rule: LifecycleRule): Promise<void> {
-    const { coordinator, runtime } = this.#parts;
+    const { coordinator, clusterTime } = this.#parts;
     if (rule.discardAfterMs === undefined) return;
-    const nowMs = runtime.clock.wallMs();
+    const nowMs = clusterTime.passedMs();
     const count = head.history.length + archivedCount(head);
     /** The old version at this index, counting from the newest. */
     const at = async (index: number): Promise<Version | undefined> =>

@@ -128,7 +128,7 @@ export class Purge {
   }
 
   #isLocked({ headers }: Version): boolean {
-    return isLocked(headers, this.#parts.runtime.clock.wallMs(), false);
+    return isLocked(headers, this.#parts.clusterTime.passedMs(), false);
   }
 
   /** Whether the file is in a bucket with versioning that the purge does not name. @throws QdfsError QUORUM_UNAVAILABLE */

@@ -15,9 +15,8 @@
  *
  * An unfinished upload is deleted like a file, UPLOAD_KEPT_MS after it began.
  *
- * Clocks decide when a tombstone is due, never whether erasing it is safe. Its age is the time since it was written, by the wall
- * clocks of its writer and of this node. If one of them is wrong, the trash is emptied early or late, but never before this node
- * has watched the tombstone for a while.
+ * Clocks decide when a tombstone is due, never whether erasing it is safe. Its age is the time since it was written, by the
+ * cluster time (P59). It is never due before this node has watched it for a while.
  */
 
 import { codeOf, messageOf } from "../../base/errors.ts";
@@ -26,6 +25,7 @@ import { fileOf, isUpload } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { tombstoneGraceMs } from "../../cluster/retention.ts";
+import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
 import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
 import { CATCH_UP_BATCH, COMPLETE_MS, KIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -52,6 +52,7 @@ const ERASE_FILES_PER_SEC = 200;
 
 export interface TombstoneCollectorParts {
   readonly runtime: Runtime;
+  readonly clusterTime: ClusterTime;
   readonly store: NodeStore;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
@@ -126,8 +127,8 @@ export class TombstoneCollector {
    * Deletes expired unfinished uploads whose home this node is. The other replicas track them too, in case they become the home.
    */
   async #removeUploads(): Promise<void> {
-    const { maps, coordinator, runtime } = this.#parts;
-    const nowMs = runtime.clock.wallMs();
+    const { maps, coordinator, clusterTime } = this.#parts;
+    const nowMs = clusterTime.passedMs();
     for (const [name, writtenAtMs] of [...this.#uploads]) {
       if (this.worker.isStopped) return;
       if (nowMs - writtenAtMs < UPLOAD_KEPT_MS) continue;
@@ -181,7 +182,7 @@ export class TombstoneCollector {
     const watchedMs = runtime.clock.monotonicMs() - sinceMs;
     if (maps.numberOf(path) === undefined) return false;
     if (watchedMs < watchMs * (maps.isHome(path) ? 1 : TAKEOVER_FACTOR)) return false;
-    return runtime.clock.wallMs() - writtenAtMs >= graceMs;
+    return this.#parts.clusterTime.passedMs() - writtenAtMs >= graceMs;
   }
 
   /** Undefined if the tombstone is erased, or need not be any more. Otherwise what the erase waits for. */

@@ -10,7 +10,7 @@ import type { NodeStore } from "../../datanode-ports.ts";
 import { RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
 import type { ControlConnection, ControlDialer, Runtime, SuperNodeApi } from "../../ports.ts";
 import { Inquiry } from "../../routing/inquiry.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap, MapReply, Node } from "../../wire/messages.ts";
 import { isAhead } from "./adopted-map.ts";
 
 /** How often a DataNode logs that it is still waiting to be admitted. */
@@ -147,11 +147,16 @@ export class SuperNodes {
     const peers = map.nodes.filter(({ number }) => number !== self);
     const peer = peers[this.#peersAsked % peers.length];
     this.#peersAsked += 1;
-    if (peer === undefined) return undefined;
+    const found = peer && (await this.askMember(peer, map.clusterId))?.map;
+    return found && isNewerMap(found, map) ? found : undefined;
+  }
+
+  /** Asks another DataNode for its map. Undefined if it does not answer, or belongs to another cluster. */
+  async askMember(peer: Node, clusterId: string): Promise<MapReply | undefined> {
     const connection = this.#dialer.connect(peer.grpc);
     try {
-      const { map: found } = await connection.getMap();
-      return found.clusterId === map.clusterId && isNewerMap(found, map) ? found : undefined;
+      const reply = await connection.getMap();
+      return reply.map.clusterId === clusterId ? reply : undefined;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       return undefined;

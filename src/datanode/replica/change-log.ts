@@ -9,7 +9,7 @@ import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
 import { BATCH_BYTES_MAX, CHANGES_MAX, CHANGES_WAIT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { failureAnswer } from "../../wire/failure.ts";
-import type { AnswerBody, Change, Changes, HeardDisk, NodeHealth } from "../../wire/messages.ts";
+import type { AnswerBody, Change, Changes, ClockReport, HeardDisk, NodeHealth } from "../../wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "./commit-batch.ts";
 import type { Replica } from "./replica.ts";
@@ -38,9 +38,11 @@ export class ChangeLog {
    * Answers a request for the log's current sequence number. `heard` is this node's record of another disk, if that was
    * requested.
    */
-  sequence(heard?: HeardDisk, full = false): AnswerBody {
+  sequence(heard?: HeardDisk, full = false, clock?: ClockReport): AnswerBody {
     const { generation, incarnation } = this.#maps;
-    return { sequence: { diskId: this.#diskId, current: this.#store.sequence, generation, life: incarnation, heard, full } };
+    return {
+      sequence: { diskId: this.#diskId, current: this.#store.sequence, generation, life: incarnation, heard, full, clock },
+    };
   }
 
   answer(changes: Changes, reply: Reply): void {
@@ -84,7 +86,13 @@ export class ChangeLog {
     const { generation, incarnation } = this.#maps;
     const { commits, diskState } = this.#store;
     const ownIncarnation = diskState.incarnations.at(-1)?.id ?? "";
-    const about = { diskId: this.#diskId, run: ownIncarnation, commits, health: this.#health() };
+    const about = {
+      diskId: this.#diskId,
+      run: ownIncarnation,
+      commits,
+      health: this.#health(),
+      timeMs: this.#runtime.clock.wallMs(),
+    };
     return {
       changes: { changes, current, through, generation, life: incarnation, ...about },
     };

@@ -143,6 +143,7 @@ export class CommitBatch {
       moved: last("moved"),
       refused: last("refused"),
       writtenAtMs: last("writtenAtMs"),
+      clockJumpMs: last("clockJumpMs"),
     };
   }
 }

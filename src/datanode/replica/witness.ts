@@ -156,16 +156,15 @@ export class Witness implements DiskWitness {
     this.#keptMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The changed records of other disks, for the next commit to store. Undefined if none are due. */
+  /** The changed records of other disks, for the next commit to store. Undefined until STORE_EVERY_MS have passed. */
   pendingWrites(): Partial<NodeWrites> | undefined {
     const nowMs = this.#runtime.clock.monotonicMs();
     if (nowMs - this.#keptMs < STORE_EVERY_MS) return undefined;
     this.#keptMs = nowMs;
-    const writtenAtMs = Math.max(0, this.#runtime.clock.wallMs());
-    if (!this.#isNew) return { writtenAtMs };
+    if (!this.#isNew) return {};
     this.#isNew = false;
     const members = new Set(this.#options.map().nodes.map(({ number }) => number));
     const heard = [...this.#heard.values()].filter(({ node }) => members.has(node)).map((known) => ({ ...known }));
-    return { heard, writtenAtMs };
+    return { heard };
   }
 }

@@ -19,7 +19,7 @@ import { payloadOf } from "../payload.ts";
 import { gathered } from "../piece-reader.ts";
 import type { S3Request } from "../request.ts";
 import { asS3Error, S3Error } from "../s3-error.ts";
-import { ALGORITHM, verifySignature } from "../signature.ts";
+import { ALGORITHM, verifySignatureNow } from "../signature.ts";
 import { type AdminCall, notManager, type Route } from "./admin-call.ts";
 import { AdminError, adminRefusal, asAdminError } from "./admin-error.ts";
 import { routeOf } from "./routes.ts";
@@ -74,7 +74,9 @@ export class AdminApi implements AdminEndpoint {
     if (version !== "3") throw new AdminError("XMinioAdminVersionMismatch", "qdfs supports version 3 of the admin API.");
     const nowMs = runtime.clock.wallMs();
     const region = WITHOUT_REGION.test(request.headers.get("authorization") ?? "") ? "" : requiredRegion;
-    const { signed, signer } = await callers.authenticate(nowMs, (secrets) => verifySignature(request, secrets, nowMs, region));
+    const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
+      verifySignatureNow(request, secrets, runtime.clock, region),
+    );
     if (signed === undefined || signer === undefined) throw notManager();
     const route = routeOf(request.method, name);
     const context = { ...arrival, signer, nowMs };

@@ -5,6 +5,7 @@ import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import type { Client } from "../../client/client.ts";
+import { withClusterTime } from "../../cluster/time/running-time.ts";
 import { userAuthor } from "../../cluster/user-authors.ts";
 import type { Runtime } from "../../ports.ts";
 import type { Algorithm } from "../checksums.ts";
@@ -14,7 +15,7 @@ import { gathered } from "../piece-reader.ts";
 import { formAnswer, parsePostForm } from "../post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../request.ts";
 import { asS3Error, errorXml, S3Error } from "../s3-error.ts";
-import { verifySignature } from "../signature.ts";
+import { verifySignatureNow } from "../signature.ts";
 import { currentTraceparent } from "../tracing.ts";
 import { stsXml } from "../xml.ts";
 import { validateXml } from "../xml-shape.ts";
@@ -56,7 +57,7 @@ export interface GatewayParts {
   /** The other gateways on the same port. */
   readonly siblings?: Siblings | undefined;
   /** Creates the admin API that shares the gateway's port, callers and clients. */
-  readonly adminFor?: (callers: Callers, owners: Owners) => AdminEndpoint;
+  readonly adminFor?: (callers: Callers, owners: Owners, runtime: Runtime) => AdminEndpoint;
 }
 
 /** MinIO's admin API, as the gateway uses it. */
@@ -109,11 +110,12 @@ export class Gateway {
   readonly #admin: AdminEndpoint | undefined;
   readonly #limit = new LineLimit(10, 1_000);
 
-  constructor(parts: GatewayParts) {
+  constructor(given: GatewayParts) {
+    const parts = { ...given, runtime: withClusterTime(given.runtime, () => given.client.timeMs()) };
     this.#parts = parts;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
     this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
-    this.#admin = parts.adminFor?.(this.callers, this.#owners);
+    this.#admin = parts.adminFor?.(this.callers, this.#owners, parts.runtime);
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
   }
 
@@ -148,6 +150,7 @@ export class Gateway {
     let cors: S3Response["headers"] = {};
     try {
       const request = parseRequest(method, target, rawHeaders, this.#parts.domain);
+      await this.#parts.client.freshTimeMs();
       if (request.path.startsWith("/minio/admin/") && this.#admin !== undefined && (await this.#admin.claims(request)))
         return await this.#answerAdmin(this.#admin, request, body, peer, requestId);
       // Error responses need CORS headers too, or a web page cannot read them. Look them up first: the request may delete the
@@ -198,7 +201,7 @@ export class Gateway {
     if (request.method === "OPTIONS") return await preflight(owners.nobody.buckets, request, this.#parts.corsOrigins);
     const nowMs = runtime.clock.wallMs();
     const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
-      verifySignature(request, secrets, nowMs, requiredRegion),
+      verifySignatureNow(request, secrets, runtime.clock, requiredRegion),
     );
     const arrival = this.arrivalOf(request, peer);
     const identifyAgain = async (): Promise<Identified> => {
@@ -266,7 +269,7 @@ export class Gateway {
     try {
       const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
       const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
-        verifySignature(request, secrets, nowMs, requiredRegion, body),
+        verifySignatureNow(request, secrets, runtime.clock, requiredRegion, body),
       );
       if (signer === undefined) throw notSigned();
       const asked = new Map([...request.query, ...new URLSearchParams(body)]);

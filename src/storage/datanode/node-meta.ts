@@ -47,6 +47,7 @@ export class NodeMeta {
       heard: heardIn(meta("heard")),
       refused: refused === undefined ? undefined : String(refused),
       writtenAtMs: storedCount(meta("written") ?? 0, "time of the last commit", database.path),
+      clockJumpMs: storedCount(meta("clock-jump") ?? 0, "jump of the clock", database.path),
     };
   }
 
@@ -69,7 +70,7 @@ export class NodeMeta {
 
   /** Writes the metadata of a commit. Must run within a transaction. */
   write(writes: NodeWrites): void {
-    const { incarnations, unloggedCommits } = diskStateAfter(this.#committed, writes);
+    const { incarnations, unloggedCommits, clockJumpMs } = diskStateAfter(this.#committed, writes);
     if (writes.ceiling !== undefined) this.#sql.putMeta.run("ceiling", writes.ceiling);
     if (writes.map !== undefined) {
       this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
@@ -85,6 +86,7 @@ export class NodeMeta {
     if (writes.moved) this.#sql.putMeta.run("moved", movedText(incarnations));
     if (writes.refused !== undefined) this.#sql.putMeta.run("refused", writes.refused);
     if (writes.writtenAtMs !== undefined) this.#sql.putMeta.run("written", writes.writtenAtMs);
+    if (clockJumpMs !== this.#committed.clockJumpMs) this.#sql.putMeta.run("clock-jump", clockJumpMs);
     if (unloggedCommits !== this.#committed.unloggedCommits) this.#sql.putMeta.run("facts", unloggedCommits);
   }
 

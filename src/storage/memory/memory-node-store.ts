@@ -52,6 +52,7 @@ const NEW_DISK: DiskState = {
   heard: [],
   refused: undefined,
   writtenAtMs: 0,
+  clockJumpMs: 0,
 };
 
 export class MemoryNodeStore implements NodeStore {

@@ -29,6 +29,7 @@ import {
 import { standingOf } from "../../cluster/standing.ts";
 import { withFeature } from "../../cluster/store-level.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
+import { systemTimeMs } from "../../cluster/time/running-time.ts";
 import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../limits.ts";
 import type { Caller, Clock } from "../../ports.ts";
 import type { HeartbeatRequest } from "../../wire/messages.ts";
@@ -224,14 +225,14 @@ export class Accounts {
 export function signingKeysIn(
   map: ClusterMap,
   holder: ClusterKeyHolder | undefined,
-  wallMs: number,
+  clock: Clock,
   caller?: Caller,
   usersOnly = false,
 ): readonly SigningKey[] {
   if (holder === undefined) throw openCluster();
   if (caller?.grant?.role === "admin" && !usersOnly)
     throw new QdfsError("ACCESS_DENIED", "only gateways may read the signing keys");
-  const keys = holder.s3.signingKeys(accountsIn(secure(map, caller)), wallMs);
+  const keys = holder.s3.signingKeys(accountsIn(secure(map, caller)), clock.wallMs(), systemTimeMs(clock));
   return usersOnly ? keys.filter(({ owner, accessKey }) => isUsersAccount(owner, accessKey)) : keys;
 }
 

@@ -6,6 +6,7 @@ import { deadline, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
 import { NO_ADDRESS } from "../../cluster/map.ts";
+import type { ReportedTime } from "../../cluster/time/reported-time.ts";
 import { QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS } from "../../limits.ts";
 import type { Credentials, Runtime, Session, SessionDialer } from "../../ports.ts";
 import { mapCodec } from "../../wire/codec.ts";
@@ -35,14 +36,17 @@ export class DialedNodes implements Nodes {
   readonly #dialer: SessionDialer;
   readonly #runtime: Pick<Runtime, "clock" | "timers">;
   readonly #checkMap: Credentials["checkMap"] | undefined;
+  readonly #time: ReportedTime | undefined;
 
-  /** `checkMap` verifies the signature of a map; it is undefined in an open cluster. */
+  /** `checkMap` verifies the signature of a map; it is undefined in an open cluster. `time` is told the DataNodes' time. */
   constructor(
     map: () => ClusterMap,
     dialer: SessionDialer,
     runtime: Pick<Runtime, "clock" | "timers">,
     checkMap?: Credentials["checkMap"],
+    time?: ReportedTime,
   ) {
+    this.#time = time;
     this.#checkMap = checkMap;
     this.map = map;
     this.#dialer = dialer;
@@ -62,7 +66,10 @@ export class DialedNodes implements Nodes {
   }
 
   async call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
-    return await this.#session(number).call(configuration, body, timeoutMs);
+    const noteTime = this.#time?.expect(number);
+    const answer = await this.#session(number).call(configuration, body, timeoutMs);
+    noteTime?.(answer.changes?.timeMs);
+    return answer;
   }
 
   async callStarting(number: NodeNumber, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {

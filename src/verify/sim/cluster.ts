@@ -98,6 +98,10 @@ export interface ClientHost extends Host {
 /** `kill`: its connections break and the address refuses. `power`: the peers are not told. */
 export type Death = "kill" | "power";
 
+function rightClock(): WallClock {
+  return { skewMs: 0, driftShare: 0 };
+}
+
 function hostOf(endpoint: string): string {
   return /^[^:/]+/.exec(endpoint)?.[0] ?? endpoint;
 }
@@ -135,8 +139,10 @@ export class SimCluster {
     const security = shape.isOpen ? undefined : { grantOf: (host: string) => this.#grantOf(host), checkMap };
     this.network = new MemoryNetwork(runtime, () => 0.05 + 0.3 * runtime.random.unit(), hostOf, security);
     this.cuts = new Cuts(this.network);
+    const walls = new Map(shape.machines?.map((machine) => [machine, rightClock()]));
     this.dataHosts = Array.from({ length: shape.nodes }, (_, i) => ({
       ...this.#host(nodeName(i + 1)),
+      wall: walls.get(shape.machines?.[i] ?? "") ?? rightClock(),
       index: i + 1,
       disk: this.#newDisk(i + 1),
       node: undefined,
@@ -259,6 +265,7 @@ export class SimCluster {
       supernodes: (isMember) =>
         isMember ? [SUPERNODE] : [...new Set([`${this.superHost.name}:1`, ...(this.#hasSeveral ? this.map.supernodes : [])])],
       clusterId: this.map.clusterId,
+      hostId: this.shape.machines?.[host.index - 1],
       repairedBy: this.shape.repairedBy,
       coding: this.shape.coding,
       version: VERSION,
@@ -556,7 +563,7 @@ export class SimCluster {
   }
 
   #host(name: string): Host {
-    return { name, wall: { skewMs: 0, driftShare: 0 }, proc: undefined, listeners: [] };
+    return { name, wall: rightClock(), proc: undefined, listeners: [] };
   }
 
   /** Servers check that each host sends only what its role allows (access/table.ts). */

@@ -33,6 +33,7 @@ export interface DataNodeBoot {
   /** The addresses of SuperNodes that the operator gives to a member, or to a new DataNode. */
   readonly supernodes: (isMember: boolean) => readonly string[];
   readonly clusterId: string;
+  readonly hostId?: string | undefined;
   readonly repairedBy: ClusterShape["repairedBy"];
   readonly coding?: ClusterShape["coding"];
   readonly version: string;
@@ -56,6 +57,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     grpc,
     http,
     zone: "",
+    ...(boot.hostId && { hostId: boot.hostId }),
     weight: 1,
     capacityBytes: CAPACITY_BYTES,
     version,

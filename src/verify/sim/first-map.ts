@@ -23,6 +23,10 @@ export interface ClusterShape {
   /** How many partitions may change their replicas at a time. */
   readonly changingMax: number;
   readonly repairedBy: "scrub" | "comparing" | "both";
+  /** The machine of each of the first DataNodes. Those of one machine share its clock. Default: each has its own. */
+  readonly machines?: readonly string[];
+  /** See Recipe. */
+  readonly checksTime?: boolean;
   /** Garbage is collected soon enough to happen during a run. Undefined means never during a run. */
   readonly garbage?: { readonly tombstoneGraceMs: number; readonly orphanAgeMs: number } | undefined;
   /** Replace a DataNode that has been down for this long. Null or undefined means never. */
@@ -97,6 +101,7 @@ export function firstMap(shape: ClusterShape, supernode: string): ClusterMap {
     grpc: `${nodeName(i + 1)}:1`,
     http: `${nodeName(i + 1)}:2`,
     zone: "",
+    ...(shape.machines?.[i] && { hostId: shape.machines[i] }),
     weight: 1,
     state: NodeState.UP,
     diskId: firstDiskId(i + 1),

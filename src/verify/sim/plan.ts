@@ -239,6 +239,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     keepVersions: recipe.name === "calm" ? 3 : keepVersions,
     changingMax: between(stream(seed, "changing"), 1, PARTITIONS),
     repairedBy: recipe.repairedBy,
+    ...(recipe.checksTime && { checksTime: true, machines: pick(MACHINE_LAYOUTS, stream(seed, "machines").unit()) }),
     ...(collectsGarbage && { garbage: garbageOf(stream(seed, "garbage")) }),
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
@@ -285,6 +286,9 @@ function codingOf(random: Random, codes: readonly Code[], changes: boolean): Cod
     isShort: random.unit() < 0.995,
   };
 }
+
+/** The machine of each of up to five DataNodes. In the last layout, one machine of three can have most of the DataNodes. */
+const MACHINE_LAYOUTS = ["abcde", "aaaaa", "ababa", "abcaa"].map((letters) => [...letters]);
 
 function garbageOf(random: Random): { readonly tombstoneGraceMs: number; readonly orphanAgeMs: number } {
   return { tombstoneGraceMs: between(random, 20, 400), orphanAgeMs: between(random, 20, 400) };

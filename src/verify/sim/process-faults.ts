@@ -5,6 +5,8 @@ import type { Heal, Inject } from "./network-faults.ts";
 import { type PlannedFault, pick } from "./plan.ts";
 
 const HOUR_MS = 3_600_000;
+/** A machine that starts alone with a clock a few weeks ahead believes that it was off, so the forward jumps are longer. */
+const WRONG_BY_DAYS = [-19_000, -365, -1, 100, 365, 20_000];
 /** A process uses its ports a few hundred times per second. */
 export const USES_MAX = 200;
 
@@ -72,6 +74,15 @@ export class ProcessFaults {
     "clock-drift": ({ choices: [whom, how] }) => {
       pick(this.#clocks(), whom).driftShare = (how - 0.5) * 4_000;
       return undefined;
+    },
+    // P59: at most a minority of the machines has a wrong clock. Of one or two machines, all may have one.
+    "wrong-clock": ({ choices: [whom, how] }) => {
+      const walls = [...new Set(this.#cluster.dataHosts.map(({ wall }) => wall))];
+      const wall = pick(walls.length < 3 ? walls : walls.slice(0, Math.floor((walls.length - 1) / 2)), whom);
+      wall.skewMs = pick(WRONG_BY_DAYS, how) * 24 * HOUR_MS;
+      return () => {
+        wall.skewMs = 0;
+      };
     },
   } satisfies Readonly<Record<string, Inject>>;
 

@@ -56,6 +56,7 @@ const FAULT_KINDS = [
   "voter-wipe",
   "voter-older",
   "majority-loss",
+  "wrong-clock",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 /** Mistakes that operators make with data directories. */
@@ -106,6 +107,8 @@ export interface Recipe {
   readonly versioned?: boolean;
   /** A client purges the trash, old versions and uploads while the others work. */
   readonly purges?: boolean;
+  /** A client checks the times of new versions, and tries to discard locked ones. Some DataNodes share a machine. */
+  readonly checksTime?: boolean;
   /** Minimum and maximum number of DataNodes beyond n. If left out, the seed decides. */
   readonly spare?: readonly [number, number];
   /** N, W and R at the start. If left out, the seed decides. */
@@ -637,6 +640,19 @@ export const RECIPES: readonly Recipe[] = [
     codes: [TWO_ONE, TWO_TWO, FOUR_TWO],
     quorum: { n: 3, w: 2, r: 2 },
     mostlyReads: true,
+  },
+  {
+    ...BASE,
+    name: "wrong-clocks",
+    summary: "the clocks of a minority of the machines are wrong by up to decades, with crashes and cuts",
+    weights: { "wrong-clock": 6, crash: 2, "restart-all": 1, isolate: 1, freeze: 1 },
+    faults: [3, 9],
+    lastsMs: [200, 1_000, 2_500, 5_000],
+    operations: 60,
+    pacesMs: [200, 400],
+    quorum: { n: 3, w: 2, r: 2 },
+    spare: [0, 2],
+    checksTime: true,
   },
 ];
 

@@ -26,6 +26,7 @@ import { MapInvariants } from "./invariants/maps.ts";
 import { RegisterInvariants } from "./invariants/registers.ts";
 import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
 import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
+import { checkTimeDuring } from "./invariants/time.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
 import { MountWorkload } from "./mounts/workload.ts";
 import { DIRECTORY, listAll, type OperationContext, read, start } from "./operations.ts";
@@ -225,6 +226,7 @@ class Run {
       return;
     }
     if (this.#plan.shape.purges) this.#purgeDuring(workload);
+    if (this.#plan.shape.checksTime) checkTimeDuring(this.#cluster, this.#violations, () => workload.done);
     this.#faults.begin();
     if (this.#several === undefined) runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
     else runtime.advance(TAKE_OVERS_MS + LAST_TAKE_OVER_MS);

@@ -976,11 +976,12 @@ function writeChanges(w: DirectWriter, m: Message): void {
   if (m.heads != null) w.uint32(32).bool(m.heads);
 }
 function readSequence(r: StrictReader, outer: number): Message {
-  const m: Message = { about: 0 };
+  const m: Message = { about: 0, clock: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.about = r.uint32(); break;
+      case 16: m.clock = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -989,6 +990,7 @@ function readSequence(r: StrictReader, outer: number): Message {
 }
 function writeSequence(w: DirectWriter, m: Message): void {
   if (m.about != null) w.uint32(8).uint32(m.about);
+  if (m.clock != null) w.uint32(16).bool(m.clock);
 }
 function readSuspect(r: StrictReader, outer: number): Message {
   const m: Message = { path: "" };
@@ -1738,7 +1740,7 @@ function writeNodeHealth(w: DirectWriter, m: Message): void {
   if (m.lacksShards != null) w.uint32(24).bool(m.lacksShards);
 }
 function readChangeBatch(r: StrictReader, outer: number): Message {
-  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0, health: null };
+  const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0, health: null, timeMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1751,6 +1753,7 @@ function readChangeBatch(r: StrictReader, outer: number): Message {
       case 58: m.run = r.string(); break;
       case 64: m.commits = r.uint64(); break;
       case 74: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
+      case 80: m.timeMs = r.int64(); break;
       default: r.skip(tag);
     }
   }
@@ -1767,6 +1770,7 @@ function writeChangeBatch(w: DirectWriter, m: Message): void {
   if (m.run != null) w.uint32(58).string(m.run);
   if (m.commits != null) w.uint32(64).uint64(m.commits);
   if (m.health != null) { w.uint32(74).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
+  if (m.timeMs != null) w.uint32(80).int64(m.timeMs);
 }
 function readNoted(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -1781,7 +1785,7 @@ function readNoted(r: StrictReader, outer: number): Message {
 }
 function writeNoted(_w: DirectWriter, _m: Message): void {}
 function readSequenceAt(r: StrictReader, outer: number): Message {
-  const m: Message = { diskId: "", current: 0, generation: 0, life: "", heard: null, full: false };
+  const m: Message = { diskId: "", current: 0, generation: 0, life: "", heard: null, full: false, clock: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1791,6 +1795,7 @@ function readSequenceAt(r: StrictReader, outer: number): Message {
       case 34: m.life = r.string(); break;
       case 42: m.heard = m.heard == null && !r.merges ? readHeardDisk(r, r.enter()) : r.merged(tag, m.heard, readHeardDisk); break;
       case 48: m.full = r.bool(); break;
+      case 58: m.clock = m.clock == null && !r.merges ? readClockReport(r, r.enter()) : r.merged(tag, m.clock, readClockReport); break;
       default: r.skip(tag);
     }
   }
@@ -1804,6 +1809,32 @@ function writeSequenceAt(w: DirectWriter, m: Message): void {
   if (m.life != null) w.uint32(34).string(m.life);
   if (m.heard != null) { w.uint32(42).fork(); writeHeardDisk(w, m.heard); w.ldelim(); }
   if (m.full != null) w.uint32(48).bool(m.full);
+  if (m.clock != null) { w.uint32(58).fork(); writeClockReport(w, m.clock); w.ldelim(); }
+}
+function readClockReport(r: StrictReader, outer: number): Message {
+  const m: Message = { systemMs: 0, trackedMs: 0, passedMs: 0, verified: false, jumpMs: 0, state: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.systemMs = r.int64(); break;
+      case 16: m.trackedMs = r.int64(); break;
+      case 24: m.passedMs = r.int64(); break;
+      case 32: m.verified = r.bool(); break;
+      case 40: m.jumpMs = r.int64(); break;
+      case 48: m.state = r.enum("ClockState", [0,1,2,3]); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeClockReport(w: DirectWriter, m: Message): void {
+  if (m.systemMs != null) w.uint32(8).int64(m.systemMs);
+  if (m.trackedMs != null) w.uint32(16).int64(m.trackedMs);
+  if (m.passedMs != null) w.uint32(24).int64(m.passedMs);
+  if (m.verified != null) w.uint32(32).bool(m.verified);
+  if (m.jumpMs != null) w.uint32(40).int64(m.jumpMs);
+  if (m.state != null) w.uint32(48).int32(m.state);
 }
 function readHeardDisk(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, diskId: "", run: "", commits: 0, signed: "" };
@@ -2909,7 +2940,7 @@ function readGetMapRequest(r: StrictReader, outer: number): Message {
 }
 function writeGetMapRequest(_w: DirectWriter, _m: Message): void {}
 function readMapReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, gatewayPorts: [], health: null, lastSeen: null, launch: null };
+  const m: Message = { map: null, loads: [], counter: 0, wallMs: 0, version: "", grant: null, gatewayPorts: [], health: null, lastSeen: null, launch: null, timeMs: 0, clock: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2923,6 +2954,8 @@ function readMapReply(r: StrictReader, outer: number): Message {
       case 194: m.health = m.health == null && !r.merges ? readNodeHealth(r, r.enter()) : r.merged(tag, m.health, readNodeHealth); break;
       case 186: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
       case 210: m.launch = m.launch == null && !r.merges ? readLaunch(r, r.enter()) : r.merged(tag, m.launch, readLaunch); break;
+      case 240: m.timeMs = r.int64(); break;
+      case 250: m.clock = m.clock == null && !r.merges ? readClockReport(r, r.enter()) : r.merged(tag, m.clock, readClockReport); break;
       default: r.skip(tag);
     }
   }
@@ -2941,6 +2974,8 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.health != null) { w.uint32(194).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
   if (m.gatewayPorts != null) for (const value of m.gatewayPorts) { w.uint32(202).fork(); writeGatewayPort(w, value); w.ldelim(); }
   if (m.launch != null) { w.uint32(210).fork(); writeLaunch(w, m.launch); w.ldelim(); }
+  if (m.timeMs != null) w.uint32(240).int64(m.timeMs);
+  if (m.clock != null) { w.uint32(250).fork(); writeClockReport(w, m.clock); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
   const m: Message = { listed: false, unit: "", supervisedNodes: 0 };
@@ -4736,6 +4771,36 @@ function writeRemoveSuperNodeReply(w: DirectWriter, m: Message): void {
   if (m.remaining != null) for (const value of m.remaining) { w.uint32(10).fork(); writeSuperNodeMember(w, value); w.ldelim(); }
   if (m.voters?.length > 0) { w.uint32(18).fork(); for (const value of m.voters) w.uint32(value); w.ldelim(); }
 }
+function readConfirmClockRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { timeMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.timeMs = r.int64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeConfirmClockRequest(w: DirectWriter, m: Message): void {
+  if (m.timeMs != null) w.uint32(8).int64(m.timeMs);
+}
+function readConfirmClockReply(r: StrictReader, outer: number): Message {
+  const m: Message = { changed: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.changed = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeConfirmClockReply(w: DirectWriter, m: Message): void {
+  if (m.changed != null) w.uint32(8).bool(m.changed);
+}
 function readFinding(r: StrictReader, outer: number): Message {
   const m: Message = { what: "", path: "", name: "", why: "", repaired: false };
   while (r.pos < r.len) {
@@ -5016,6 +5081,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ChangeBatch: { read: readChangeBatch, write: writeChangeBatch },
   Noted: { read: readNoted, write: writeNoted },
   SequenceAt: { read: readSequenceAt, write: writeSequenceAt },
+  ClockReport: { read: readClockReport, write: writeClockReport },
   HeardDisk: { read: readHeardDisk, write: writeHeardDisk },
   Scanned: { read: readScanned, write: writeScanned },
   Memory: { read: readMemory, write: writeMemory },
@@ -5139,6 +5205,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   JoinSuperNodeReply: { read: readJoinSuperNodeReply, write: writeJoinSuperNodeReply },
   RemoveSuperNodeRequest: { read: readRemoveSuperNodeRequest, write: writeRemoveSuperNodeRequest },
   RemoveSuperNodeReply: { read: readRemoveSuperNodeReply, write: writeRemoveSuperNodeReply },
+  ConfirmClockRequest: { read: readConfirmClockRequest, write: writeConfirmClockRequest },
+  ConfirmClockReply: { read: readConfirmClockReply, write: writeConfirmClockReply },
   Finding: { read: readFinding, write: writeFinding },
   ScrubRequest: { read: readScrubRequest, write: writeScrubRequest },
   ScrubReport: { read: readScrubReport, write: writeScrubReport },

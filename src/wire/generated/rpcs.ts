@@ -35,4 +35,5 @@ export const RPCS = {
   scrub: { service: "Maintenance", method: "Scrub", request: "ScrubRequest", answer: "ScrubReport" },
   repair: { service: "Maintenance", method: "Repair", request: "RepairRequest", answer: "RepairReply" },
   purge: { service: "Maintenance", method: "Purge", request: "PurgeRequest", answer: "PurgeReply" },
+  confirmClock: { service: "Maintenance", method: "ConfirmClock", request: "ConfirmClockRequest", answer: "ConfirmClockReply" },
 } as const;

@@ -160,6 +160,7 @@ test("2: a version that the source takes back counts as replaced now, so a rule 
   site.source.write("a", "wanted");
   await site.caughtUp();
   site.runtime.wallSkewMs += 100 * DAY_MS;
+  await site.until(site.client.confirmClock(site.runtime.clock.wallMs()));
   const discardedAtMs = site.runtime.clock.wallMs();
   site.source.discard("a", 1);
   await site.caughtUp();

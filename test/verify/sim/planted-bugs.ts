@@ -4,6 +4,7 @@
  */
 
 import { FEW_PROMISES, NO_NEXT_PROMISES, type PlantedBug, SHORT_WINDOW } from "./planted-bug.ts";
+import { CLOCK_BUGS } from "./planted-clock-bugs.ts";
 import { DIRECT_BUGS } from "./planted-direct-bugs.ts";
 import { GARBAGE_BUGS } from "./planted-garbage-bugs.ts";
 import { IDENTITY_BUGS } from "./planted-identity-bugs.ts";
@@ -48,6 +49,7 @@ const BUGS_BY_PART = [
   MEMBERSHIP_BUGS,
   IDENTITY_BUGS,
   VERSION_BUGS,
+  CLOCK_BUGS,
   VOTING_BUGS,
   STRIPE_BUGS,
   RANGE_BUGS,

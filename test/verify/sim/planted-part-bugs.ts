@@ -1,6 +1,7 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 
 import type { PartBug } from "./planted-bug.ts";
+import { CLOCK_PART_BUGS } from "./planted-clock-bugs.ts";
 import { DIRECT_PART_BUGS } from "./planted-direct-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
@@ -559,6 +560,7 @@ export const PART_BUGS: readonly PartBug[] = [
   ...LISTING_BUGS,
   ...USER_PART_BUGS,
   ...LOCK_PART_BUGS,
+  ...CLOCK_PART_BUGS,
   ...VOTING_PART_BUGS,
   ...STRIPE_PART_BUGS,
   ...RANGE_PART_BUGS,

@@ -1,0 +1,177 @@
+/** Reads the clocks of the other machines for the cluster time (P59), stores that time, and raises the alarms about clocks. */
+import { ignoreFailure, QdfsError } from "../../base/errors.ts";
+import { formatDuration, isoTime } from "../../base/units.ts";
+import { DAY_MS } from "../../cluster/lifecycle.ts";
+import { nodeOf } from "../../cluster/map.ts";
+import { isPossibleTime, machineOf, machinesOf, middleOf, VOTING_MACHINES_MIN } from "../../cluster/time/agreement.ts";
+import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
+import type { NodeStore } from "../../datanode-ports.ts";
+import { CLOCK_AGREEMENT_MS, CLOCK_CHECK_MS, PROBE_MS } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { EventQueue } from "../../routing/event-queue.ts";
+import { type ClockReport, ClockState, type ConfirmClockReply, type Node } from "../../wire/messages.ts";
+import type { Worker } from "../../workers/worker.ts";
+import type { Workers } from "../../workers/workers.ts";
+import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { Peers } from "../membership/peers.ts";
+import type { SuperNodes } from "../membership/supernodes.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { Alarms } from "./alarms.ts";
+
+/** The pause between checks while too few machines answer. */
+const RETRY_MS = 200;
+/** An idle DataNode stores the time this often, so that idle time does not count as time for which the machine was off. */
+const STORE_EVERY_MS = 3_600_000;
+/** Machines that do not answer raise an alarm only after this time, because they may be restarting. */
+const UNCHECKED_ALARM_MS = 60_000;
+
+const DOUBTS: Readonly<Record<ClockState, string>> = {
+  [ClockState.AGREED]: "",
+  [ClockState.UNCHECKED]: "too few machines answer to check the time",
+  [ClockState.DISAGREED]: "too few clocks are set and agree on the time",
+  [ClockState.JUMPED]: "the clock has jumped, so expiry and object locks follow the elapsed time",
+};
+
+export interface ClockCheckParts {
+  readonly runtime: Runtime;
+  readonly clusterTime: ClusterTime;
+  readonly store: NodeStore;
+  readonly maps: AdoptedMap;
+  readonly peers: Peers;
+  readonly supernodes: SuperNodes;
+  readonly replica: Replica;
+  readonly alarms: Alarms;
+  readonly workers: Workers;
+}
+
+interface Reading {
+  readonly node: Node;
+  readonly systemMs: number;
+  /** Undefined if the DataNode runs a version without a cluster time. */
+  readonly report: ClockReport | undefined;
+  /** The elapsed time at the middle of the round trip. */
+  readonly atMs: number;
+}
+
+export class ClockCheck {
+  readonly #parts: ClockCheckParts;
+  readonly worker: Worker;
+  /** When enough machines last answered, monotonic. */
+  #answeredMs: number;
+  #isStoring = false;
+
+  constructor(parts: ClockCheckParts) {
+    this.#parts = parts;
+    this.#answeredMs = parts.runtime.clock.monotonicMs();
+    this.worker = parts.workers.add({
+      name: "clock-check",
+      unit: "rounds",
+      step: () => this.round(CLOCK_CHECK_MS),
+      intervalMs: () => (parts.clusterTime.report().state === ClockState.UNCHECKED ? RETRY_MS : CLOCK_CHECK_MS),
+    });
+  }
+
+  /** Checks the time against the DataNodes that answer within `timeoutMs`. */
+  async round(timeoutMs: number): Promise<void> {
+    const { clusterTime, maps } = this.#parts;
+    const own = machineOf(nodeOf(maps.map, maps.self));
+    const machines = machinesOf(maps.map);
+    const asked = [...machines].flatMap(([name, nodes]) => this.#nodesToAsk(nodes, name === own));
+    const answers = await Promise.all(asked.map((node) => this.#read(node, timeoutMs).catch(ignoreFailure)));
+    if (this.worker.isStopped) return;
+
+    const readings = answers.filter((reading) => reading !== undefined);
+    const sinceMs = (atMs: number): number => Math.round(clusterTime.elapsedMs() - atMs);
+    const byMachine = Map.groupBy(readings, ({ node }) => machineOf(node));
+    byMachine.delete(own);
+    const machineCount = new Set([own, ...machines.keys()]).size;
+    clusterTime.check({
+      machineCount,
+      clocksMs: [...byMachine.values()].map((some) => middleOf(some.map(({ systemMs, atMs }) => systemMs + sinceMs(atMs)))),
+      peers: readings.flatMap(({ report, atMs }) => (report ? [{ ...report, trackedMs: report.trackedMs + sinceMs(atMs) }] : [])),
+      mayBegin: asked.every(({ number }, at) => number > maps.self || answers[at] !== undefined),
+    });
+    this.#setAlarms(machineCount);
+    this.#storeIfDue();
+    this.worker.advance();
+  }
+
+  /**
+   * Accepts the system clock after a jump. `timeMs` is the time that the operator takes to be right, so that a command which is
+   * run again later cannot confirm another jump.
+   * @throws QdfsError WRONG_STATE if the clock does not show that time, or if clocks have to be set instead; STORAGE_FULL
+   */
+  async confirm(timeMs: number): Promise<ConfirmClockReply> {
+    const { clusterTime, replica, runtime } = this.#parts;
+    await this.round(PROBE_MS);
+    const { state, systemMs } = clusterTime.report();
+    if (state === ClockState.AGREED) return { changed: false };
+    if (state !== ClockState.JUMPED) throw new QdfsError("WRONG_STATE", `${DOUBTS[state]}. See \`qdfs doctor\``);
+    if (!isPossibleTime(systemMs) || Math.abs(systemMs - timeMs) > DAY_MS)
+      throw new QdfsError("WRONG_STATE", `the clock shows ${isoTime(systemMs)}, which is more than a day from the given time`);
+    clusterTime.confirm();
+    runtime.log.info("an operator has confirmed the clock");
+    await this.round(PROBE_MS);
+    await replica.write(() => clusterTime.stored);
+    return { changed: true };
+  }
+
+  /** One DataNode is enough to read another machine's clock. After a start, any DataNode may know how long this one was off. */
+  #nodesToAsk(ofMachine: readonly Node[], isOwnMachine: boolean): readonly Node[] {
+    const { clusterTime, maps, peers } = this.#parts;
+    const others = ofMachine.filter(({ number }) => number !== maps.self);
+    if (!clusterTime.report().verified) return others;
+    if (isOwnMachine) return [];
+    const ready = others.find(({ number }) => peers.ready(number));
+    return ready === undefined ? others : [ready];
+  }
+
+  async #read(node: Node, timeoutMs: number): Promise<Reading | undefined> {
+    const { clusterTime, peers } = this.#parts;
+    const askedAtMs = clusterTime.elapsedMs();
+    const { sequence } = await peers.call(node.number, 0, { sequence: { clock: true } }, timeoutMs);
+    const report = sequence?.clock ?? undefined;
+    const systemMs = report?.systemMs ?? (await this.#readOlderVersion(node, timeoutMs));
+    const tookMs = clusterTime.elapsedMs() - askedAtMs;
+    // If this process was frozen meanwhile, an outdated answer can arrive before its timeout fires.
+    return systemMs === undefined || tookMs > timeoutMs ? undefined : { node, systemMs, report, atMs: askedAtMs + tookMs / 2 };
+  }
+
+  /** DataNodes before version 0.4 send their clock only together with the cluster map. */
+  async #readOlderVersion(node: Node, timeoutMs: number): Promise<number | undefined> {
+    const { maps, runtime, supernodes } = this.#parts;
+    const answers = new EventQueue<{ readonly wallMs?: number }>(runtime.timers);
+    this.worker.track(supernodes.askMember(node, maps.map.clusterId).then((reply) => answers.push(reply ?? {})));
+    return (await answers.next(timeoutMs))?.wallMs;
+  }
+
+  #setAlarms(machineCount: number): void {
+    const { alarms, clusterTime, runtime } = this.#parts;
+    const { state, systemMs } = clusterTime.report();
+    const aheadMs = systemMs - clusterTime.nowMs();
+    const offset = `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`;
+    alarms.set("clock", Math.abs(aheadMs) > CLOCK_AGREEMENT_MS ? `the clock of this machine is ${offset} the cluster time` : "");
+    const nowMs = runtime.clock.monotonicMs();
+    // One machine of two goes on by the elapsed time while the other is down.
+    if (state !== ClockState.UNCHECKED || machineCount < VOTING_MACHINES_MIN) this.#answeredMs = nowMs;
+    const isPatient = state === ClockState.UNCHECKED && nowMs - this.#answeredMs < UNCHECKED_ALARM_MS;
+    alarms.set("cluster-time", isPatient ? "" : DOUBTS[state]);
+  }
+
+  /** Checks do not wait for the disk. Commits for clients store the time, too. */
+  #storeIfDue(): void {
+    const { clusterTime, replica, store } = this.#parts;
+    const [{ stored }, { diskState }] = [clusterTime, store];
+    const isDue =
+      Math.abs(stored.writtenAtMs - diskState.writtenAtMs) >= STORE_EVERY_MS ||
+      Math.abs(stored.clockJumpMs - diskState.clockJumpMs) >= CLOCK_AGREEMENT_MS / 2;
+    if (!isDue || this.#isStoring) return;
+    this.#isStoring = true;
+    const written = replica.write(() => clusterTime.stored).catch(ignoreFailure); // the next check tries again
+    this.worker.track(
+      written.then(() => {
+        this.#isStoring = false;
+      }),
+    );
+  }
+}

@@ -1,0 +1,39 @@
+/** P59, as a client sees it: new versions get the true time, and no version can be discarded before its lock has truly ended. */
+import { ignoreFailure, messageOf } from "../../../base/errors.ts";
+import { sleep } from "../../../base/sleep.ts";
+import { formatDuration } from "../../../base/units.ts";
+import type { Client } from "../../../client/client.ts";
+import { LOCK } from "../../../cluster/locks.ts";
+import { CLOCK_AGREEMENT_MS } from "../../../limits.ts";
+import type { SimCluster } from "../cluster.ts";
+import type { Violations } from "../violation.ts";
+
+/** Longer than any run. */
+const LOCKED_MS = 3_600_000;
+const PAUSE_MS = 150;
+
+/** Starts a client that keeps writing locked files, and tries to discard each, until `isOver`. */
+export function checkTimeDuring(cluster: SimCluster, violations: Violations, isOver: () => boolean): void {
+  const { clock, timers } = cluster.runtime;
+  const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(clock.wallMs() + LOCKED_MS).toISOString() };
+
+  const check = async (client: Client, path: string): Promise<void> => {
+    await client.put(path, new Uint8Array(1), { headers: () => lock });
+    const [stored] = await client.versions(path);
+    if (stored === undefined) return violations.found("P59", `the locked version of ${path} is gone`);
+    const wrongMs = Math.abs(stored.writtenAtMs - clock.wallMs());
+    violations.check(wrongMs <= CLOCK_AGREEMENT_MS, "P59", () => `the time of ${path} is wrong by ${formatDuration(wrongMs)}`);
+    await client.removeVersion(path, { version: stored.version, random: stored.operation.random });
+    violations.found("P59", `${path} was discarded before the end of its lock`);
+  };
+  const keepChecking = async (client: Client): Promise<void> => {
+    for (let count = 0; !isOver(); count += 1) {
+      await check(client, `/locked-${count}`).catch(ignoreFailure);
+      await sleep(timers, PAUSE_MS);
+    }
+  };
+  cluster.startClient("client-time", (client) => {
+    if (client === undefined) return;
+    keepChecking(client).catch((error: unknown) => violations.found("bug", `a check of the time ended with ${messageOf(error)}`));
+  });
+}

@@ -1,0 +1,190 @@
+/** The rules by which a DataNode accepts or refuses the clocks' time (P59). */
+import { describe, expect, test } from "bun:test";
+import { DAY_MS } from "../../src/cluster/lifecycle.ts";
+import { agreedTimeMs } from "../../src/cluster/time/agreement.ts";
+import { ClusterTime, type Readings, type StoredTime } from "../../src/cluster/time/cluster-time.ts";
+import { ReportedTime } from "../../src/cluster/time/reported-time.ts";
+import { ClockState } from "../../src/wire/messages.ts";
+
+const START_MS = Date.UTC(2027, 0, 1);
+const [MINUTE_MS, HOUR_MS, YEAR_MS] = [60_000, 3_600_000, 365 * DAY_MS];
+const NEW_DISK: StoredTime = { writtenAtMs: 0, clockJumpMs: 0 };
+
+/** One of `machineCount` machines. At first, all clocks are right. */
+class Machine {
+  trueMs = START_MS;
+  skewMs = 0;
+  suspendedMs = 0;
+  readonly clock = {
+    wallMs: () => this.trueMs + this.skewMs,
+    monotonicMs: () => this.trueMs - START_MS - this.suspendedMs,
+    uptimeMs: () => this.trueMs - START_MS,
+  };
+  time = new ClusterTime(this.clock, NEW_DISK);
+  readonly #machineCount: number;
+
+  constructor(machineCount = 1) {
+    this.#machineCount = machineCount;
+    this.check(Array(machineCount - 1).fill(0));
+  }
+
+  /** Checks against other clocks that are wrong by these amounts. Returns the errors of both times, rounded to minutes. */
+  check(othersMs: readonly number[] = [], more: Partial<Readings> = {}): { now: number; passed: number } {
+    const clocksMs = othersMs.map((skewMs) => this.trueMs + skewMs);
+    this.time.check({ machineCount: this.#machineCount, clocksMs, peers: [], mayBegin: true, ...more });
+    const errorOf = (timeMs: number) => Math.round((timeMs - this.trueMs) / MINUTE_MS) * MINUTE_MS + 0;
+    return { now: errorOf(this.time.nowMs()), passed: errorOf(this.time.passedMs()) };
+  }
+
+  reboot(offMs: number, skewMs = this.skewMs, stored = this.time.stored): void {
+    this.trueMs += offMs;
+    this.skewMs = skewMs;
+    this.time = new ClusterTime(this.clock, stored);
+  }
+}
+
+const RIGHT = { now: 0, passed: 0 };
+
+test("the agreed time is one that a majority of all machines has reached", () => {
+  const agreed = (count: number, ...skewsMs: number[]) =>
+    agreedTimeMs(
+      skewsMs.map((ms) => START_MS + ms),
+      count,
+    );
+  expect([agreed(3, 0, 0, YEAR_MS), agreed(3, 0, -YEAR_MS, 0), agreed(3, 0, 50_000), agreed(5, 0, 0, 0, DAY_MS, DAY_MS)]).toEqual(
+    Array(4).fill(START_MS),
+  );
+  expect([
+    agreed(3, 0, DAY_MS),
+    agreed(3, -DAY_MS, 0, DAY_MS),
+    agreed(4, 0, 0, DAY_MS, DAY_MS),
+    agreed(5, 0, 0),
+    agreed(3, -START_MS, -START_MS),
+  ]).toEqual(Array(5).fill(undefined));
+});
+
+describe("three machines", () => {
+  test.each([YEAR_MS, 5 * MINUTE_MS, -HOUR_MS, -START_MS])(
+    "outvote a clock that is wrong by %d ms, also after a boot",
+    (skewMs) => {
+      const machine = new Machine(3);
+      machine.skewMs = skewMs;
+      expect(machine.check([0, 0])).toEqual(RIGHT);
+      machine.reboot(YEAR_MS);
+      expect(machine.check([0, 0])).toEqual(RIGHT);
+    },
+  );
+
+  test("without agreement, date new versions by the elapsed time, and let nothing expire", () => {
+    const machine = new Machine(3);
+    machine.trueMs += DAY_MS;
+    expect(machine.check([YEAR_MS])).toEqual({ now: 0, passed: -DAY_MS });
+    machine.reboot(DAY_MS, 30 * DAY_MS);
+    const peers = [{ trackedMs: machine.trueMs, verified: true, jumpMs: 0 }];
+    expect(machine.check([0], { peers })).toEqual({ now: 0, passed: -machine.trueMs });
+    expect(machine.check([0, 0])).toEqual(RIGHT);
+  });
+});
+
+describe.each([1, 2])("%d machine(s)", (count) => {
+  /** Both clocks are wrong in the same way. */
+  const check = (machine: Machine) => machine.check(Array(count - 1).fill(machine.skewMs));
+
+  test.each([HOUR_MS, 30 * DAY_MS, YEAR_MS])(
+    "follow the elapsed time after a jump of %d ms, until the clock returns",
+    (skewMs) => {
+      const machine = new Machine(count);
+      machine.skewMs = skewMs;
+      machine.trueMs += 100 * DAY_MS;
+      expect(check(machine)).toEqual(RIGHT);
+      machine.reboot(MINUTE_MS);
+      expect(check(machine)).toEqual({ now: -MINUTE_MS, passed: -MINUTE_MS });
+      expect(machine.time.report().state).toBe(ClockState.JUMPED);
+      machine.skewMs = 0;
+      expect(check(machine)).toEqual(RIGHT);
+      machine.reboot(42 * DAY_MS);
+      expect(check(machine)).toEqual(RIGHT);
+    },
+  );
+
+  test("continue from the stored time after a boot in 1970, and accept the right time when it comes", () => {
+    const machine = new Machine(count);
+    machine.reboot(21 * DAY_MS, -START_MS);
+    expect(check(machine).now).toBe(-21 * DAY_MS);
+    machine.skewMs = 0;
+    expect(check(machine)).toEqual(RIGHT);
+  });
+
+  test("after a year off, date new versions by the clock, but expire by it only once it is confirmed", () => {
+    const machine = new Machine(count);
+    for (const offMs of [YEAR_MS, 0]) {
+      machine.reboot(offMs);
+      expect(check(machine)).toEqual({ now: 0, passed: -YEAR_MS });
+    }
+    machine.time.confirm();
+    expect(check(machine)).toEqual(RIGHT);
+  });
+
+  test("do not follow a clock that is set back", () => {
+    const machine = new Machine(count);
+    machine.trueMs += YEAR_MS;
+    check(machine);
+    machine.skewMs = -30 * DAY_MS;
+    machine.trueMs += 60 * DAY_MS;
+    expect(check(machine)).toEqual({ now: 0, passed: -30 * DAY_MS });
+  });
+
+  test("let NTP take back a wrong time of the boot", () => {
+    const machine = new Machine(count);
+    machine.reboot(MINUTE_MS, 8 * HOUR_MS);
+    check(machine);
+    machine.skewMs = 0;
+    expect(check(machine)).toEqual(RIGHT);
+  });
+
+  test("count many small jumps as a large one, but follow a slow drift", () => {
+    const errorAfter = (pauseMs: number): number => {
+      const machine = new Machine(count);
+      for (let step = 0; step < 100; step += 1) {
+        machine.trueMs += pauseMs;
+        machine.skewMs += MINUTE_MS;
+        check(machine);
+      }
+      return check(machine).passed / MINUTE_MS;
+    };
+    expect([errorAfter(2_000), errorAfter(DAY_MS)]).toEqual([15, 100]);
+  });
+
+  test("count a suspend as elapsed time", () => {
+    const machine = new Machine(count);
+    machine.trueMs += DAY_MS;
+    machine.suspendedMs += DAY_MS;
+    expect(check(machine)).toEqual(RIGHT);
+  });
+});
+
+test("one of two machines does not believe its own clock after a boot", () => {
+  const machine = new Machine(2);
+  machine.reboot(0, 30 * DAY_MS);
+  expect([machine.check().passed, machine.check([0]).passed]).toEqual([0, 0]);
+});
+
+test("a new disk does not accept a jump that the other disks of its machine refuse", () => {
+  const machine = new Machine();
+  machine.reboot(0, 30 * DAY_MS, NEW_DISK);
+  expect(machine.check([], { mayBegin: false }).passed).toBe(-START_MS);
+  expect(machine.check([], { peers: [{ trackedMs: START_MS, verified: false, jumpMs: 30 * DAY_MS }] })).toEqual(RIGHT);
+});
+
+test("a client follows the servers' time, and ignores answers that are late or have none", () => {
+  const machine = new Machine();
+  const time = new ReportedTime(machine.clock);
+  machine.skewMs = YEAR_MS;
+  time.expect("older version")(undefined);
+  expect(time.nowMs()).toBe(START_MS + YEAR_MS);
+  for (const [server, skewMs] of [0, 0, DAY_MS].entries()) time.expect(server)(START_MS + skewMs);
+  const late = time.expect(0);
+  machine.trueMs += HOUR_MS;
+  late(START_MS);
+  expect(time.nowMs()).toBe(START_MS + HOUR_MS);
+});

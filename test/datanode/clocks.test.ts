@@ -1,0 +1,125 @@
+/** Wrong clocks in a simulated cluster without random faults (P59). */
+import { expect, test } from "bun:test";
+import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { bucketName } from "../../src/base/register-name.ts";
+import { DAY_MS } from "../../src/cluster/lifecycle.ts";
+import { LOCK } from "../../src/cluster/locks.ts";
+import { clockFindings } from "../../src/doctor/clocks.ts";
+import { CLOCK_CHECK_MS } from "../../src/limits.ts";
+import { LONG } from "../long.ts";
+import { codeFrom } from "../refusal.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
+
+const YEAR_MS = 365 * DAY_MS;
+const BYTES = new Uint8Array(3);
+/** Enough files that each DataNode is the home of some. */
+const PATHS = Array.from({ length: 12 }, (_, index) => `/b/${index}`);
+
+/** A cluster whose DataNodes are on these machines, with files that are locked for a day. */
+async function withLockedFiles(...machines: string[]) {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: machines.length, machines });
+  const client = await cluster.client();
+  const { clock } = cluster.runtime;
+  const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(clock.wallMs() + DAY_MS).toISOString() };
+  const each = <T>(run: (path: string) => Promise<T>): Promise<T[]> => cluster.until(Promise.all(PATHS.map(run)));
+  await each((path) => client.put(path, BYTES, { headers: () => lock }));
+  const discard = async (path: string) => {
+    const { version, operation } = (await client.versions(path))[0];
+    return (await codeFrom(client.removeVersion(path, { version, random: operation.random }))) ?? "discarded";
+  };
+  const timeErrorMs = async (path: string) => {
+    await client.put(`${path}.new`, BYTES);
+    return Math.abs((await client.versions(`${path}.new`))[0].writtenAtMs - clock.wallMs());
+  };
+  return {
+    cluster,
+    client,
+    each,
+    settle: () => cluster.runtime.advance(3 * CLOCK_CHECK_MS),
+    discards: async () => [...new Set(await each(discard))],
+    timeErrorMs: async () => Math.max(...(await each(timeErrorMs))),
+    findings: async () => clockFindings(await cluster.until(client.examine())),
+    alarms: (node: number) =>
+      [
+        ...cluster
+          .member(node)
+          .node.metrics()
+          .matchAll(/^qdfs_alarms\{kind="(.*)"/gm),
+      ]
+        .map(([, kind]) => kind)
+        .sort(),
+  };
+}
+
+test.each([YEAR_MS, -YEAR_MS])("one machine of three is outvoted although it has most DataNodes (%d ms)", async (skewMs) => {
+  const { cluster, settle, discards, timeErrorMs, findings, alarms } = await withLockedFiles("big", "big", "big", "two", "three");
+  cluster.skewClock(1, skewMs);
+  settle();
+  expect(await discards()).toEqual(["NOT_ALLOWED"]);
+  expect(await timeErrorMs()).toBeLessThan(1_000);
+  expect([alarms(2), alarms(4)]).toEqual([["clock"], []]);
+  expect(await findings()).toMatchObject([{ kind: "clock-skew", fix: ["timedatectl set-ntp true   # set the clock on big"] }]);
+  cluster.skewClock(1, 0);
+  settle();
+  expect([alarms(2), await findings()]).toEqual([[], []]);
+});
+
+test("without agreement, the cluster keeps its data, serves, and raises an alarm", async () => {
+  const { cluster, client, settle, discards, timeErrorMs, findings, alarms } = await withLockedFiles("one", "two", "three");
+  cluster.skewClock(1, YEAR_MS);
+  cluster.skewClock(2, 2 * YEAR_MS);
+  cluster.runtime.advance(70_000);
+  expect(await cluster.until(codeFrom(client.confirmClock(cluster.runtime.clock.wallMs() + YEAR_MS)))).toBe("WRONG_STATE");
+  expect(await cluster.until(codeFrom(client.purge("/", { versions: true, olderMs: 1 })))).toBe("WRONG_STATE");
+  expect(await discards()).toEqual(["NOT_ALLOWED"]);
+  expect(await timeErrorMs()).toBeLessThan(1_000);
+  expect(alarms(3)).toEqual(["cluster-time"]);
+  expect((await findings()).map(({ kind }) => kind)).toEqual(["clock-skew", "clock-skew", "cluster-time"]);
+  cluster.skewClock(2, YEAR_MS);
+  settle();
+  expect(await discards()).toEqual(["discarded"]);
+});
+
+test("a single machine ignores a jump, also after a restart, until the doctor's command confirms it", async () => {
+  const { cluster, client, settle, discards, findings, alarms } = await withLockedFiles("one", "one", "one");
+  cluster.runtime.wallSkewMs = 30 * DAY_MS;
+  settle();
+  for (const node of [1, 2, 3]) cluster.crash(node);
+  for (const node of [1, 2, 3]) cluster.restart(node);
+  settle();
+  expect(await discards()).toEqual(["NOT_ALLOWED"]);
+  expect(alarms(1)).toEqual(["clock", "cluster-time"]);
+  const behindMs = cluster.runtime.clock.wallMs() - (await cluster.until(client.freshTimeMs()));
+  expect(behindMs / DAY_MS).toBeCloseTo(30);
+
+  const [jump] = await findings();
+  const shownMs = Date.parse(/^qdfs confirm-clock (\S+)/.exec(jump.fix[1])?.[1] ?? "");
+  expect(await cluster.until(codeFrom(client.confirmClock(shownMs - 30 * DAY_MS)))).toBe("WRONG_STATE");
+  cluster.crash(3);
+  expect((await cluster.until(client.confirmClock(shownMs))).map(({ outcome }) => outcome)).toEqual([
+    "confirmed",
+    "confirmed",
+    "absent",
+  ]);
+  cluster.restart(3);
+  settle();
+  expect([await discards(), alarms(3), await findings()]).toEqual([["discarded"], [], []]);
+});
+
+test.if(LONG)("a clock that is a year ahead removes no object, old version, deleted file or upload", async () => {
+  const { cluster, client, each } = await withLockedFiles("one", "two", "three");
+  const afterMs = 90 * DAY_MS;
+  const lifecycle = [{ id: "all", prefix: "", tags: {}, expireAfterMs: afterMs, discardAfterMs: afterMs, abortAfterMs: afterMs }];
+  await cluster.until(client.put(bucketName("/c"), Buffer.from(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle }))));
+  const uploads = await each(async (path) => {
+    for (const directory of ["/c", "/c", "/deleted"]) await client.put(directory + path, BYTES);
+    await client.remove(`/deleted${path}`);
+    return await client.uploads.begin(`/c${path}`, {}, "");
+  });
+  cluster.skewClock(1, YEAR_MS);
+  cluster.runtime.advance(85 * 60_000); // a tombstone is watched for an hour first
+  for (const directory of ["/c", "/deleted"])
+    expect(await each(async (path) => (await client.versions(directory + path)).length)).toEqual(PATHS.map(() => 2));
+  for (const upload of uploads) expect(await cluster.until(codeFrom(client.uploads.attributes(upload)))).toBeUndefined();
+});

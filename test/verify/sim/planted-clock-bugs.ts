@@ -1,0 +1,88 @@
+/** Mistakes in the cluster time. */
+
+import type { PartBug, PlantedBug } from "./planted-bug.ts";
+
+export const CLOCK_BUGS: readonly PlantedBug[] = [
+  {
+    name: "lock-ends-by-own-clock",
+    wrong: "an object lock ends by the clock of the file's home (P59)",
+    edits: [
+      {
+        file: "src/datanode/coordinator/decider.ts",
+        find: "passedMs: clusterTime.passedMs,",
+        replace: "passedMs: () => clusterTime.report().systemMs,",
+      },
+    ],
+    recipe: "wrong-clocks",
+    seed: 1,
+  },
+  {
+    name: "version-dated-by-own-clock",
+    wrong: "a new version gets the time of its coordinator's clock (P59)",
+    edits: [
+      {
+        file: "src/datanode/coordinator/decider.ts",
+        find: "parts.clusterTime.nowMs()",
+        replace: "parts.clusterTime.report().systemMs",
+      },
+    ],
+    recipe: "wrong-clocks",
+    seed: 1,
+  },
+  {
+    name: "datanodes-vote-on-the-time",
+    wrong: "each DataNode has a vote on the time, not each machine (P59)",
+    edits: [
+      { file: "src/cluster/time/agreement.ts", find: "return hostId || nodeName(number);", replace: "return nodeName(number);" },
+    ],
+    recipe: "wrong-clocks",
+    seed: 1,
+  },
+  {
+    name: "clock-jump-accepted",
+    wrong: "a single machine follows every jump of its clock (P59)",
+    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "hasVote || this.#isPlausible(agreedMs)", replace: "true" }],
+    recipe: "wrong-clocks",
+    seed: 1,
+  },
+  {
+    name: "stored-time-ignored",
+    wrong: "a DataNode that starts ignores the time on its disk (P59)",
+    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "if (isPossibleTime(writtenAtMs))", replace: "if (false)" }],
+    recipe: "wrong-clocks",
+    seed: 1,
+  },
+];
+
+export const CLOCK_PART_BUGS: readonly PartBug[] = [
+  {
+    name: "expired-by-own-clock",
+    wrong: "a lifecycle rule expires an object by the clock of its home (P59)",
+    edits: [
+      {
+        file: "src/datanode/garbage/lifecycle-collector.ts",
+        find: "current, clusterTime.passedMs()",
+        replace: "current, clusterTime.report().systemMs",
+      },
+    ],
+    test: "test/datanode/clocks.test.ts",
+  },
+  {
+    name: "clock-jump-forgotten",
+    wrong: "a restart accepts a jump of the clock that was refused before (P59)",
+    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "clockJumpMs: this.#jumpMs", replace: "clockJumpMs: 0" }],
+    test: "test/datanode/clocks.test.ts",
+  },
+  {
+    name: "time-passes-without-agreement",
+    wrong: "data goes on expiring although no majority agrees on the time (P59)",
+    edits: [
+      {
+        file: "src/cluster/time/cluster-time.ts",
+        find: "Math.min(this.#trackedMs(), this.#passedLimitMs)",
+        replace: "this.#trackedMs()",
+      },
+    ],
+    test: "test/cluster/cluster-time.test.ts",
+  },
+];
