@@ -39,6 +39,10 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
     if (start) {
       scrub.force();
       stripes.audit.again();
+      // A repair that has failed may not be needed any more, and its alarm should end with this scrub.
+      files.retryNow();
+      repairs.chunks.retryNow();
+      repairs.antiEntropy.findings.diskIsChecked();
     }
     const { state } = scrub;
     return {

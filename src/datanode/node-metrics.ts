@@ -130,7 +130,7 @@ export class NodeMetrics {
       badCopiesRepaired: this.#parts.copyFaults.repairedCount,
       capacityBytes: this.#parts.capacityBytes,
       freeBytes,
-      alarms: this.#parts.alarms.list(),
+      alarms: this.#parts.alarms.list().map((alarm) => this.#parts.copyFaults.withPaths(alarm)),
       version: this.#parts.version,
       catchingUp: this.#parts.repairs.catchUp.behind,
       reads: this.#parts.dispatcher.reads,

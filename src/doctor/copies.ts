@@ -8,9 +8,9 @@ import { brokenLinks, lacksReplicas } from "../cluster/health.ts";
 import { isReplica } from "../cluster/map.ts";
 import { placeable } from "../cluster/standing.ts";
 import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
-import { addition, type DoctorFinding, finding, nodeList } from "./finding.ts";
+import { addition, DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding, nodeList } from "./finding.ts";
 import { isListed } from "./launch.ts";
-import { answering, filesIn, type Observations, type ThinFile } from "./observations.ts";
+import { answering, filesIn, type LostVersion, type Observations, type ThinFile } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 import { roomHints } from "./storage.ts";
 
@@ -137,22 +137,27 @@ function formatThin({ path, copies, n, lacking }: ThinFile): string {
   return `${typedName(path)}: ${left}; ${lacking.map(({ node, what }) => `${nodeName(node)} lacks ${what}`).join(", ")}`;
 }
 
-/** Repair cannot help here. Disks were lost, or restored from snapshots that were taken while the file was written (P39). */
-function lostFiles({ files }: Observations): readonly DoctorFinding[] {
-  const lost = files?.thin.filter(({ lostVersion }) => lostVersion !== undefined) ?? [];
-  const [first] = lost;
-  if (first === undefined) return [];
-  const name = typedName(first.path);
-  return [
-    finding("lost-chunks", "critical", `${formatFiles(lost.length)} cannot be read: some chunks are lost on all DataNodes`, {
-      count: lost.length,
-      examples: lost.map(({ path, lostVersion }) => `${typedName(path)}@${lostVersion}`),
-      fix: [
-        shellCommand`qdfs rm --discard ${String(first.lostVersion)} ${name}   # only if a get fails, too. It permanently deletes this version`,
-        "qdfs repair   # ends the alarms",
-      ],
-    }),
-  ];
+/**
+ * Repair cannot help here. All copies are damaged, or disks were lost, or restored from snapshots that were taken while the file
+ * was written (P39).
+ */
+function lostFiles({ files, lost = [] }: Observations): readonly DoctorFinding[] {
+  const listed = (files?.thin ?? []).flatMap(({ path, lostVersion }) =>
+    lostVersion === undefined ? [] : [{ path, version: lostVersion, isCurrent: true }],
+  );
+  const nameOf = ({ path, version }: LostVersion): string => `${typedName(path)}@${version}`;
+  // Old versions are discarded first, because discarding the current version makes the one before it current.
+  const all = [...new Map([...listed, ...lost].map((one) => [nameOf(one), one])).values()].sort((a, b) => a.version - b.version);
+  if (all.length === 0) return [];
+  const fix = all.slice(0, DOCTOR_EXAMPLES_MAX).map(({ path, version, isCurrent }) => {
+    const effect = isCurrent ? "; the one before it becomes current" : "";
+    return `${shellCommand`qdfs rm --discard ${String(version)} ${typedName(path)}`}   # permanently deletes this unreadable version${effect}`;
+  });
+  const rest = { count: all.length, examples: all.map(nameOf), fix };
+  const current = all.filter(({ isCurrent }) => isCurrent).length;
+  const why = "no DataNode has an intact copy";
+  if (current > 0) return [finding("lost-chunks", "critical", `${formatFiles(current)} cannot be read: ${why}`, rest)];
+  return [finding("lost-versions", "warning", `${formatMany(all.length, "old version")} cannot be read: ${why}`, rest)];
 }
 
 function thinFiles({ files }: Observations): readonly DoctorFinding[] {

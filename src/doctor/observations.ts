@@ -45,6 +45,13 @@ export interface ThinFile {
   readonly lacking: readonly { readonly node: NodeNumber; readonly what: string }[];
 }
 
+/** A version of which no replica has an intact copy. */
+export interface LostVersion {
+  readonly path: Path;
+  readonly version: number;
+  readonly isCurrent: boolean;
+}
+
 export interface FileObservations {
   /** Number of files whose replicas were compared. `isAll`: these are all files of the cluster. */
   readonly checked: number;
@@ -89,6 +96,8 @@ export interface Observations {
   readonly status: StatusReply | undefined;
   /** Undefined if the files could not be checked, because no SuperNode lists them. */
   readonly files: FileObservations | undefined;
+  /** The lost versions of the files that alarms name. Undefined: they were not checked. */
+  readonly lost?: readonly LostVersion[] | undefined;
   /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
   readonly accounts?: readonly KnownAccount[] | undefined;
   /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */

@@ -83,7 +83,10 @@ interface Told {
 
 const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>, Told>> = {
   corrupt: { severity: "warning", fix: (node) => [shellCommand`qdfs repair --node ${node}`, "qdfs scrub"] },
-  divergent: { severity: "warning", fix: (node) => [shellCommand`qdfs repair --node ${node}`] },
+  divergent: {
+    severity: "warning",
+    fix: (node) => [shellCommand`qdfs repair --node ${node}`, shellCommand`qdfs scrub --node ${node}`],
+  },
   unreadable: {
     severity: "critical",
     fix: (node) => [

@@ -16,6 +16,8 @@ const NAMELESS: readonly string[] = [
   "down",
   "flapping",
   "low-space",
+  "repair-waits",
+  "replacement-waits",
   "not-admitted",
   "refused",
   "elsewhere",
@@ -36,7 +38,7 @@ export function statusWithoutNames(status: StatusReply, grant: Grant | undefined
   const { rebalance, garbage, storage } = status;
   const raised = status.raised.map(({ node, alarm }) => ({
     node,
-    alarm: NAMELESS.includes(alarm.kind) ? alarm : { ...alarm, words: [] },
+    alarm: NAMELESS.includes(alarm.kind) ? alarm : { kind: alarm.kind, count: alarm.count, words: [] },
   }));
   return {
     ...withoutNames(status, grant),

@@ -1788,6 +1788,8 @@ export interface Alarm {
   readonly count: number;
   /** descriptions of all of them, or of some examples */
   readonly words: readonly string[];
+  /** some of the files whose copies are damaged */
+  readonly paths?: readonly Path[];
 }
 
 /** Response times of one replica, as another one measures them. */

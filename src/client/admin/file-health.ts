@@ -106,12 +106,11 @@ async function look(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>)
   }
   if (lacking.size === 0) return undefined;
   const thin = { path, copies, n, lacking: [...lacking].map(([node, what]) => ({ node, what })) };
-  const isLost = chunks.some(({ holding, silent }) => holding.length + silent.length === 0);
-  return isLost ? { ...thin, lostVersion: current.version } : thin;
+  return chunks.some(isLostEverywhere) ? { ...thin, lostVersion: current.version } : thin;
 }
 
 /** What the replicas that answer hold. Joining replicas are left out, because they are not expected to be complete yet. */
-async function headsOf(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>) {
+export async function headsOf(ports: ReadPorts, path: Path, live: ReadonlySet<NodeNumber>) {
   return await withNewestMap(ports, async (answerOf) => {
     const configuration = await ports.holder.configurationOf(path);
     const replicas = replicasOf(configuration).filter((node) => !isJoining(configuration, node));
@@ -148,8 +147,17 @@ interface Stores {
   readonly silent: NodeNumber[];
 }
 
+export function isLostEverywhere({ holding, silent }: Stores): boolean {
+  return holding.length + silent.length === 0;
+}
+
 /** Asks the replicas of each chunk of a version whether they hold it. Nodes not in `live` count as silent. */
-async function storesOf(ports: ReadPorts, path: Path, version: Version, live?: ReadonlySet<NodeNumber>): Promise<Stores[]> {
+export async function storesOf(
+  ports: ReadPorts,
+  path: Path,
+  version: Version,
+  live?: ReadonlySet<NodeNumber>,
+): Promise<Stores[]> {
   return await withNewestMap(ports, async (answerOf) => {
     const chunks = new Map<string, Stores>();
     const { map } = ports.holder;

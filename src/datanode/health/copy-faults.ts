@@ -4,8 +4,8 @@
  */
 import type { Path } from "../../base/ids.ts";
 import type { AlarmKind } from "../../cluster/alarm.ts";
-
-import type { Alarms } from "./alarms.ts";
+import type { Alarm } from "../../wire/messages.ts";
+import { ALARMS_MAX, type Alarms } from "./alarms.ts";
 
 /** The number of recent faults that a DataNode remembers for reports. Each takes about 300 bytes. */
 const FINDINGS_MAX = 200;
@@ -87,6 +87,14 @@ export class CopyFaults {
   /** The unrepaired faults of these files, including those of their chunks. */
   openOf(paths: ReadonlySet<Path>): readonly RecordedFault[] {
     return [...this.#open.values()].flat().filter(({ path }) => paths.has(path));
+  }
+
+  /** Adds some of the affected files to an alarm about damaged copies, so that `qdfs doctor` can examine them. */
+  withPaths(alarm: Alarm): Alarm {
+    if (alarm.kind !== "corrupt") return alarm;
+    const paths = new Set<Path>();
+    for (const [fault] of this.#open.values()) if (fault?.path && paths.add(fault.path).size === ALARMS_MAX) break;
+    return { ...alarm, paths: [...paths] };
   }
 
   /** The faults from this sequence number on, oldest first. Only the last FINDINGS_MAX are remembered. */

@@ -73,6 +73,11 @@ export class Findings {
     this.#alarms.clear("divergent", damagedKey(what));
   }
 
+  /** Call this when an operator starts a scrub, which raises its own alarms for what it finds. */
+  diskIsChecked(): void {
+    this.#alarms.clear("divergent", LOST);
+  }
+
   #isDamaged(what: string): boolean {
     return this.#damagedNow.has(what) || this.#damagedBefore.has(what);
   }
@@ -113,10 +118,7 @@ export class Findings {
   }
 }
 
-/**
- * The key of the alarm for lost items. It stays until the process ends: the items are restored, but someone should check the
- * disk.
- */
+/** The key of the alarm for lost items. They are restored, but the alarm stays until somebody checks the disk. */
 const LOST = "lost";
 
 function damagedKey(what: string): string {

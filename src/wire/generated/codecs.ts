@@ -3365,13 +3365,14 @@ function writeGarbage(w: DirectWriter, m: Message): void {
   if (m.uploadBytes != null) w.uint32(88).uint64(m.uploadBytes);
 }
 function readAlarm(r: StrictReader, outer: number): Message {
-  const m: Message = { kind: "", count: 0, words: [] };
+  const m: Message = { kind: "", count: 0, words: [], paths: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.kind = r.string(); break;
       case 16: m.count = r.uint32(); break;
       case 26: m.words.push(r.string()); break;
+      case 34: m.paths.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -3382,6 +3383,7 @@ function writeAlarm(w: DirectWriter, m: Message): void {
   if (m.kind != null) w.uint32(10).string(m.kind);
   if (m.count != null) w.uint32(16).uint32(m.count);
   if (m.words != null) for (const value of m.words) w.uint32(26).string(value);
+  if (m.paths != null) for (const value of m.paths) w.uint32(34).string(value);
 }
 function readPeerTimes(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, lookUpMs: 0, acceptMs: 0, lookUpDeviationMs: 0, acceptDeviationMs: 0 };

@@ -1,0 +1,57 @@
+/**
+ * Finds the versions that keep a `corrupt` alarm raised for ever, because no replica has an intact copy to repair them from.
+ * They may be old versions, or in the trash, so a check of the current files does not show them. Writes nothing.
+ */
+import { checksumOf } from "../../base/checksum.ts";
+import { ignoreFailure } from "../../base/errors.ts";
+import type { NodeNumber, Path } from "../../base/ids.ts";
+import { several } from "../../base/parallel.ts";
+import { fileOf, isArchivedName, isInternalName } from "../../base/register-name.ts";
+import { replicasOf } from "../../cluster/map.ts";
+import type { LostVersion } from "../../doctor/observations.ts";
+import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
+import { compareBallots } from "../../register/ballot.ts";
+import { isInline } from "../../register/head.ts";
+import { versionsOf } from "../../register/holdings.ts";
+import { readableHead } from "../../wire/codec.ts";
+import { type StatusReply, type Version, Want } from "../../wire/messages.ts";
+import type { ReadPorts } from "../files/read.ts";
+import { headsOf, isLostEverywhere, storesOf } from "./file-health.ts";
+
+const FILES_MAX = 100;
+const FILES_IN_FLIGHT = 8;
+
+export async function lostVersions(
+  ports: ReadPorts,
+  { raised }: StatusReply,
+  live: ReadonlySet<NodeNumber>,
+): Promise<readonly LostVersion[]> {
+  const named = new Set(raised.flatMap(({ alarm }) => (alarm.kind === "corrupt" ? (alarm.paths ?? []) : [])));
+  const registers = [...named].filter((name) => !isInternalName(name) || isArchivedName(name)).slice(0, FILES_MAX);
+  const lost: LostVersion[] = [];
+  await several(registers, FILES_IN_FLIGHT, async (register) => {
+    const { held } = await headsOf(ports, register, live);
+    const [newest] = [...held.values()].toSorted((a, b) => compareBallots(b.ballot, a.ballot));
+    const head = newest && readableHead(newest.head);
+    for (const version of head ? versionsOf(head) : []) {
+      if (!(await isLost(ports, register, version, live))) continue;
+      if (isArchivedName(register))
+        lost.push({ path: fileOf(register), version: Number(register.split(" ").at(-1)), isCurrent: false });
+      else lost.push({ path: register, version: version.version, isCurrent: version === head?.current });
+    }
+  });
+  return lost;
+}
+
+/** True only if every replica has answered, because one that is silent may have an intact copy. */
+async function isLost(ports: ReadPorts, path: Path, version: Version, live: ReadonlySet<NodeNumber>): Promise<boolean> {
+  if (!isInline(version)) return (await storesOf(ports, path, version, live)).some(isLostEverywhere);
+  const configuration = await ports.holder.configurationOf(path);
+  const read = { path, want: Want.CONTENT, version: version.version };
+  for (const node of replicasOf(configuration)) {
+    if (!live.has(node)) return false;
+    const answer = await ports.peers.call(node, configuration, { read }, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
+    if (!answer?.held || checksumOf(answer.held.content) === version.checksum) return false;
+  }
+  return version.sizeBytes > 0;
+}
