@@ -38,7 +38,7 @@ import type {
 } from "../wire/messages.ts";
 import { type BackupReply, type ClusterMap, ListKind, type UsageReply, type Version } from "../wire/messages.ts";
 import { accounts } from "./admin/accounts.ts";
-import { type IsEnough, untilAnswering } from "./admin/answering.ts";
+import { hasMajorityWithout, type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { command, leave, removeAccount, removeSuperNode } from "./admin/commands.ts";
 import { type ClockConfirmation, confirmClock } from "./admin/confirm-clock.ts";
@@ -566,6 +566,11 @@ export class Client implements FileClient {
   /** Probes all DataNodes. Returns true as soon as the set that has answered satisfies `isEnough`. */
   async untilAnswering(isEnough: IsEnough): Promise<boolean> {
     return await untilAnswering(this.#ports, isEnough);
+  }
+
+  /** Probes the SuperNodes. Returns false if they need the one on this host for a majority. */
+  async hasMajorityWithout(host: string): Promise<boolean> {
+    return await hasMajorityWithout(this.#ports, host);
   }
 
   /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */

@@ -4,17 +4,31 @@ import type { NodeNumber } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
 import { lacksShards, type ObservedMap, writableWith } from "../cluster/health.ts";
 import { hostOf } from "../cluster/hosts.ts";
+import { isGone } from "../cluster/standing.ts";
 import type { Clock } from "../ports.ts";
+import type { Configuration } from "../wire/messages.ts";
 
 /** How long a result is cached. Health checks are unauthenticated, so they must not each query the DataNodes. */
 const KNOWN_MS = 250;
 
 type Condition = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;
 
+type Probes = Pick<Client, "untilAnswering" | "hasMajorityWithout">;
+
+function readableWith(answering: ReadonlySet<NodeNumber>): (of: Configuration) => boolean {
+  return ({ sets }) => sets.every(({ nodes, r }) => nodes.filter((node) => answering.has(node)).length >= r);
+}
+
 const canReadAll: Condition = (map, answering) =>
-  map.partitions.length > 0 &&
-  map.partitions.every(({ sets }) => sets.every(({ nodes, r }) => nodes.filter((node) => answering.has(node)).length >= r)) &&
-  !lacksShards(map, answering);
+  map.partitions.length > 0 && map.partitions.every(readableWith(answering)) && !lacksShards(map, answering);
+
+/**
+ * The check for load balancers. Dead disks affect all gateways alike, and dropping them all would lose the readable files, too.
+ * So it fails only if nothing can be read, or if the gateway may be on the smaller side of a network partition.
+ */
+const canReadSome: Condition = (map, answering) =>
+  canReadAll(map, answering) ||
+  (2 * answering.size >= map.nodes.filter((node) => !isGone(node)).length && map.partitions.some(readableWith(answering)));
 
 const canWriteAll: Condition = (map, answering) =>
   canReadAll(map, answering) && map.partitions.every(writableWith(map, answering));
@@ -34,6 +48,7 @@ const CONDITIONS: ReadonlyMap<string, { readonly holds: Condition; readonly othe
   [CLUSTER, { holds: canWriteAll, otherwise: "too few DataNodes answer and have room to write every file" }],
   [`${CLUSTER}/read`, { holds: canReadAll, otherwise: "too few DataNodes answer to read every file" }],
 ]);
+const PARTIAL_READ = { holds: canReadSome, otherwise: "most DataNodes do not answer, or no file can be read" };
 
 export interface HealthAnswer {
   readonly status: number;
@@ -42,20 +57,21 @@ export interface HealthAnswer {
 
 const OK: HealthAnswer = { status: 200, text: "ok" };
 const NEEDED: HealthAnswer = { status: 412, text: "without this machine, too few DataNodes would answer to write every file" };
+const NEEDED_FOR_MAJORITY: HealthAnswer = { status: 412, text: "without this machine, the SuperNodes would have no majority" };
 
 export class Health {
-  readonly #client: Pick<Client, "untilAnswering">;
+  readonly #client: Probes;
   readonly #clock: Clock;
   readonly #isWholeCluster: boolean;
-  readonly #canSpareMachine: Condition | undefined;
-  readonly #looks = new Map<Condition, { readonly holds: Promise<boolean>; untilMs: number }>();
+  readonly #machine: string | undefined;
+  readonly #looks = new Map<Condition | "maintenance", { readonly answer: Promise<HealthAnswer>; untilMs: number }>();
 
   /** `isWholeCluster` and `machine` say what stops together with this gateway, as in S3Options. */
-  constructor(client: Pick<Client, "untilAnswering">, clock: Clock, isWholeCluster: boolean, machine?: string) {
+  constructor(client: Probes, clock: Clock, isWholeCluster: boolean, machine?: string) {
     this.#client = client;
     this.#clock = clock;
     this.#isWholeCluster = isWholeCluster;
-    this.#canSpareMachine = machine === undefined ? undefined : without(machine, canWriteAll);
+    this.#machine = machine;
   }
 
   /** Returns undefined if the request is not a health check. Signed requests are not, so a bucket called minio stays usable. */
@@ -66,22 +82,32 @@ export class Health {
     const parameters = new URLSearchParams(query);
     if (parameters.has("X-Amz-Signature") || parameters.has("Signature")) return undefined;
     if (LIVE.includes(path)) return Promise.resolve(OK);
-    const condition = CONDITIONS.get(path);
+    const condition = path === `${CLUSTER}/read` && parameters.get("partial") === "true" ? PARTIAL_READ : CONDITIONS.get(path);
     if (condition === undefined) return undefined;
     const asksToStop = path.startsWith(CLUSTER) && parameters.get("maintenance") === "true";
     if (asksToStop && this.#isWholeCluster)
       return Promise.resolve({ status: 412, text: "the whole cluster runs here, so it cannot serve without this server" });
-    if (asksToStop && this.#canSpareMachine !== undefined)
-      return this.#holds(this.#canSpareMachine).then((holds) => (holds ? OK : NEEDED));
-    return this.#holds(condition.holds).then((holds) => (holds ? OK : { status: 503, text: condition.otherwise }));
+    const machine = this.#machine;
+    if (asksToStop && machine !== undefined) return this.#cached("maintenance", () => this.#mayStop(machine));
+    const { holds, otherwise } = condition;
+    return this.#cached(holds, async () => ((await this.#client.untilAnswering(holds)) ? OK : { status: 503, text: otherwise }));
   }
 
-  async #holds(condition: Condition): Promise<boolean> {
-    const known = this.#looks.get(condition);
-    if (known !== undefined && this.#clock.monotonicMs() < known.untilMs) return await known.holds;
-    const look = { holds: this.#client.untilAnswering(condition), untilMs: Number.POSITIVE_INFINITY };
-    this.#looks.set(condition, look);
-    return await look.holds.finally(() => {
+  async #mayStop(machine: string): Promise<HealthAnswer> {
+    const [canWrite, hasMajority] = await Promise.all([
+      this.#client.untilAnswering(without(machine, canWriteAll)),
+      this.#client.hasMajorityWithout(machine),
+    ]);
+    if (!canWrite) return NEEDED;
+    return hasMajority ? OK : NEEDED_FOR_MAJORITY;
+  }
+
+  async #cached(key: Condition | "maintenance", ask: () => Promise<HealthAnswer>): Promise<HealthAnswer> {
+    const known = this.#looks.get(key);
+    if (known !== undefined && this.#clock.monotonicMs() < known.untilMs) return await known.answer;
+    const look = { answer: ask(), untilMs: Number.POSITIVE_INFINITY };
+    this.#looks.set(key, look);
+    return await look.answer.finally(() => {
       look.untilMs = this.#clock.monotonicMs() + KNOWN_MS;
     });
   }

@@ -1,6 +1,9 @@
 import { expect, test } from "bun:test";
-import type { IsEnough } from "../../src/client/admin/answering.ts";
+import { QdfsError } from "../../src/base/errors.ts";
+import { hasMajorityWithout, type IsEnough } from "../../src/client/admin/answering.ts";
 import { withHealth } from "../../src/cluster/health.ts";
+import { firstAssignment } from "../../src/cluster/placement.ts";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { Health } from "../../src/s3/health.ts";
 
 const clock = { monotonicMs: () => 0, wallMs: () => 0 };
@@ -46,15 +49,39 @@ test.each([
 });
 
 test.each([
-  ["all DataNodes answer", [1, 2, 3], 200],
-  ["only its own DataNode is down", [2, 3], 200],
-  ["another machine is down", [1, 2], 412],
-])("a machine says whether it may stop for maintenance when %s", async (_, answering, status) => {
+  ["all DataNodes answer", [1, 2, 3], 200, [1, 2, 3]],
+  ["only its own DataNode is down", [2, 3], 200, [2, 3]],
+  ["another machine is down", [1, 2], 412, [1, 2]],
+  ["only the SuperNode of another machine is down", [1, 2, 3], 412, [1, 3]],
+])("a machine says whether it may stop for maintenance when %s", async (_, answering, status, superNodes) => {
   const nodes = [1, 2, 3].map((number) => ({ number, grpc: `node${number}:7101` }));
   const map = withHealth({ nodes, partitions: [{ sets: [majority] }] }, new Map());
-  const health = new Health({ untilAnswering: async (isEnough) => isEnough(map, new Set(answering)) }, clock, false, "node1");
+  const members = [1, 2, 3].map((number) => ({ number, address: `node${number}:7000` }));
+  const server = (address) => ({
+    getMap: async () =>
+      superNodes.includes(Number(address[4])) ? { map } : Promise.reject(new QdfsError("CLUSTER_UNREACHABLE", "down")),
+  });
+  const ports = { holder: { map: { members, voters: [{ numbers: [1, 2, 3] }] }, server }, runtime: new FakeRuntime() };
+  const probes = {
+    untilAnswering: async (isEnough) => isEnough(map, new Set(answering)),
+    hasMajorityWithout: (host) => hasMajorityWithout(ports, host),
+  };
+  const health = new Health(probes, clock, false, "node1");
   const answers = ["", "?maintenance=true"].map((query) => health.answer("GET", `/minio/health/cluster${query}`, undefined));
   expect((await Promise.all(answers)).map((answer) => answer?.status)).toEqual([200, status]);
+});
+
+test.each([
+  ["two disks of different machines are dead", 3, [2, 4, 5, 6], 200],
+  ["a machine and a disk are dead", 3, [4, 5, 6], 200],
+  ["the gateway's machine is cut off", 3, [1, 2], 503],
+  ["two machines of five are cut off", 5, [1, 2, 3, 4], 503],
+])("the check for load balancers says whether a gateway is still useful when %s", async (_, machines, answering, status) => {
+  const nodes = Array.from({ length: 2 * machines }, (_, at) => ({ number: at + 1, zone: "", weight: 1, hostId: `m${at >> 1}` }));
+  const map = { nodes, partitions: firstAssignment(nodes, { n: 3, w: 2, r: 2 }, 64) };
+  const health = new Health({ untilAnswering: async (isEnough) => isEnough(map, new Set(answering)) }, clock, false);
+  const answers = ["", "?partial=true"].map((query) => health.answer("GET", `/minio/health/cluster/read${query}`, undefined));
+  expect((await Promise.all(answers)).map((answer) => answer?.status)).toEqual([503, status]);
 });
 
 test("many checks at once ask the DataNodes once", async () => {

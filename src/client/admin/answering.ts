@@ -1,8 +1,10 @@
-/** Finds out which DataNodes are serving by asking them directly, so no SuperNode is needed. */
-import { codeOf } from "../../base/errors.ts";
+/** Finds out which servers are serving by asking them directly, so no leader is needed. */
+import { codeOf, ignoreFailure } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { type ObservedMap, withHealth } from "../../cluster/health.ts";
+import { hostOf } from "../../cluster/hosts.ts";
 import { isNewerMap } from "../../cluster/map.ts";
+import { isMajority, superNodesOf } from "../../cluster/supernodes.ts";
 import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import type { NodeHealth } from "../../wire/messages.ts";
@@ -41,5 +43,25 @@ export async function untilAnswering({ holder, runtime: { clock, timers } }: Rea
     if (event !== "failed" && isEnough(withHealth(map, health), answering.add(event))) return true;
   }
   void holder.refresh(); // the DataNodes may have moved
+  return false;
+}
+
+/** Whether the SuperNodes that answer within DOCTOR_ANSWER_MS would be a majority without this host. True if it runs none. */
+export async function hasMajorityWithout({ holder, runtime: { clock, timers } }: ReadPorts, host: string): Promise<boolean> {
+  const { map } = holder;
+  const others = superNodesOf(map).filter(({ address }) => hostOf(address) !== host);
+  if (others.length === superNodesOf(map).length) return true;
+  const events = new EventQueue<number | "failed">(timers);
+  for (const { number, address } of others) {
+    const asked = holder.server(address).getMap().catch(ignoreFailure);
+    void asked.then((reply) => events.push(reply && reply.map.clusterId === map.clusterId ? number : "failed"));
+  }
+  const answering = new Set<number>();
+  const deadlineMs = clock.monotonicMs() + DOCTOR_ANSWER_MS;
+  for (const _ of others) {
+    const event = await events.next(Math.max(0, deadlineMs - clock.monotonicMs()));
+    if (typeof event === "number") answering.add(event);
+    if (isMajority(map, (number) => answering.has(number))) return true;
+  }
   return false;
 }
