@@ -4,10 +4,13 @@ import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { QdfsError } from "../../src/base/errors.ts";
 import { sleep } from "../../src/base/sleep.ts";
+import { Alarms } from "../../src/datanode/health/alarms.ts";
 import { AntiEntropyRepair } from "../../src/datanode/reconciler/anti-entropy-repair.ts";
 import { COMPARE_PAUSE_MS, REPAIR_RETRIES_MAX } from "../../src/datanode/repair/anti-entropy.ts";
+import { CatchUp } from "../../src/datanode/repair/catch-up.ts";
 import { ABSENT } from "../../src/register/ballot.ts";
 import { roleForChunk } from "../../src/register/holdings.ts";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { ballot } from "../client/fakes.ts";
 import { LONG } from "../long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -54,6 +57,9 @@ describe("a replica that lost", () => {
     expect(cluster.member(2).node.metrics()).toContain("\nqdfs_divergences_total 1\n");
     const status = await cluster.until(cluster.superNode.status({ eventual: true }));
     expect(status.alarms.join("\n")).toContain("missing from this disk");
+    await cluster.until(cluster.member(2).node.scrub({ start: true }));
+    cluster.runtime.advance(2_000);
+    expect((await cluster.until(cluster.superNode.status({ eventual: true }))).raised).toEqual([]);
     for (const other of [1, 3]) expect(cluster.member(other).node.repairs.antiEntropy.findings.alarms()).toEqual([]);
     expect(cluster.fatal).toEqual([]);
   });
@@ -248,4 +254,35 @@ test.each([
     reconciler: { complete: async () => ({ sizeBytes: 1 }) },
   });
   expect(await repair.file({ path: "/a", peer: 2, ballot: ballot(5), chosen: true, followed: true })).toMatchObject({ kind });
+});
+
+test("a write that a replica has merely missed is repaired without an alarm", async () => {
+  const cluster = new MemoryCluster();
+  const client = await cluster.client();
+  cluster.crash(3);
+  await cluster.until(client.put("/a", bytes("missed")));
+  cluster.runtime.advance(1_000);
+  using _backlog = spyOn(CatchUp.prototype, "with").mockImplementation(() => new Promise(() => {}));
+  using raised = spyOn(Alarms.prototype, "raise");
+  cluster.restart(3);
+  expect(cluster.disk(3).store.register("/a")).toBeUndefined();
+  cluster.member(3).node.repairs.files.suspect("/a"); // as a reader does
+  cluster.runtime.advance(3_000);
+  expect(cluster.disk(3).store.register("/a")).toBeDefined();
+  expect(raised).not.toHaveBeenCalled();
+});
+
+test("a DataNode does not pass over a peer's log before it knows the first assignment of partitions", async () => {
+  const written = [];
+  const catchUp = new CatchUp({
+    runtime: new FakeRuntime(),
+    maps: { self: 1, map: { nodes: [{ number: 2, diskId: "two" }], partitions: [] } },
+    peers: { call: async () => ({ changes: { diskId: "two", current: 5, through: 5, changes: [] } }) },
+    store: { cursor: () => 0 },
+    replica: { write: (writes) => written.push(writes) },
+    freshness: { caughtUp: () => {} },
+    workers: { add: () => ({ track: () => {}, advance: () => {} }) },
+  });
+  await catchUp.with(2);
+  expect(written).toEqual([]);
 });

@@ -398,7 +398,7 @@ describe("when the replicas change", () => {
   });
 });
 
-test("an outdated value is no longer an alarm once a write has replaced it", async () => {
+test("an outdated value no longer counts as unrepaired once a write has replaced it", async () => {
   const { cluster, client } = await made("scrub");
   const member = cluster.member(3);
   await cluster.until(member.store.commit(writes({ dropped: [PATH] })));
@@ -406,12 +406,13 @@ test("an outdated value is no longer an alarm once a write has replaced it", asy
   cluster.runtime.advance(1.5 * CATCH_UP_GRACE_MS); // it has asked the others, and still waits in case the value is merely late
   for (const number of [1, 2]) cluster.crash(number);
   cluster.runtime.advance(CATCH_UP_GRACE_MS);
-  expect((await alarms(cluster, client)).join()).toContain("current version of /x");
+  expect(member.node.metrics()).toContain("\nqdfs_unrepaired_copies 1\n");
   for (const number of [1, 2]) cluster.restart(number);
   await cluster.until(client.put(PATH, bytesOf("four")));
   cluster.runtime.advance(2 * SCRUB_PERIOD_MS);
   expect(contentsOf(cluster.member(3))).toContain("four");
   expect(await alarms(cluster, client)).toEqual([]);
+  expect(member.node.metrics()).toContain("\nqdfs_unrepaired_copies 0\n");
 });
 
 test("a repair finds and repairs every kind of damage to one file, reports it, and then has nothing left to do", async () => {

@@ -319,7 +319,7 @@ describe("the diagnosis", () => {
     ];
     const world = { status: { raised } };
     expect(kinds(world)).toEqual(["warning divergent", "warning of-the-future"]);
-    expect(found(world, "divergent")).toMatchObject({ count: 30, fix: ["qdfs repair --node dn-1"] });
+    expect(found(world, "divergent")).toMatchObject({ count: 30, fix: ["qdfs repair --node dn-1", "qdfs scrub --node dn-1"] });
   });
 
   test("alarms of the SuperNode about itself", () => {

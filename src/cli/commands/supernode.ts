@@ -70,9 +70,9 @@ export class SuperNodeCommand extends ServerCommand {
       replication factor can follow each name, as in read-optimized,n=5. R + W must be greater than N. --quorum applies only
       when the cluster is created. Later, use \`qdfs quorum set\`.
 
-      When a DataNode has been down for --replace-after, its data is re-replicated to other DataNodes, if N of them are up. If
-      it returns later, it is assigned data again. For a DataNode that has failed permanently, you need not wait: run \`qdfs
-      remove --dead\`.
+      When a DataNode has been down for --replace-after, its data is re-replicated to other DataNodes, as far as that leaves
+      room for clients. The data of a whole machine only goes to machines that have no copy of it. A DataNode that returns is
+      assigned data again. For one that has failed permanently, you need not wait: run \`qdfs remove --dead\`.
 
       An adaptive quorum starts as a majority, and then follows the ratio of reads to writes and the health of the DataNodes.
       \`qdfs status\` shows the current quorum, and the reason for it.

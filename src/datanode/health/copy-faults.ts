@@ -1,9 +1,10 @@
 /**
  * Damaged, missing and outdated copies on this node. Each is an alarm (alarms.ts) until it is repaired. The latest findings are
  * kept for reports (scrub, repair) and metrics.
+ *
+ * An outdated value raises no alarm, because every restart misses writes. Anti-entropy reports values that a disk has lost.
  */
 import type { Path } from "../../base/ids.ts";
-import type { AlarmKind } from "../../cluster/alarm.ts";
 import type { Alarm } from "../../wire/messages.ts";
 import { ALARMS_MAX, type Alarms } from "./alarms.ts";
 
@@ -37,7 +38,7 @@ export class CopyFaults {
   /** The number of faults that were found since the process started. */
   foundCount = 0;
   repairedCount = 0;
-  /** The number of outdated values that were found. Each means that replicas had diverged. */
+  /** The number of outdated values that were found. */
   olderCount = 0;
 
   constructor(alarms: Alarms) {
@@ -54,7 +55,8 @@ export class CopyFaults {
     this.#open.set(subjectOf(fault), [...open, finding]);
     this.#findings.push(finding);
     if (this.#findings.length > 2 * FINDINGS_MAX) this.#findings = this.#findings.slice(-FINDINGS_MAX);
-    this.#alarms.raise(kindOf(fault), keyOf(fault), `${formatFault(fault)} is not repaired yet: ${fault.why}`);
+    if (fault.what !== "version")
+      this.#alarms.raise("corrupt", keyOf(fault), `${formatFault(fault)} is not repaired yet: ${fault.why}`);
   }
 
   /** Clears a fault, because the copy is repaired or no longer needed. */
@@ -67,7 +69,7 @@ export class CopyFaults {
     else this.#open.set(subject, open.toSpliced(open.indexOf(finding), 1));
     finding.repaired = true;
     this.repairedCount += 1;
-    this.#alarms.clear(kindOf(fault), keyOf(fault));
+    this.#alarms.clear("corrupt", keyOf(fault));
   }
 
   /** Call this after a check of the file. It clears all of the file's faults except those in `left` and those of its chunks. */
@@ -101,11 +103,6 @@ export class CopyFaults {
   since(serial: number): readonly RecordedFault[] {
     return this.#findings.filter((finding) => finding.serial >= serial).slice(-FINDINGS_MAX);
   }
-}
-
-/** The alarm for a fault. An outdated value counts as divergence, and everything else as a damaged or missing copy. */
-function kindOf({ what }: Pick<CopyFault, "what">): AlarmKind {
-  return what === "version" ? "divergent" : "corrupt";
 }
 
 /** The key under which a fault is stored. Files can share a chunk, so the key of a chunk's fault does not include the file. */

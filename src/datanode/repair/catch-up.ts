@@ -192,6 +192,8 @@ export class CatchUp {
   }
 
   async #follow(peer: NodeNumber): Promise<boolean> {
+    // No migration follows the first assignment, so writes that were passed over now would stay missing, and later look lost.
+    if (this.#maps.map.partitions.length === 0) return false;
     const { diskId } = nodeOf(this.#maps.map, peer);
     let after = this.#store.cursor(diskId);
     let end: number | undefined;

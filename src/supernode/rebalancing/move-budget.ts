@@ -44,7 +44,7 @@ export class MoveBudget {
     for (const node of nodes) this.#arriving.set(node, 1 + (this.#arriving.get(node) ?? 0));
   }
 
-  /** The replacement of a replica that was declared dead gets more space, because a new disk must take all that the old one had. */
+  /** Replacing a replica that was declared dead gets more space, because a new disk must take all that the old one had. */
   #fits(node: NodeNumber, count: number, partition = -1): boolean {
     const usage = this.#heartbeat(node);
     const replacesDead = this.#map.partitions[partition]?.sets[0]?.nodes.some((replica) => this.#dead.has(replica));
