@@ -77,7 +77,7 @@ export class KeptServer {
   }
 
   /**
-   * Notes which disk is in the directory now. If the server's disk has gone, the backoff ends, and the process is killed. It would
+   * Notes which disk is in the directory. If the server's disk has gone, the backoff ends, and the process is killed. It would
    * acknowledge changes that no restart finds, and even a clean stop would write into the mount point, or onto another disk.
    */
   seeDisk(diskId: string | undefined): void {

@@ -117,7 +117,7 @@ export class MachineState {
     return this.#disks.directories.map((directory) => unlessForeign(directory, this.#record));
   }
 
-  /** The record has secrets, and any empty directory may be a mount point, so it gets the record only if no other one has data. */
+  /** The record has secrets, and any empty directory may be a mount point, so that gets it only if no other one has data. */
   #outdated(): readonly Directory[] {
     const { revision, token } = this.#record;
     const usable = this.#seen().filter(({ failure }) => failure === undefined);

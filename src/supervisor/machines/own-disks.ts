@@ -31,7 +31,7 @@ export function sortDirectories(directories: readonly Directory[], owner: DiskOw
   });
 }
 
-/** A record with the machine's name. Between clusters, the secret decides, and then the number of disks. Undefined after a tie. */
+/** A record with the machine's name. Between clusters, the secret decides, and then the number of disks. A tie gives none. */
 function ownRecord(directories: readonly Directory[], { name, secret }: DiskOwner): MachineRecord | undefined {
   const named = directories.flatMap(({ record }) => (record?.name === name ? [record] : []));
   const fitting = named.filter(({ machineKey }) => secret !== undefined && machineKey === machineKeyOf(secret));
