@@ -10,8 +10,8 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { formatMany } from "../base/units.ts";
-import { type ClusterMap, type Node, NodeState, Standing } from "../wire/messages.ts";
-import { requireMember } from "./leave.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../wire/messages.ts";
+import { leavePlan, requireMember } from "./leave.ts";
 import { NO_ADDRESS } from "./map.ts";
 import { deadOf, losesWrites, standingOf } from "./standing.ts";
 import { withFeature } from "./store-level.ts";
@@ -43,7 +43,7 @@ export function partitionsLosingWrites(map: ClusterMap, lost: readonly NodeNumbe
 export function withVacated(map: ClusterMap, numbers: readonly NodeNumber[]): ClusterMap {
   const nodes = numbers.map((number) => requireMember(map, number));
   const running = nodes.find((node) => node.state !== NodeState.DOWN && standingOf(node) !== Standing.DEAD);
-  if (running !== undefined) throw stillRunning(running.number);
+  if (running !== undefined) throw stillRunning(map, running.number);
   const vacating = nodes.filter((node) => node.grpc !== NO_ADDRESS && holdsAddress(node, node.grpc));
   if (vacating.length === 0) return map;
   const marked = map.nodes.map((node) => (vacating.includes(node) ? { ...node, vacated: node.grpc } : node));
@@ -56,8 +56,22 @@ export function withoutVacated(map: ClusterMap, numbers: readonly NodeNumber[]):
   return { ...map, nodes: map.nodes.map((node) => (keeps(node) ? { ...node, vacated: "" } : node)) };
 }
 
-export function stillRunning(number: NodeNumber): QdfsError {
+export function stillRunning(map: ClusterMap, number: NodeNumber): QdfsError {
   const name = nodeName(number);
-  const drain = shellCommand`qdfs drain ${name}`;
-  return new QdfsError("WRONG_STATE", `${name} is running, and only a failed DataNode can be replaced. To retire it: ${drain}`);
+  const swap =
+    "To replace a dying disk, stop its machine's server, mount an empty disk in its place, start the server, and run this again";
+  const drain = shellCommand`To retire it instead: qdfs drain ${name}`;
+  const why = `${name} is running, and only a failed DataNode can be replaced`;
+  return new QdfsError("WRONG_STATE", [why, swap, ...(canDrain(map, number) ? [drain] : [])].join(". "));
+}
+
+/** Whether the cluster has enough other DataNodes for a drain of this one. */
+export function canDrain(map: ClusterMap, number: NodeNumber): boolean {
+  try {
+    leavePlan(map, number, LeaveStep.DRAIN);
+    return true;
+  } catch (error) {
+    if (error instanceof QdfsError) return false;
+    throw error;
+  }
 }

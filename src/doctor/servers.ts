@@ -6,9 +6,8 @@ import { formatDuration, formatPhi } from "../base/units.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { alarmAbout, formatAlarm } from "../cluster/alarm.ts";
 import { nodesAwaitingUpgrade } from "../cluster/format-level.ts";
-import { hostOf } from "../cluster/hosts.ts";
 import { partitionsOf } from "../cluster/leave.ts";
-import { NO_ADDRESS, nodeOf } from "../cluster/map.ts";
+import { nodeOf } from "../cluster/map.ts";
 import { lastAddressOf } from "../cluster/replacement.ts";
 import { deadOf, placeable, standingOf } from "../cluster/standing.ts";
 import { hasSeveral } from "../cluster/supernodes.ts";
@@ -18,14 +17,16 @@ import { clockFindings } from "./clocks.ts";
 import { diskFindings, diskStep } from "./disks.ts";
 import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
 import { isListed, managedStart } from "./launch.ts";
-import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
-import { superNodeFindings } from "./supernodes.ts";
+import { dyingDiskHints, machineFindings, replaceHints } from "./machines.ts";
+import { ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
+import { canFollowNewSuperNode, superNodeFindings } from "./supernodes.ts";
 
 export function serverFindings(observations: Observations): readonly DoctorFinding[] {
   const statuses = new Map(ledStatus(observations)?.nodes.map((node) => [node.node.number, node]));
   return [
     ...diskFindings(observations, (nodes) => giveUpHints(observations, nodes)),
     ...superNodeFindings(observations),
+    ...machineFindings(observations),
     ...[...observations.nodes].flatMap(([number, server]) => nodeFindings(observations, number, server, statuses.get(number))),
     ...clockFindings(observations),
     ...versionFindings(observations),
@@ -99,7 +100,7 @@ function nodeFindings(
     const fix =
       standing === Standing.DRAINING
         ? ["qdfs status   # it is being drained"]
-        : [shellCommand`qdfs drain ${name}   # if it does not stop`];
+        : (dyingDiskHints(observations.map, number) ?? [shellCommand`qdfs drain ${name}   # if it does not stop`]);
     found.push(finding("node-flapping", "warning", what, { fix }));
   }
   if (standing === Standing.DRAINING && partitionsOf(observations.map, number).length === 0 && !status?.mayHoldShards) {
@@ -195,31 +196,15 @@ function replacement(map: ClusterMap, name: string): string {
 /** Commands that permanently remove these DataNodes. This needs a leader, and is refused while fewer than N others are up. */
 export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
   const { map } = observations;
-  const canRebuild = isListed(map) && !hasSeveral(map);
+  const canRebuild = isListed(map) && !hasSeveral(map) && canFollowNewSuperNode(observations);
   if (ledStatus(observations) === undefined && !canRebuild) return [];
   const dead = deadOf(map);
   const lost = away.filter((number) => !dead.has(number));
   if (lost.length === 0) return [];
+  if (isListed(map)) return replaceHints(observations, lost);
   const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
-  if (isListed(map)) {
-    const drains = lost.map((number) => shellCommand`qdfs drain ${nodeName(number)}   # if you have taken it off the list`);
-    const replacements = new Set(lost.map((number) => replaceHint(observations, number)));
-    return [...replacements, ...(others.length < map.policy.n ? [] : drains)];
-  }
   return [
     ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
     ...lost.map((number) => shellCommand`qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
   ];
-}
-
-/** `qdfs replace` for the DataNode, or for its whole machine if no DataNode answers there. */
-function replaceHint(observations: Observations, number: NodeNumber): string {
-  const { map } = observations;
-  const { grpc, vacated } = nodeOf(map, number);
-  if (vacated && grpc === NO_ADDRESS) return shellCommand`qdfs replace ${nodeName(number)}   # finishes its replacement`;
-  const machine = hostOf(grpc);
-  const live = answering(observations);
-  return map.nodes.some((node) => live.has(node.number) && hostOf(node.grpc) === machine)
-    ? shellCommand`qdfs replace ${nodeName(number)}   # only if its disk is lost, after you have mounted an empty one`
-    : shellCommand`qdfs replace ${machine}   # only if its disks are lost, after you have started it with empty ones`;
 }

@@ -9,6 +9,7 @@ import type { NodeAlarm, NodeStatus } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
 import { formatOverCapacity } from "./capacity.ts";
 import { addition, type DoctorFinding, finding, type Severity } from "./finding.ts";
+import { dyingDiskHints } from "./machines.ts";
 import type { Observations } from "./observations.ts";
 
 /** A DataNode that uses more than this share of its capacity is reported. */
@@ -20,7 +21,7 @@ export function storageFindings(observations: Observations): readonly DoctorFind
   const fix = roomHints(observations);
   return [
     ...status.nodes.flatMap((node) => roomFinding(node, status.raised, fix)),
-    ...status.raised.flatMap((raised) => alarmFinding(raised)),
+    ...status.raised.flatMap((raised) => alarmFinding(observations, raised)),
   ];
 }
 
@@ -102,12 +103,13 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
 };
 
 /** An alarm of a kind that this version does not know is shown in its own words. */
-function alarmFinding({ node, alarm }: NodeAlarm): readonly DoctorFinding[] {
+function alarmFinding({ map }: Observations, { node, alarm }: NodeAlarm): readonly DoctorFinding[] {
   const { kind, count } = alarm;
   if (TOLD_ELSEWHERE.some((one) => one === kind)) return [];
   const told: Readonly<Record<string, Told>> = FIXES;
   const { severity, fix } = told[kind] ?? { severity: "warning", fix: () => [] };
   const known = Object.entries(ALARM_KINDS).find(([name]) => name === kind)?.[1] ?? kind;
   const what = `alarm for ${nodeName(node)}: ${known}`;
-  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: fix(nodeName(node)) })];
+  const swap = kind === "unreadable" ? dyingDiskHints(map, node) : undefined;
+  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: swap ?? fix(nodeName(node)) })];
 }

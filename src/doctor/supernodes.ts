@@ -1,16 +1,20 @@
 /**
  * Findings about the SuperNodes: which are down, whether there is a leader, and whether they would survive the loss of a machine.
  */
+
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { isLoopback } from "../base/units.ts";
 import { isOpen } from "../cluster/accounts.ts";
+import { followNeed } from "../cluster/generation.ts";
 import { hostOf } from "../cluster/hosts.ts";
+import { machinesIn, nodesOn } from "../cluster/machines.ts";
+import { distinctSets } from "../cluster/replica-sets.ts";
 import { hasSeveral, isMajority, isVoter, superNodeName, superNodesOf } from "../cluster/supernodes.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { type DoctorFinding, finding, recovery, superNodeStart } from "./finding.ts";
 import { isListed, managedStart, packagedSuperNode } from "./launch.ts";
-import { ledStatus, type Observations } from "./observations.ts";
+import { answering, ledStatus, type Observations } from "./observations.ts";
 
 /** The smallest number of SuperNodes, and of machines, that tolerates one failure. */
 const ENOUGH = 3;
@@ -32,33 +36,70 @@ export function observedSuperNodes({ map, superNodes }: Observations): readonly 
   });
 }
 
+/** Whether enough DataNodes answer to shut out all former SuperNodes (P17). */
+export function canFollowNewSuperNode(observations: Observations): boolean {
+  const live = answering(observations);
+  return distinctSets(observations.map).every((set) => set.nodes.filter((number) => live.has(number)).length >= followNeed(set));
+}
+
+/**
+ * Whether the cluster can get a leader again without giving up a DataNode. The silent SuperNodes must be unable to go on behind a
+ * network partition: either the DataNodes shut them out, or too few of them are on machines that cannot be reached.
+ */
+export function canRecoverSuperNodes(observations: Observations): boolean {
+  if (canFollowNewSuperNode(observations)) return true;
+  const members = observedSuperNodes(observations);
+  const silent = members.filter(({ silence }) => silence !== undefined);
+  const unreached = silent.filter(({ address }) => !isReached(observations, hostOf(address)));
+  return (
+    silent.length < members.length && !isMajority(observations.map, (number) => unreached.some((one) => one.number === number))
+  );
+}
+
+function isReached(observations: Observations, machine: string): boolean {
+  const live = answering(observations);
+  return nodesOn(observations.map, machine).some(({ number }) => live.has(number));
+}
+
+/** The `qdfs recover` that gives a cluster of `qdfs server` a leader again, and the machine on which it must run. */
+export function recoverHint(observations: Observations): string {
+  const { map } = observations;
+  const survivor = observedSuperNodes(observations).find(({ silence }) => silence === undefined);
+  const running = [...map.supernodes.map(hostOf), ...machinesIn(map)].find((machine) => isReached(observations, machine));
+  const host = survivor ? hostOf(survivor.address) : (running ?? "HOST");
+  return canRecoverSuperNodes(observations)
+    ? shellCommand`qdfs recover --only-supernodes   # on ${host}, only if the silent SuperNodes cannot be started again`
+    : shellCommand`qdfs recover --accept-loss   # on ${host}, only if the silent servers are permanently lost; first try --dry-run`;
+}
+
 export function superNodeFindings(observations: Observations): readonly DoctorFinding[] {
   const { status, map } = observations;
   const members = observedSuperNodes(observations);
   if (status === undefined && (!hasSeveral(map) || members.every(({ silence }) => silence !== undefined)))
-    return [noneAnswers(map, members)];
+    return [noneAnswers(observations, members)];
   const isLed = ledStatus(observations) !== undefined;
   return [
     ...alarmFindings(observations),
-    ...(isLed ? members.flatMap((member) => awayFindings(observations, member)) : [noneLeads(map, members)]),
+    ...(isLed ? members.flatMap((member) => awayFindings(observations, member)) : [noneLeads(observations, members)]),
     ...placementFindings(map, members),
   ];
 }
 
-function noneAnswers(map: ClusterMap, members: readonly ObservedSuperNode[]): DoctorFinding {
+function noneAnswers(observations: Observations, members: readonly ObservedSuperNode[]): DoctorFinding {
+  const { map } = observations;
   const lost = hasSeveral(map) ? "the data directories of all are" : "its data directory is";
   const what = "no SuperNode answers: files cannot be listed, and DataNodes that are down are not replaced";
   return finding("supernode-down", "warning", what, {
     examples: members.map(({ address, silence }) => `${address}: ${silence ?? "answers, but reports no status"}`),
     fix: [
       ...members.map(({ address }) => managedStart(map, "supernode", address) ?? superNodeStart(address)),
-      // In a list, `qdfs replace` rebuilds the only SuperNode along with its disk.
-      ...(isListed(map) && !hasSeveral(map) ? [] : [`${recovery(map)}   # only if ${lost} lost or refused`]),
+      isListed(map) ? recoverHint(observations) : `${recovery(map)}   # only if ${lost} lost or refused`,
     ],
   });
 }
 
-function noneLeads(map: ClusterMap, members: readonly ObservedSuperNode[]): DoctorFinding {
+function noneLeads(observations: Observations, members: readonly ObservedSuperNode[]): DoctorFinding {
+  const { map } = observations;
   const away = members.filter(({ silence }) => silence !== undefined);
   const [left] = members.filter(({ silence }) => silence === undefined);
   const examples = away.map(({ name, silence }) => `${name}: ${silence}`);
@@ -76,7 +117,7 @@ function noneLeads(map: ClusterMap, members: readonly ObservedSuperNode[]): Doct
   }
   const names = andList(away.filter(({ number }) => isVoter(map, number)).map(({ name }) => name));
   const alone = isListed(map)
-    ? shellCommand`qdfs recover   # on ${hostOf(left.address)}, only if the other machines are permanently lost`
+    ? recoverHint(observations)
     : `${packagedSuperNode(map) ?? superNodeStart(left.address)} --without-others   # only if they are permanently lost: stop the remaining ones, then start ${left.name} like this, once`;
   return finding("no-majority", "warning", `without ${names}, the SuperNodes have no majority. ${stands}`, {
     examples,
@@ -85,9 +126,10 @@ function noneLeads(map: ClusterMap, members: readonly ObservedSuperNode[]): Doct
 }
 
 function awayFindings(
-  { map, status }: Observations,
+  observations: Observations,
   { number, name, address, silence }: ObservedSuperNode,
 ): readonly DoctorFinding[] {
+  const { map, status } = observations;
   const isHeard = status?.supernodes?.find((member) => member.number === number)?.up ?? true;
   if (!hasSeveral(map) || (isHeard && silence === undefined)) return [];
   const start =
@@ -107,12 +149,14 @@ function awayFindings(
   const margin =
     mayFail === 0 ? "if the leader or another voter fails, too, the cluster cannot change" : `${mayFail} more may fail`;
   const others = map.supernodes.filter((other) => other !== address);
-  // In a list, the SuperNode is replaced along with its disk, for which the DataNode's finding names the command.
   const replacing = [
     `${joining(map, others, address)}   # if its data directory is lost`,
     shellCommand`qdfs remove ${name}   # if its machine is lost; then let another one join`,
   ];
-  const fix = isListed(map) ? [start] : [start, ...replacing];
+  // In a list, a SuperNode on a failed disk is replaced along with that, for which the DataNode's finding names the command.
+  const hasFailedAlone = nodesOn(map, hostOf(address)).every((node) => answering(observations).has(node.number));
+  const renewing = shellCommand`qdfs remove ${name}   # only if it cannot be started again; a listed machine then starts a new one`;
+  const fix = isListed(map) ? [start, ...(hasFailedAlone ? [renewing] : [])] : [start, ...replacing];
   return [finding("standby-down", "warning", `the SuperNode ${name} does not answer: ${margin}`, { examples: [silence], fix })];
 }
 

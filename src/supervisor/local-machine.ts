@@ -53,17 +53,17 @@ export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineReco
 }
 
 /**
- * The token of the `qdfs server` on this machine. If the cluster has only one SuperNode, the token also names this machine's
- * DataNodes, so that `doctor` and `replace` find the cluster after the loss of that SuperNode's disk.
+ * The token of the `qdfs server` on this machine. It also names this machine's DataNodes, so that `doctor` and `recover` find the
+ * cluster when no SuperNode answers.
  * @throws QdfsError as findLocalMachine
  */
 export async function findLocalToken(): Promise<string | undefined> {
   const record = await findLocalMachine();
   if (record === undefined) return undefined;
-  const [only, other] = addressesIn([record.token]);
-  if (only === undefined || other !== undefined) return record.token;
+  const [first] = addressesIn([record.token]);
+  if (first === undefined) return record.token;
   const { dataNodeAddress } = await import("./machines/disk-plan.ts");
-  const machine = { name: record.name, port: parseAddress(only).port };
+  const machine = { name: record.name, port: parseAddress(first).port };
   return [record.token, ...Object.values(record.slots).map((slot) => dataNodeAddress(machine, slot))].join(",");
 }
 

@@ -39,3 +39,9 @@ test.each([
 ])("it refuses if %s", (_, world, words) => {
   expect(() => plan(world)).toThrow(words);
 });
+
+test("the SuperNodes alone are recovered only if the silent ones cannot go on behind a network partition", () => {
+  const only = (dead) => planRecovery(observedMembers({ nodes: 3, hosts: [..."abc"], leader: 0, away: [2, 3], dead }), true);
+  expect(only([3])).toMatchObject({ lostSuperNodes: [{ name: "sn-2" }, { name: "sn-3" }], lostNodes: [], quorum: { n: 3 } });
+  expect(() => only([2, 3])).toThrow("too few DataNodes answer");
+});

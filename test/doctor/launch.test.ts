@@ -19,8 +19,8 @@ const PACKAGED = { listed: true, unit: "qdfs-server" };
 test("with a list, a failed disk, a failed machine and a lost majority each have one command", () => {
   const start = "systemctl start qdfs-server";
   expect(commands(PACKAGED, { dead: [2] })).toEqual([start, "qdfs replace dn-2"]);
-  expect(commands(PACKAGED, { dead: [2, 5], away: [2] })).toEqual([start, "qdfs replace h2"]);
-  expect(commands(PACKAGED, { dead: [2, 3, 5, 6], away: [2, 3], leader: 0 })).toEqual([start, "qdfs recover"]);
+  expect(commands(PACKAGED, { dead: [2, 5], away: [2] })).toEqual([start, "qdfs replace h2", "qdfs retire h2 --dead"]);
+  expect(commands(PACKAGED, { dead: [2, 3, 5, 6], away: [2, 3], leader: 0 })).toEqual([start, "qdfs recover --accept-loss"]);
   expect(commands({ listed: true, unit: "" }, { dead: [2] })).toEqual(["qdfs server LIST", "qdfs replace dn-2"]);
 });
 
@@ -34,6 +34,16 @@ test("a disk that its machine reports gets a physical step in place of a restart
       "qdfs replace dn-2",
     ]);
   expect(commands(PACKAGED, {}, reported("empty", "h2:7109"))).toEqual([]);
+});
+
+test("lost SuperNodes on running machines are recovered without giving up a DataNode", () => {
+  expect(commands(PACKAGED, { dead: [1, 2], away: [1, 2], leader: 0 })).toContain("qdfs recover --only-supernodes");
+  expect(commands(PACKAGED, { dead: [1, 4, 2], away: [1, 2], leader: 0 })).toContain("qdfs recover --only-supernodes");
+  expect(commands(PACKAGED, { away: [2] })).toContain("qdfs remove sn-2");
+});
+
+test("failed disks with copies of the same files are replaced by one command", () => {
+  expect(commands(PACKAGED, { dead: [1, 2] })).toEqual(["systemctl start qdfs-server", "qdfs replace dn-1 dn-2 --accept-loss"]);
 });
 
 test("servers that their parent restarts are not started by hand, unless the cluster has others", () => {

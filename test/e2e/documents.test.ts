@@ -112,7 +112,16 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   await manual.type("restore");
   expect(await manual.run("qdfs ls /reports")).toContain("q3.pdf");
   // test/install/install.test.ts runs these with the Debian package, and replacement.test.ts on machines in namespaces.
-  const runbooks = ["replace-disk", "replace-machine", "lost-majority", "new-disk", "alone"];
+  const runbooks = [
+    "replace-disk",
+    "replace-machine",
+    "lost-supernodes",
+    "lost-majority",
+    "retire",
+    "renumber",
+    "new-disk",
+    "alone",
+  ];
   const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
   expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks]);
 });

@@ -76,6 +76,8 @@ const LINES = [
   "remove dn-2",
   "replace dn-2",
   "recover",
+  "renumber",
+  "retire node9",
   "sim --ops 5",
   "secret",
   "completion bash",

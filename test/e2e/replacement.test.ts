@@ -2,34 +2,12 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { block } from "../install/shell.ts";
 import { BINARY, PATIENCE_MS, until } from "./harness.ts";
-import { BUCKET, StoredObjects, untilSettled } from "./machine-objects.ts";
+import { BUCKET, untilSettled } from "./machine-objects.ts";
+import { refused, startedCluster, type, untilSuggested } from "./machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "./machines.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
-
-/** Types a block of the runbooks on a machine, and returns what it has printed. */
-async function type(machine, name, words = {}) {
-  const typed = Object.entries(words).reduce(
-    (text, [from, to]) => text.replace(from, to),
-    block("docs/operations/runbooks.md", name),
-  );
-  const { exit, stdout, stderr } = await machine.exec(["sh", "-ec", typed.replaceAll(/^qdfs/gm, BINARY)]);
-  if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed}${stderr}${stdout}`);
-  expect({ exit, stderr }).toMatchObject({ exit: 0 });
-  return stdout.toString();
-}
-
-async function refused(machine, args) {
-  const { exit, stderr } = await machine.run(args);
-  expect(exit).not.toBe(0);
-  return stderr;
-}
-
-async function untilSuggested(machine, command) {
-  await until(async () => (await machine.run(["doctor"])).stdout.includes(`> ${command} `), `the doctor suggests ${command}`);
-}
 
 /** Kills the DataNode of one disk, and empties it. The machine must end a SuperNode there itself. Returns the other servers. */
 function failDisk(machine, { processes }, disk) {
@@ -38,13 +16,6 @@ function failDisk(machine, { processes }, disk) {
   process.kill(pid, "SIGKILL");
   machine.wipe(disk);
   return { name: id, others: processes.filter((one) => !isOnDisk(one)) };
-}
-
-async function startedCluster(network, args) {
-  const readies = await Promise.all(network.machines.map((machine) => machine.start(args).ready));
-  const objects = new StoredObjects();
-  await objects.putSome(network.machines[0]);
-  return { readies, objects };
 }
 
 test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client writes", async () => {

@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import { Exit } from "../../base/errors.ts";
+import { codeOf, Exit } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../base/units.ts";
@@ -52,11 +52,23 @@ export class DoctorCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
+    // A machine that waits with a new address looks lost from its old one, and the whole cluster may be unreachable.
+    const moved = await (await import("../machines/moved-machines.ts")).movedFindings(
+      this.wait === undefined ? this.addresses() : [],
+    );
+    return await this.#examine(output, filesMax, moved).catch((error: unknown) => {
+      if (moved.length > 0 && codeOf(error) === "CLUSTER_UNREACHABLE")
+        output.row({ healthy: false, findings: moved }, moved.flatMap(findingLines).join("\n"));
+      throw error;
+    });
+  }
+
+  async #examine(output: Output, filesMax: number, moved: readonly DoctorFinding[]): Promise<Exit> {
     return await this.withClient(async (client) => {
       const examined = await client.examine(filesMax);
       const diskProblems = await askForDiskProblems(examined.map);
       const observations = { ...examined, diskProblems, ...(await examineBuckets(client, examined)) };
-      const findings = diagnose(observations);
+      const findings = [...moved, ...diagnose(observations)];
       const healthy = isHealthy(findings);
       const nodes = healthRows(observations);
       const hosts = hostRows(observations);

@@ -7,6 +7,7 @@ import { inService } from "../../client/admin/goals.ts";
 import {
   disksOfLostMachines,
   giveUpNodes,
+  lostMachines,
   planRecovery,
   type RecoveryPlan,
   untilSurvivorLeads,
@@ -14,6 +15,7 @@ import {
 import type { Client } from "../../client/client.ts";
 import type { ObservedMap } from "../../cluster/health.ts";
 import { hostOf } from "../../cluster/hosts.ts";
+import { superNodesOn } from "../../cluster/machines.ts";
 import { deadOf } from "../../cluster/standing.ts";
 import { isListed } from "../../doctor/launch.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
@@ -38,17 +40,24 @@ export class RecoverCommand extends ClientCommand {
       The lost machines must not run again with their old data. They stop as soon as they reach a survivor, but until then they
       can act as a second cluster. Machines with empty disks join as new members, and the replication factor then rises again.
 
+      If most or all SuperNodes are lost, but their machines run, use --only-supernodes. It gives up no DataNode and no data. If
+      no SuperNode is left, it rebuilds one on this machine, which needs the cluster secret. Then replace the failed disks.
+
       If you interrupt the command, run it again.
     `,
     examples: [
       ["Show what would be given up", "$0 recover --dry-run"],
       ["Continue with the survivors", "$0 recover --accept-loss"],
+      ["The disks of two SuperNodes have failed", "$0 recover --only-supernodes"],
     ],
   });
 
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
   readonly acceptLoss = Option.Boolean("--accept-loss", false, {
     description: "confirm that the silent servers are permanently lost, with the data that only they have",
+  });
+  readonly onlySuperNodes = Option.Boolean("--only-supernodes", false, {
+    description: "give up only the silent SuperNodes, and keep all DataNodes",
   });
 
   protected override readonly mutates = true;
@@ -57,7 +66,7 @@ export class RecoverCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
       const observations = await client.examine(0, 1);
-      const plan = planRecovery(observations);
+      const plan = planRecovery(observations, this.onlySuperNodes);
       const lost = [...plan.lostSuperNodes.map(({ name }) => name), ...plan.lostNodes.map(nodeName)];
       const { n } = plan.quorum;
       const row = { dryRun: this.dryRun, lost, n, losingPartitions: plan.losing, partitionsShortOfShards: plan.losingShards };
@@ -66,11 +75,19 @@ export class RecoverCommand extends ClientCommand {
         output.row({ ...row, state: "planned" }, words);
         return Exit.DONE;
       }
-      if (lost.length > 0 && !this.acceptLoss)
-        throw new QdfsError("WRONG_STATE", `${words}. Nothing was changed. Use --accept-loss to continue`, row);
+      if (lost.length > 0 && !this.acceptLoss && !this.onlySuperNodes)
+        throw new QdfsError(
+          "WRONG_STATE",
+          `${words}. Nothing was changed. Use ${plan.onlySuperNodes ? "--only-supernodes" : "--accept-loss"} to continue`,
+          row,
+        );
       output.notice(words);
       adviseIfInterrupted("the recovery is not finished; run the same command again");
       await recover(client, output, plan, observations.map);
+      if (plan.onlySuperNodes) {
+        output.row({ ...row, state: "recovered" }, "a SuperNode leads. `qdfs doctor` shows whether disks are left to replace");
+        return Exit.DONE;
+      }
       if (lost.length > 0)
         output.notice(
           "do not start the lost servers with their old data. If they cannot reach a survivor, they act as a second cluster",
@@ -84,25 +101,34 @@ export class RecoverCommand extends ClientCommand {
 
 /** Separately started servers have no machine to ask. Their operator restarts the SuperNode, and raises N again. */
 async function recover(client: Client, output: Output, plan: RecoveryPlan, map: ObservedMap): Promise<void> {
-  const [{ realRuntime }, { localRepair }] = await Promise.all([
+  const [{ realRuntime }, { localRepair, rebuildRequest }] = await Promise.all([
     import("../../runtime/runtime.ts"),
     import("../machines/local-repair.ts"),
   ]);
   const ports = { client, runtime: realRuntime("quiet") };
   const { survivor, lostSuperNodes, lostNodes, quorum } = plan;
-  const home = hostOf(survivor.address);
-  const repair = isListed(map) ? await localRepair(map.clusterId, survivor.address) : undefined;
+  if (plan.onlySuperNodes && lostSuperNodes.length === 0) return await untilSurvivorLeads(ports, plan);
+  const home = survivor && hostOf(survivor.address);
+  const repair = isListed(map) ? await localRepair(map.clusterId, home) : undefined;
+  const where = home === undefined ? "one of the cluster's machines" : `${home}, which has the surviving SuperNode`;
   if (isListed(map) && repair === undefined)
-    throw new QdfsError("WRONG_STATE", `run this command on ${home}, which has the surviving SuperNode; nothing was changed`);
-  if (lostSuperNodes.length > 0 && repair === undefined)
+    throw new QdfsError("WRONG_STATE", `run this command on ${where}; nothing was changed`);
+  if (survivor !== undefined && lostSuperNodes.length > 0 && repair === undefined)
     throw new QdfsError(
       "WRONG_STATE",
       `first stop ${survivor.name} at ${survivor.address}, and start it once with --without-others`,
     );
-  if (lostSuperNodes.length > 0) await repair?.({ step: "continue-alone" });
+  if (survivor === undefined) await repair?.({ ...rebuildRequest(map), lostNodes: [...lostNodes, ...deadOf(map)] });
+  else if (lostSuperNodes.length > 0) await repair?.({ step: "continue-alone" });
   await untilSurvivorLeads(ports, plan);
+  if (plan.onlySuperNodes) return;
   await repair?.({ step: "give-up", diskIds: disksOfLostMachines(map, plan) });
   await giveUpNodes(ports, plan);
+  const { formatSecretsLeft, revokeMachine } = await import("../machines/departure.ts");
+  for (const machine of isListed(map) ? lostMachines(map, plan) : []) {
+    await revokeMachine(client, output, machine, map);
+    output.notice(formatSecretsLeft({ machine, hadSuperNode: superNodesOn(map, machine).length > 0, keepsAccounts: false }));
+  }
   await waitFor(client, output, inService(), REPAIR_PROGRESS);
   // If no DataNode was ever given up, a low N is the operator's choice.
   if (lostNodes.length + deadOf(map).size + (map.gone?.length ?? 0) === 0) return;
@@ -116,7 +142,9 @@ function formatPlan(plan: RecoveryPlan, lost: readonly string[], { partitions, p
   return [
     `${andList(lost)} ${lost.length === 1 ? "does" : "do"} not answer, and would be given up permanently`,
     losing === 0
-      ? "The survivors have every acknowledged write"
+      ? plan.onlySuperNodes
+        ? "All DataNodes are kept"
+        : "The survivors have every acknowledged write"
       : `Acknowledged writes and deletes that had not reached the survivors may be lost, in ${some(losing)}`,
     ...(losingShards > 0 ? [`Erasure-coded files are lost if they have a chunk in ${some(losingShards)}`] : []),
     ...(quorum.n < policy.n ? [`Each file then has ${formatCopies(quorum.n)} instead of ${policy.n}`] : []),

@@ -1,9 +1,12 @@
 import { Command, Option } from "clipanion";
-import { Exit, QdfsError } from "../../base/errors.ts";
+import { Exit, ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { replaced } from "../../client/admin/goals.ts";
+import { accountsOf, machineOf, nodesOn, superNodesOn } from "../../cluster/machines.ts";
 import { parseSuperNodeName, superNodeName } from "../../cluster/supernodes.ts";
+import type { ClusterMap } from "../../wire/messages.ts";
 import { LeaveStep } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { chunksShortOfShards, formatLeavePlan, formatLoss, formatShardsLacking, leaveProgress, leaveRow } from "../leave.ts";
@@ -28,7 +31,8 @@ export class RemoveCommand extends ClientCommand {
       may have too few shards left.
 
       One of several SuperNodes can be removed at any time, as long as a majority of them is reachable. It may be down, or be
-      the leader. Its process exits, and its data directory is rejected from then on.
+      the leader. Its process exits, and its data directory is rejected from then on. With \`qdfs server\`, the first three machines of the
+      list replace a removed SuperNode by a new one. To remove a whole machine, use \`qdfs retire\`.
     `,
     examples: [
       ["Remove a drained DataNode", "$0 remove dn-2"],
@@ -61,6 +65,7 @@ export class RemoveCommand extends ClientCommand {
     if (!this.dead && (this.acceptLoss || this.noWait))
       throw new QdfsError("BAD_USAGE", "--accept-loss and --no-wait need --dead");
     return await this.withClient(async (client) => {
+      const before = client.map;
       const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: this.acceptLoss });
       const row = {
         ...leaveRow(number, this.dryRun, reply),
@@ -75,6 +80,7 @@ export class RemoveCommand extends ClientCommand {
       }
       if (this.dead) output.notice(plan);
       const status = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : undefined;
+      await releaseDisk(output, before, number);
       const fields = { ...row, state: "removed", chunksShortOfShards: chunksShortOfShards(status?.storage) };
       output.row(fields, `${name} was removed${status === undefined ? "" : formatShardsLacking(status)}`);
       return Exit.DONE;
@@ -96,4 +102,25 @@ export class RemoveCommand extends ClientCommand {
     output.row(row, `${node} ${dryRun ? "can be removed; then" : "was removed;"} ${left}${risk}`);
     return Exit.DONE;
   }
+}
+
+/** A disk of `qdfs server` also holds the machine's token, and perhaps its SuperNode, which the server moves to another disk. */
+async function releaseDisk(output: Output, before: ClusterMap, number: number): Promise<void> {
+  const node = before.nodes.find((one) => one.number === number);
+  const machine = node && machineOf(node);
+  if (node === undefined || machine === undefined || accountsOf(before, machine).length === 0) return;
+  if (nodesOn(before, machine).length === 1)
+    return output.notice(shellCommand`that was the last disk of ${machine}. If the machine leaves, run: qdfs retire ${machine}`);
+  const [{ localRepair }, { formatSecretsLeft }] = await Promise.all([
+    import("../machines/local-repair.ts"),
+    import("../machines/departure.ts"),
+  ]);
+  const hadSuperNode = superNodesOn(before, machine).length > 0;
+  const repair = hadSuperNode ? await localRepair(before.clusterId, machine).catch(ignoreFailure) : undefined;
+  const isReleased = await repair?.({ step: "release-disks" }).then(() => true, ignoreFailure);
+  if (hadSuperNode && !isReleased)
+    output.notice(
+      `if the disk has a directory "super", keep it mounted until ${machine} has moved that SuperNode to another disk`,
+    );
+  output.notice(formatSecretsLeft({ machine, hadSuperNode, keepsAccounts: true }));
 }

@@ -6,19 +6,20 @@ import { formatCopies } from "../../base/units.ts";
 import { restored } from "../../client/admin/goals.ts";
 import {
   failedNodes,
-  machineOf,
   replaceNodes,
+  requireRestorable,
   silentNodes,
   successorOf,
   type Target,
   untilSuperNodesUp,
 } from "../../client/admin/replace.ts";
 import { hostOf } from "../../cluster/hosts.ts";
-import { NO_ADDRESS } from "../../cluster/map.ts";
+import { accountsOf, machineOf, superNodesOn } from "../../cluster/machines.ts";
 import { lastAddressOf } from "../../cluster/replacement.ts";
 import { isListed } from "../../doctor/launch.ts";
 import type { Observations } from "../../doctor/observations.ts";
-import type { Node, StatusReply } from "../../wire/messages.ts";
+import { canFollowNewSuperNode } from "../../doctor/supernodes.ts";
+import type { ClusterMap, Node, StatusReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
 import { chunksShortOfShards, formatLoss, formatShardsLacking, REPAIR_PROGRESS } from "../leave.ts";
@@ -35,7 +36,7 @@ export class ReplaceCommand extends ClientCommand {
       First mount the new disk at the path of the old one, or start the new machine with the old one's host name and command.
       \`qdfs server\` does not use an empty directory in place of a member, because the disk may only be unmounted. This command
       lets it start a new DataNode there, and a new SuperNode if the old one was on that disk. It then removes the old DataNode
-      permanently, like \`qdfs remove --dead\`. Healthy disks are not restarted.
+      permanently, like \`qdfs remove --dead\`. Healthy disks are not restarted. The accounts of a replaced machine are revoked.
 
       You confirm that the old disk will never be used again. If data may be lost without it, the command refuses unless you add
       --accept-loss. If you interrupt the command, run it again. After the loss of most machines, use \`qdfs recover\` instead.
@@ -43,11 +44,13 @@ export class ReplaceCommand extends ClientCommand {
     examples: [
       ["Replace the disk of dn-3", "$0 replace dn-3"],
       ["Replace the machine node2, with all its disks and its SuperNode", "$0 replace node2"],
+      ["Replace two disks that held copies of the same files", "$0 replace dn-1 dn-3 --accept-loss"],
       ["Show what would be replaced, and whether data may be lost", "$0 replace node2 --dry-run"],
     ],
   });
 
   readonly name = Option.String({ name: "NAME" });
+  readonly moreNames = Option.Rest({ name: "NAME" });
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
   readonly acceptLoss = Option.Boolean("--accept-loss", false, {
     description: "continue even if acknowledged writes may be lost",
@@ -58,17 +61,20 @@ export class ReplaceCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const { name, dryRun, acceptLoss } = this;
-    const target = targetOf(name);
+    const names = [name, ...this.moreNames];
+    const targets = names.map(targetOf);
     const { realRuntime } = await import("../../runtime/runtime.ts");
     return await this.withClient(async (client) => {
       const ports = { client, runtime: realRuntime("quiet") };
-      await this.#rebuildSuperNode(output, await client.examine(0, 1), target);
-      const failed = await failedNodes(ports, target);
+      const before = await client.examine(0, 1);
+      await this.#rebuildSuperNode(output, before, targets);
+      const failed = await failedNodes(ports, targets);
       const nodes = failed.map(({ number }) => number);
       const loss = await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false });
       const row = { name, dryRun, nodes: nodes.map(nodeName), losingPartitions: loss.losing, shardLoss: loss.shardLoss || null };
       const places = andList(failed.map((node) => `${nodeName(node.number)} at ${lastAddressOf(node)}`));
-      const plan = failed.length === 0 ? `nothing of ${name} is left to replace` : `to be replaced: ${places}${formatLoss(loss)}`;
+      const plan =
+        failed.length === 0 ? `nothing of ${andList(names)} is left to replace` : `to be replaced: ${places}${formatLoss(loss)}`;
       if (dryRun) {
         output.row({ ...row, state: "planned" }, plan);
         return Exit.DONE;
@@ -76,8 +82,11 @@ export class ReplaceCommand extends ClientCommand {
       output.notice(plan);
       adviseIfInterrupted("the replacement is not finished; run the same command again");
       await replaceNodes(ports, failed, acceptLoss);
+      requireRestorable(await client.examine(0, 1));
       const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
-      await untilSuperNodesUp(ports, [name, ...failed.map(machineOf)]);
+      await untilSuperNodesUp(ports, [...names, ...failed.map(machineOf)]);
+      for (const machine of new Set(isListed(before.map) ? failed.map(machineOf) : []))
+        output.notice(await formatOldDisks(machine, before.map, await client.refreshMap()));
       const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status)}`;
       const fields = { ...row, state: "replaced", chunksShortOfShards: chunksShortOfShards(status.storage) };
       output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
@@ -86,21 +95,19 @@ export class ReplaceCommand extends ClientCommand {
   }
 
   /** With fewer than three machines, there is only one SuperNode. If it was on the failed disk, nobody can change the map. */
-  async #rebuildSuperNode(output: Output, observations: Observations, target: Target): Promise<void> {
+  async #rebuildSuperNode(output: Output, observations: Observations, targets: readonly Target[]): Promise<void> {
     const { map, superNodes } = observations;
     const [only, other] = superNodes;
     if (!isListed(map) || only === undefined || other !== undefined || typeof only.answer !== "string") return;
-    const replaced = silentNodes(observations, target).map(lastAddressOf);
-    const repair = await (await import("../machines/local-repair.ts")).localRepair(map.clusterId, only.address);
+    if (!canFollowNewSuperNode(observations)) return; // that needs `qdfs recover`, as the next step says
+    const replaced = silentNodes(observations, targets).map(lastAddressOf);
+    const { localRepair, rebuildRequest } = await import("../machines/local-repair.ts");
+    const repair = await localRepair(map.clusterId, hostOf(only.address));
     if (repair === undefined || this.dryRun) {
       const how = `run this command on ${hostOf(only.address)}, without --dry-run, to rebuild it first`;
       throw new QdfsError("CLUSTER_WAITING", `the only SuperNode does not answer. If it was on the failed disk, ${how}`);
     }
-    await repair({
-      step: "rebuild-supernode",
-      from: map.nodes.map(({ grpc }) => grpc).filter((at) => at !== NO_ADDRESS),
-      replaced,
-    });
+    await repair({ ...rebuildRequest(map), replaced });
     output.notice("the SuperNode was on the failed disk, and has been rebuilt from the DataNodes");
   }
 }
@@ -115,4 +122,12 @@ function targetOf(name: string): Target {
 function formatReplaced(failed: Node, status: StatusReply): string {
   const successor = successorOf({ nodes: status.nodes.map(({ node }) => node) }, failed);
   return `${nodeName(failed.number)} was ${successor === undefined ? "removed" : `replaced by ${nodeName(successor.number)}`}`;
+}
+
+/** A new machine revokes the accounts of its predecessor itself, because only it knows which are its own. */
+async function formatOldDisks(machine: string, before: ClusterMap, after: ClusterMap): Promise<string> {
+  const { formatSecretsLeft } = await import("../machines/departure.ts");
+  const oldest = accountsOf(before, machine).find(({ role }) => role === "admin");
+  const keepsAccounts = oldest === undefined || accountsOf(after, machine).some(({ name }) => name === oldest.name);
+  return formatSecretsLeft({ machine, hadSuperNode: superNodesOn(before, machine).length > 0, keepsAccounts });
 }

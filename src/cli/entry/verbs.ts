@@ -273,6 +273,18 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/replace.ts")).ReplaceCommand,
   },
   {
+    name: "retire",
+    category: "Maintenance",
+    summary: "take a machine out of the cluster",
+    load: async () => (await import("../commands/retire.ts")).RetireCommand,
+  },
+  {
+    name: "renumber",
+    category: "Maintenance",
+    summary: "move machines to new addresses or names",
+    load: async () => (await import("../commands/renumber.ts")).RenumberCommand,
+  },
+  {
     name: "recover",
     category: "Maintenance",
     summary: "bring a cluster back into service after most of its machines were lost",

@@ -18,6 +18,7 @@ const TAKE_NO_PATHS: readonly string[] = [
   "recover",
   "remove",
   "replace",
+  "retire",
   "scrub",
   "storage",
   "weights",

@@ -33,6 +33,8 @@ export interface MachineFrontOptions {
   readonly own: ListedMachine;
   readonly runtime: Runtime;
   readonly output: Output;
+  /** The first machine of the list asks this before it replaces the root key. */
+  readonly mayChangeRootKey: () => Promise<boolean>;
 }
 
 export interface OpenFront {
@@ -54,6 +56,8 @@ export class MachineFront {
   #keyReader: Client | undefined;
   #rootKey: AccessKey | undefined;
   #page: ServedConsole | undefined;
+  /** The secret part of the machine's token with which the gateway has started. */
+  #seed: Uint8Array = new Uint8Array();
   #isStopped = false;
 
   constructor(options: MachineFrontOptions) {
@@ -70,6 +74,14 @@ export class MachineFront {
 
   /** Starts the gateway and the web console as soon as the cluster has a quorum. `token` returns the machine's current token. */
   async open(token: () => string): Promise<OpenFront> {
+    const gateway = await this.#start(token);
+    void this.#followCredentials(gateway, token).catch((error: unknown) => {
+      if (!this.#isStopped) this.#options.output.notice(`S3 could not be restarted with the new token: ${messageOf(error)}`);
+    });
+    return { s3: { ...gateway, ...this.#rootKey }, page: this.#page?.link };
+  }
+
+  async #start(token: () => string): Promise<S3Server> {
     const log = new WaitingLog((text) => this.#options.output.notice(text));
     // The machine replaces a revoked token by itself, so a refusal is temporary, too.
     const on = (error: unknown): boolean => !this.#isStopped && (isTemporary(error) || codeOf(error) === "ACCESS_DENIED");
@@ -79,8 +91,7 @@ export class MachineFront {
     };
     const gateway = await retry({ limit: NEVER_GIVE_UP, on, between }, () => this.#startGateway(token()));
     this.#startConsole(gateway, token());
-    void this.#followRootKey(gateway, token);
-    return { s3: { ...gateway, ...this.#rootKey }, page: this.#page?.link };
+    return gateway;
   }
 
   async drain(): Promise<void> {
@@ -97,6 +108,7 @@ export class MachineFront {
   async #startGateway(token: string): Promise<S3Server> {
     const { wanted, list, own, runtime, output } = this.#options;
     const gatewayToken = await this.#prepare(token);
+    this.#seed = parseToken(token).seed;
     const { buckets: _, key: __, group: ___, notice: ____, ...settings } = wanted.s3;
     const consoleAt = wanted.page && { host: wanted.page.host, port: wanted.page.port.number };
     const listening = { host: this.#host, port: wanted.s3Port.number, consoleAt };
@@ -123,11 +135,13 @@ export class MachineFront {
       await this.#keyReader?.close();
       this.#keyReader = await connect({ addresses: [gatewayToken], runtime, cacheDir: null });
       const storedKey = await this.#readRootKey();
-      const rootKey = own === list[0] ? (given ?? storedKey ?? drawKey(runtime.random)) : undefined;
+      const isChange = given !== undefined && storedKey !== undefined && !isSameKey(storedKey, given);
+      const isFirst = own === list[0] && (!isChange || (await this.#options.mayChangeRootKey()));
+      const rootKey = isFirst ? (given ?? storedKey ?? drawKey(runtime.random)) : undefined;
       await provision(administratorOf(admin, [token], runtime), { buckets, rootKey, storedKey, notice });
       const root = rootKey ?? storedKey;
       if (given !== undefined && (root === undefined || !isSameKey(root, given))) {
-        const why = `the root key in the variables of this machine is ignored: the cluster uses that of ${list[0].name}`;
+        const why = `the root key in the variables of this machine is ignored: the cluster uses that of ${own === list[0] ? "another first machine" : list[0].name}`;
         output.warning(why, { rootKeyIgnored: given.accessKey });
       }
       this.#rootKey = root;
@@ -163,20 +177,29 @@ export class MachineFront {
     }
   }
 
-  /** People sign in with the root key, so a new key restarts the web console, which ends the sessions of the old one. */
-  async #followRootKey(gateway: S3Server, token: () => string): Promise<void> {
-    if (this.#options.wanted.page === undefined) return;
+  /** When the machine has replaced a revoked token, the gateway and the web console start again with the new one. */
+  async #followCredentials(first: S3Server, token: () => string): Promise<void> {
+    let gateway = first;
     for (await Bun.sleep(ROOT_KEY_MS); !this.#isStopped; await Bun.sleep(ROOT_KEY_MS)) {
-      const key = await this.#readRootKey().catch(ignoreFailure);
-      if (key === undefined || (this.#rootKey !== undefined && isSameKey(key, this.#rootKey))) continue;
-      this.#rootKey = key;
-      await this.#page?.drain();
-      this.#page = undefined;
-      try {
-        this.#startConsole(gateway, token());
-      } catch (error) {
-        this.#options.output.notice(`the web console could not be restarted with the new root key: ${messageOf(error)}`);
-      }
+      if (Buffer.compare(parseToken(token()).seed, this.#seed) !== 0) {
+        await Promise.all([gateway.drain(), this.#page?.drain()]);
+        [this.#gateway, this.#page] = [undefined, undefined];
+        gateway = await this.#start(token);
+      } else if (this.#options.wanted.page !== undefined) await this.#followRootKey(gateway, token());
+    }
+  }
+
+  /** People sign in with the root key, so a new key restarts the web console, which ends the sessions of the old one. */
+  async #followRootKey(gateway: S3Server, token: string): Promise<void> {
+    const key = await this.#readRootKey().catch(ignoreFailure);
+    if (key === undefined || (this.#rootKey !== undefined && isSameKey(key, this.#rootKey))) return;
+    this.#rootKey = key;
+    await this.#page?.drain();
+    this.#page = undefined;
+    try {
+      this.#startConsole(gateway, token);
+    } catch (error) {
+      this.#options.output.notice(`the web console could not be restarted with the new root key: ${messageOf(error)}`);
     }
   }
 }

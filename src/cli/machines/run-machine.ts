@@ -82,7 +82,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const secret = secretReader(flags.clusterSecretFile);
   const owner = { name: own.name, list, secret: secret() };
   const s3 = { ...wanted.s3, spillDirectories: own.directories };
-  const front = new MachineFront({ wanted: { ...wanted, s3 }, list, own, runtime, output });
+  const mayChangeRootKey = (): Promise<boolean> => machine.mayChangeRootKey();
+  const front = new MachineFront({ wanted: { ...wanted, s3 }, list, own, runtime, output, mayChangeRootKey });
   await front.standBy();
   command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
   const disks = new Disks(own.directories, keyFiles, helper);

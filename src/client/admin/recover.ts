@@ -1,30 +1,37 @@
 /**
  * Brings the survivors of a lost majority back into service. It has two halves, and each is skipped if it is done already:
- * 1. The surviving SuperNode continues without the others (P32), so that the map can change again.
+ * 1. The surviving SuperNode continues without the others (P32), or a new one is rebuilt from the DataNodes (P17), so that the
+ *    map can change again. If only SuperNodes are lost, that is all.
  * 2. The silent DataNodes are declared dead (P18), so that the survivors alone form the quorums of the files. That needs N other
  *    DataNodes, so N is lowered first. With one copy per surviving machine, each disk keeps what it has, and needs no more room.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { again } from "../../base/retry.ts";
 import { andList } from "../../base/text.ts";
 import { hostOf } from "../../cluster/hosts.ts";
+import { machineOf } from "../../cluster/machines.ts";
 import { hostOf as failureDomainOf } from "../../cluster/placement.ts";
 import { parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
 import { partitionsLosingWrites } from "../../cluster/replacement.ts";
 import { deadOf, placeable } from "../../cluster/standing.ts";
 import { isMajority } from "../../cluster/supernodes.ts";
 import { outcomeOf } from "../../doctor/exposure.ts";
+import { isListed } from "../../doctor/launch.ts";
 import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
-import { type ObservedSuperNode, observedSuperNodes } from "../../doctor/supernodes.ts";
+import { canRecoverSuperNodes, type ObservedSuperNode, observedSuperNodes } from "../../doctor/supernodes.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../wire/messages.ts";
-import { ARRIVAL_MS, machineOf, type OperatorPorts, poll } from "./replace.ts";
+import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
 
 export interface RecoveryPlan {
-  /** The SuperNode that continues, and those that are given up. If there are none, it has a majority already. */
-  readonly survivor: ObservedSuperNode;
+  /** The SuperNode that continues. Undefined: none is left, so one is rebuilt. */
+  readonly survivor: ObservedSuperNode | undefined;
+  /** The SuperNodes that are given up. If there are none, the survivor has a majority already. */
   readonly lostSuperNodes: readonly ObservedSuperNode[];
   readonly lostNodes: readonly NodeNumber[];
+  /** True if the recovery ends as soon as a SuperNode leads, and leaves all DataNodes as they are. */
+  readonly onlySuperNodes: boolean;
   /** The quorum afterwards. */
   readonly quorum: QuorumSpec;
   /** Partitions whose latest writes may be lost. */
@@ -37,38 +44,65 @@ export interface RecoveryPlan {
  * What a recovery would give up. Pure.
  * @throws QdfsError WRONG_STATE: a recovery is not needed, not safe, or not possible
  */
-export function planRecovery(observations: Observations): RecoveryPlan {
+export function planRecovery(observations: Observations, onlySuperNodes = false): RecoveryPlan {
   const { map } = observations;
   const members = observedSuperNodes(observations);
   const [up, silent] = [members.filter(isAnswering), members.filter((member) => !isAnswering(member))];
   const [survivor] = up;
-  if (survivor === undefined)
+  if (survivor === undefined && !isListed(map))
     throw refusal("no SuperNode answers. Start the surviving one. If all are lost, see `qdfs help recovery`");
   const live = answering(observations);
   const dead = deadOf(map);
   const lostNodes = map.nodes.map(({ number }) => number).filter((number) => !live.has(number) && !dead.has(number));
   const hasMajority = isMajority(map, (number) => up.some((member) => member.number === number));
+  const lostSuperNodes = hasMajority ? [] : silent;
+  const lossless = {
+    survivor,
+    lostSuperNodes,
+    lostNodes: [],
+    onlySuperNodes: true,
+    quorum: map.policy,
+    losing: 0,
+    losingShards: 0,
+  };
+  if (hasMajority && onlySuperNodes) return lossless;
   if (hasMajority && up.length > 1)
     throw refusal(`${names(up)} answer, and are a majority. Use \`qdfs replace\` for what has failed`);
   if (up.length > 1) throw refusal(`${names(up)} answer, and only one SuperNode can continue alone. Stop the others first`);
-  const lostSuperNodes = hasMajority ? [] : silent;
   const alive = map.nodes.find(({ number, grpc }) => live.has(number) && lostSuperNodes.some((one) => isOn(one, grpc, survivor)));
-  if (alive !== undefined)
+  const isEnough = onlySuperNodes || (isListed(map) && (alive !== undefined || survivor === undefined));
+  if (isEnough && canRecoverSuperNodes(observations)) return lossless;
+  if (onlySuperNodes)
+    throw refusal("too few DataNodes answer to shut out the silent SuperNodes. Start more, or see `qdfs recover --dry-run`");
+  if (alive !== undefined && !isListed(map))
     throw refusal(`${nodeName(alive.number)} answers at ${alive.grpc}, so that machine is not lost. Start its SuperNode instead`);
   const { unreadable, fewShards } = outcomeOf(map, live);
   if (hasMajority && lostNodes.length > 0 && unreadable.length === 0 && partitionsLosingWrites(map, lostNodes) === 0)
     throw refusal("all files have a quorum. Use `qdfs replace` or `qdfs remove --dead` for what has failed");
   const losing = partitionsLosingWrites(map, lostNodes);
   const quorum = lostNodes.length === 0 ? map.policy : quorumFor(observations);
-  return { survivor, lostSuperNodes, lostNodes, quorum, losing, losingShards: lostNodes.length === 0 ? 0 : fewShards.length };
+  return {
+    survivor,
+    lostSuperNodes,
+    lostNodes,
+    onlySuperNodes,
+    quorum,
+    losing,
+    losingShards: lostNodes.length === 0 ? 0 : fewShards.length,
+  };
 }
 
-/** The disks of the machines on which no server survives. A machine that has only lost one of its disks goes on running. */
-export function disksOfLostMachines(map: ClusterMap, { survivor, lostNodes }: RecoveryPlan): string[] {
+/** The machines on which no server survives. A machine that has only lost one of its disks goes on running. */
+export function lostMachines(map: ClusterMap, { survivor, lostNodes }: RecoveryPlan): readonly string[] {
   const dead = deadOf(map);
   const surviving = map.nodes.filter(({ number }) => !lostNodes.includes(number) && !dead.has(number));
-  const machines = new Set([hostOf(survivor.address), ...surviving.map(machineOf)]);
-  return map.nodes.filter((node) => !machines.has(machineOf(node))).map(({ diskId }) => diskId);
+  const machines = new Set([survivor && hostOf(survivor.address), ...surviving.map(machineOf)]);
+  return [...new Set(map.nodes.map(machineOf))].filter((machine) => !machines.has(machine));
+}
+
+export function disksOfLostMachines(map: ClusterMap, plan: RecoveryPlan): string[] {
+  const lost = lostMachines(map, plan);
+  return map.nodes.filter((node) => lost.includes(machineOf(node))).map(({ diskId }) => diskId);
 }
 
 function isAnswering({ silence }: ObservedSuperNode): boolean {
@@ -76,8 +110,8 @@ function isAnswering({ silence }: ObservedSuperNode): boolean {
 }
 
 /** Whether the lost SuperNode shares its machine with this address. The survivor's own machine does not count. */
-function isOn(lost: ObservedSuperNode, address: string, survivor: ObservedSuperNode): boolean {
-  return hostOf(lost.address) === hostOf(address) && hostOf(survivor.address) !== hostOf(address);
+function isOn(lost: ObservedSuperNode, address: string, survivor: ObservedSuperNode | undefined): boolean {
+  return hostOf(lost.address) === hostOf(address) && (survivor && hostOf(survivor.address)) !== hostOf(address);
 }
 
 function names(members: readonly ObservedSuperNode[]): string {
@@ -111,7 +145,8 @@ export async function untilSurvivorLeads(ports: OperatorPorts, { survivor, lostN
     const back = lostNodes.find((number) => answering(observations).has(number));
     if (back !== undefined) throw new QdfsError("WRONG_STATE", `${nodeName(back)} answers again, so no DataNode was given up`);
     const status = ledStatus(observations);
-    if (status === undefined) return again(new QdfsError("CLUSTER_WAITING", `${survivor.name} does not lead; see its log`));
+    if (status === undefined)
+      return again(new QdfsError("CLUSTER_WAITING", `${survivor?.name ?? "the new SuperNode"} does not lead; see its log`));
     const live = answering(observations);
     const unsure = status.nodes.find(({ node }) =>
       lostNodes.includes(node.number) ? node.state !== NodeState.DOWN : live.has(node.number) && node.state !== NodeState.UP,

@@ -2,6 +2,7 @@
  * Replaces failed DataNodes by the empty directories at their addresses (cluster/replacement.ts). Each step is stored in the map
  * and skipped if it is done already, so an interrupted replacement continues when it is run again.
  */
+
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { again, deadline, retry } from "../../base/retry.ts";
@@ -10,11 +11,16 @@ import { sleep } from "../../base/sleep.ts";
 import { andList } from "../../base/text.ts";
 import { hostOf } from "../../cluster/hosts.ts";
 import { requireMember } from "../../cluster/leave.ts";
+import { nodesOn } from "../../cluster/machines.ts";
 import { NO_ADDRESS } from "../../cluster/map.ts";
 import { lastAddressOf, stillRunning } from "../../cluster/replacement.ts";
-import { standingOf } from "../../cluster/standing.ts";
+import { distinctSets } from "../../cluster/replica-sets.ts";
+import { unknownMachine } from "../../cluster/retirement.ts";
+import { deadOf, standingOf, survivorsOf } from "../../cluster/standing.ts";
 import { superNodeName } from "../../cluster/supernodes.ts";
+import { isListed } from "../../doctor/launch.ts";
 import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
+import { recoverHint } from "../../doctor/supernodes.ts";
 import type { Runtime } from "../../ports.ts";
 import type { LeaveRequest, SetQuorumRequest, StatusReply, StatusRequest, VacateRequest } from "../../wire/messages.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState, Standing, type VacateReply } from "../../wire/messages.ts";
@@ -53,46 +59,58 @@ export function poll<Result>(
  * The DataNodes of the target that have failed and are still in the map. Waits until the leader counts them as down.
  * @throws QdfsError NOT_FOUND, WRONG_STATE (the DataNode runs), CLUSTER_WAITING (no SuperNode leads)
  */
-export async function failedNodes(ports: OperatorPorts, target: Target): Promise<readonly Node[]> {
+export async function failedNodes(ports: OperatorPorts, targets: readonly Target[]): Promise<readonly Node[]> {
   return await poll<readonly Node[]>(ports, NOTICED_MS, async () => {
     const observations = await ports.client.examine(0, 1);
-    if (ledStatus(observations) === undefined) return again(noLeader());
-    const failed = silentNodes(observations, target);
+    if (ledStatus(observations) === undefined) return again(noLeader(observations));
+    const failed = silentNodes(observations, targets);
     const heard = failed.find((node) => node.state !== NodeState.DOWN && standingOf(node) !== Standing.DEAD);
-    return heard === undefined ? failed : again(stillRunning(heard.number));
+    return heard === undefined ? failed : again(stillRunning(observations.map, heard.number));
   });
 }
 
 /** The DataNodes of the target that do not answer. @throws QdfsError NOT_FOUND, WRONG_STATE (the DataNode runs) */
-export function silentNodes(observations: Observations, target: Target): readonly Node[] {
-  return "node" in target ? failedNode(observations, target.node) : failedOn(observations, target.machine);
+export function silentNodes(observations: Observations, targets: readonly Target[]): readonly Node[] {
+  const nodes = targets.flatMap((one) =>
+    "node" in one ? failedNode(observations, one.node) : failedOn(observations, one.machine),
+  );
+  return [...new Set(nodes)];
 }
 
 function failedNode(observations: Observations, number: NodeNumber): readonly Node[] {
   const { map } = observations;
   if (map.gone?.some((gone) => gone.number === number)) return [];
   const node = requireMember(map, number);
-  if (answering(observations).has(number) && standingOf(node) !== Standing.DEAD) throw stillRunning(number);
+  if (answering(observations).has(number) && standingOf(node) !== Standing.DEAD) throw stillRunning(map, number);
   return [node];
 }
 
 function failedOn(observations: Observations, machine: string): readonly Node[] {
-  const { nodes } = observations.map;
-  const own = nodes.filter((node) => node.hostId === machine || machineOf(node) === machine);
-  if (own.length === 0) {
-    const names = andList([...new Set(nodes.filter((node) => lastAddressOf(node) !== NO_ADDRESS).map(machineOf))]);
-    throw new QdfsError("NOT_FOUND", `the cluster has no machine ${JSON.stringify(machine)}; its machines are ${names}`);
-  }
+  const own = nodesOn(observations.map, machine);
+  if (own.length === 0) throw unknownMachine(observations.map, machine);
   const live = answering(observations);
   return own.filter((node) => !live.has(node.number) || standingOf(node) === Standing.DEAD);
 }
 
-export function machineOf(node: Node): string {
-  return hostOf(lastAddressOf(node));
+/**
+ * Checks that the copies of dead DataNodes can be re-created, so that a command does not wait for that for ever.
+ * @throws QdfsError CLUSTER_WAITING: other DataNodes that are down are needed for it
+ */
+export function requireRestorable(observations: Observations): void {
+  const { map } = observations;
+  const [live, dead] = [answering(observations), deadOf(map)];
+  const sets = distinctSets(map).map((set) => survivorsOf(set, dead));
+  const stuck = sets.filter(({ nodes, r }) => nodes.length < map.policy.n && nodes.filter((node) => live.has(node)).length < r);
+  const down = [...new Set(stuck.flatMap(({ nodes }) => nodes))].filter((node) => !live.has(node)).map(nodeName);
+  if (down.length === 0) return;
+  const why = `the old DataNodes were given up, but their copies cannot be re-created without ${andList(down)}`;
+  const hint = shellCommand`start what is down. If those disks are lost, too: qdfs replace ${down} --accept-loss`;
+  throw new QdfsError("CLUSTER_WAITING", why, { hint });
 }
 
-function noLeader(): QdfsError {
-  const advice = "Start the SuperNodes that are down. If most machines are permanently lost, see `qdfs help recover`";
+function noLeader(observations: Observations): QdfsError {
+  const way = isListed(observations.map) ? `run: ${recoverHint(observations)}` : "see `qdfs help recover`";
+  const advice = `Start the SuperNodes that are down, or ${way}`;
   return new QdfsError("CLUSTER_WAITING", `no SuperNode leads, so nothing can be replaced. ${advice}`);
 }
 

@@ -2,23 +2,26 @@
  * The work of a machine that needs its cluster. It lets new directories join, completes the founding, and adds copies when the
  * list has grown.
  */
+
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies } from "../../base/units.ts";
 import { type Client, connect } from "../../client/connect.ts";
 import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
+import { accountLabel } from "../../cluster/machines.ts";
 import { parseQuorumSpec } from "../../cluster/quorum-spec.ts";
 import { isLeaderless } from "../../cluster/supernodes.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
 import { isMember } from "./directories.ts";
-import { incompleteMachines, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
+import { dataNodeAddress, incompleteMachines, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
 import { askOthers, enrollMachine, withAddresses } from "./entering.ts";
-import { parseToken } from "./machine-accounts.ts";
+import { hasTakenOver, refuseIfLeft } from "./leaving-plan.ts";
+import { parseToken, predecessorAccounts, renameAccounts } from "./machine-accounts.ts";
 import { copiesFor } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import type { MachineServers } from "./machine-servers.ts";
 import { type MachineState, placesOf } from "./machine-state.ts";
-import { reportsIn } from "./start-plan.ts";
+import { isUnlisted, reportsIn } from "./start-plan.ts";
 import type { WaitingLog } from "./waiting-log.ts";
 
 const POLL_MS = 500;
@@ -43,6 +46,8 @@ export class ClusterTasks {
   #client: Client | undefined;
   /** Undefined once it has succeeded. */
   #onComplete: MachineOptions["onComplete"];
+  /** Whether the accounts of an earlier machine with this name are still valid. */
+  #hasPredecessor = false;
   #isStopped = false;
 
   constructor(options: MachineOptions, member: Member, machineKey: string, log: WaitingLog) {
@@ -53,7 +58,10 @@ export class ClusterTasks {
     this.#onComplete = options.own === options.list[0] ? options.onComplete : undefined;
   }
 
-  /** Resolves after `stop`. `onOpen` is called once the machine may serve S3, and again after that. */
+  /**
+   * Resolves after `stop`. `onOpen` is called once the machine may serve S3, and again after that.
+   * @throws QdfsError DISK_REFUSED: the machine has left the cluster
+   */
   async run(onOpen: () => void): Promise<void> {
     const { state, servers } = this.#member;
     const startedMs = performance.now();
@@ -61,10 +69,15 @@ export class ClusterTasks {
     let isOpen = false;
     for (; !this.#isStopped; await Bun.sleep(POLL_MS)) {
       const isBusy =
-        !isOpen || this.#onComplete !== undefined || servers.hasNewcomers || state.record.copies < copiesFor(this.#options.list);
+        !isOpen ||
+        this.#hasPredecessor ||
+        this.#onComplete !== undefined ||
+        servers.hasNewcomers ||
+        state.record.copies < copiesFor(this.#options.list);
       if (!isBusy && performance.now() - reachedMs < IDLE_MS) continue;
       try {
         const client = await this.#connected(state);
+        if (!isOpen) refuseIfLeft(client.map, state, false);
         // This comes first, because S3 can serve without a leader.
         isOpen ||= !state.record.isFounding && (!servers.isStarting || performance.now() - startedMs >= OWN_SERVERS_MS);
         if (isOpen) onOpen();
@@ -73,7 +86,7 @@ export class ClusterTasks {
         this.#log.note("cluster", undefined);
       } catch (error) {
         if (this.#isStopped) return;
-        if (!(error instanceof QdfsError)) throw error;
+        if (!(error instanceof QdfsError) || error.code === "DISK_REFUSED") throw error;
         if (performance.now() - reachedMs >= QUIET_MS)
           this.#log.note("cluster", formatMissingSuperNode(state) ?? formatUnreached(error));
         if (error.code === "ACCESS_DENIED") await this.#disconnect();
@@ -86,19 +99,35 @@ export class ClusterTasks {
     await this.#client?.close();
   }
 
+  /** @throws QdfsError as the client, and as MachineServers.releaseDisks */
+  async releaseDisks(): Promise<void> {
+    const { state, servers } = this.#member;
+    const client = await this.#connected(state);
+    await servers.releaseDisks(await client.refreshMap());
+  }
+
+  /**
+   * False if the other machines have taken this one off their lists, so that it is the first only in its own outdated list.
+   * @throws QdfsError DISK_REFUSED: the machine has left the cluster; or as the client
+   */
+  async mayChangeRootKey(): Promise<boolean> {
+    const { state } = this.#member;
+    refuseIfLeft(await leaderMap(await this.#connected(state)), state, false);
+    return !isUnlisted(state.record.name, await askOthers(this.#options, this.#machineKey));
+  }
+
   /** @throws QdfsError as the client */
   async #tend(client: Client): Promise<void> {
     const { state, servers } = this.#member;
     const { list, own, port } = this.#options;
-    // Without a leader, the map may be outdated, and an empty directory could take the place of a member that it lacks.
-    if (isLeaderless(await client.status({ eventual: true }))) throw new QdfsError("CLUSTER_WAITING", "no SuperNode leads");
-    const map = await client.refreshMap();
+    const map = await leaderMap(client);
     const [places, taken] = [placesOf(state.directories), slotsInMap(map, { name: own.name, port })];
     const slots = Object.entries(state.record.slots).filter(([place, slot]) => places.includes(place) || taken.includes(slot));
     const token = withAddresses(this.#options, parseToken(state.record.token), map.supernodes);
     state.update({ token, slots: Object.fromEntries(slots) });
     if (map.accounts?.some(({ name }) => name === ROOT_ACCOUNT)) state.update({ isFounding: false });
     await servers.admitNewcomers(client, map, () => this.#isNobodyGrowing());
+    await this.#tendAccounts(client, map);
     const incomplete = incompleteMachines(map, list, port);
     const missing = state.record.isFounding && incomplete.length === 0 ? machinesWithoutVote(map, list, port) : incomplete;
     const isGrowing = state.record.copies < copiesFor(list);
@@ -113,6 +142,22 @@ export class ClusterTasks {
     await this.#onComplete?.(client);
     this.#onComplete = undefined;
     if (own === list[0]) state.update({ isFounding: false });
+  }
+
+  async #tendAccounts(client: Client, map: ClusterMap): Promise<void> {
+    const { state } = this.#member;
+    const { name, renames = {} } = state.record;
+    const token = parseToken(state.record.token);
+    for (const [from, to] of Object.entries(renames)) if (to === name) await renameAccounts(client, map, token, from, to);
+    const isAmbiguous = this.#options.list.some(
+      (other) => other.name !== name && accountLabel(other.name) === accountLabel(name),
+    );
+    const former = isAmbiguous ? [] : predecessorAccounts(map, token, name);
+    this.#hasPredecessor = former.length > 0;
+    if (!this.#hasPredecessor || !hasTakenOver(map, state)) return;
+    await state.stored(); // a disk that was mounted late still has one of those tokens
+    for (const account of former) await client.removeAccount(account.name);
+    this.#options.say(`revoked the former accounts of ${name}: ${andList(former.map((account) => account.name))}`);
   }
 
   async #addCopies(state: MachineState, client: Client, { policy }: ClusterMap): Promise<void> {
@@ -131,14 +176,20 @@ export class ClusterTasks {
     return reports.every(({ member }) => member === undefined || member.copies >= member.listedCopies);
   }
 
-  /** If the machine's token has been revoked, it gets a new one with the cluster secret. @throws QdfsError as `connect` */
+  /**
+   * If the machine's token has been revoked, it gets a new one with the cluster secret, unless it has left the cluster.
+   * @throws QdfsError as `connect` and refuseIfLeft
+   */
   async #connected(state: MachineState): Promise<Client> {
-    const { runtime, secret, say } = this.#options;
-    const open = () => connect({ addresses: [state.record.token], runtime, cacheDir: null });
+    const { runtime, secret, say, own, port } = this.#options;
+    // The DataNodes know a SuperNode that was rebuilt on another machine.
+    const dataNodes = Object.values(state.record.slots).map((slot) => dataNodeAddress({ name: own.name, port }, slot));
+    const check = async (admin: Client): Promise<void> => refuseIfLeft(await leaderMap(admin), state, true);
+    const open = () => connect({ addresses: [state.record.token, ...dataNodes], runtime, cacheDir: null });
     this.#client ??= await open().catch(async (error: unknown) => {
       const given = codeOf(error) === "ACCESS_DENIED" ? (secret() ?? state.record.secret) : undefined;
       if (given === undefined) throw error;
-      state.update({ token: (await enrollMachine(this.#options, parseToken(state.record.token), given)).token });
+      state.update({ token: (await enrollMachine(this.#options, parseToken(state.record.token), given, check)).token });
       say("the token of this machine was revoked, so it has created a new one with the cluster secret");
       return await open();
     });
@@ -153,12 +204,24 @@ export class ClusterTasks {
   }
 }
 
+/**
+ * The leader's map. With an outdated one, an empty directory could take the place of a member that it lacks.
+ * @throws QdfsError CLUSTER_WAITING, or as the client
+ */
+async function leaderMap(client: Client): Promise<ClusterMap> {
+  const status = await client.status({ eventual: true });
+  if (isLeaderless(status)) throw new QdfsError("CLUSTER_WAITING", "no SuperNode leads");
+  const map = await client.refreshMap();
+  if (map.version < status.mapVersion) throw new QdfsError("CLUSTER_WAITING", "the cluster map is outdated");
+  return map;
+}
+
 /** Undefined unless the cluster has only one SuperNode, and its directory on this machine is empty or unusable. */
 function formatMissingSuperNode({ record, directories }: MachineState): string | undefined {
   const { superNodeIn, token } = record;
   if (superNodeIn === undefined || directories.some(({ superNode }) => isMember(superNode))) return undefined;
   if (parseToken(token).addresses.length > 1) return undefined;
-  const way = "If its disk is not mounted, mount it. If the disk is new, run the `qdfs replace` that `qdfs doctor` prints";
+  const way = "If its disk is not mounted, mount it. If the disk is lost, run the command that `qdfs doctor` prints";
   return `${superNodeIn} should hold the only SuperNode, without which S3 cannot start. ${way}`;
 }
 

@@ -1,9 +1,11 @@
 /** The start of a machine, until it is a member: it asks the others, and then founds a cluster, joins one, or resumes. */
+
 import { createHash, randomBytes } from "node:crypto";
 import { adminSeedOf, formatClusterSecret, machineKeyOf, SECRET_BYTES } from "../../access/cluster-secret.ts";
 import { formatToken, type Token } from "../../access/token.ts";
 import { assert, codeOf, QdfsError } from "../../base/errors.ts";
-import { formatAddress } from "../../base/units.ts";
+import { formatAddress, parseAddress } from "../../base/units.ts";
+import type { Client } from "../../client/client.ts";
 import { connect } from "../../client/connect.ts";
 import { formatDiskProblem } from "../../cluster/disk-problem.ts";
 import { parseQuorumSpec } from "../../cluster/quorum-spec.ts";
@@ -21,7 +23,8 @@ import type { MachineRecord } from "./machine-record.ts";
 import { MachineState, placesOf } from "./machine-state.ts";
 import { type DiskOwner, mustAwaitDisks, problemsOf, sortDirectories } from "./own-disks.ts";
 import { type Holdings, holdingsOf } from "./own-state.ts";
-import { type Answers, planStart, type StartPlan } from "./start-plan.ts";
+import { formatUnconfirmed, formerNameOf, mergeRenames, type Renames, renamesIn } from "./renames.ts";
+import { type Answers, isUnlisted, planStart, type StartPlan } from "./start-plan.ts";
 import type { WaitingLog } from "./waiting-log.ts";
 
 /** Asks all other machines of the list at once. */
@@ -43,12 +46,18 @@ export function withAddresses({ list, port }: MachineOptions, token: Token, know
 
 /**
  * Creates the machine's accounts with the cluster secret. Returns its token, and the map.
- * @throws QdfsError ACCESS_DENIED, or as `connect`
+ * @throws QdfsError ACCESS_DENIED, or as `connect` and `check`, which runs before anything is changed
  */
-export async function enrollMachine(options: MachineOptions, cluster: Omit<Token, "seed">, secret: string) {
+export async function enrollMachine(
+  options: MachineOptions,
+  cluster: Omit<Token, "seed">,
+  secret: string,
+  check?: (client: Client) => Promise<void>,
+) {
   const admin = { ...cluster, seed: adminSeedOf(secret) };
   const client = await connect({ addresses: [formatToken(admin)], runtime: options.runtime, cacheDir: null });
   try {
+    await check?.(client);
     return { token: await addMachineAccounts(client, admin, options.own.name), map: await client.refreshMap() };
   } finally {
     await client.close();
@@ -64,6 +73,7 @@ export class Entering {
   readonly #secret: string | undefined;
   readonly #given: string | undefined;
   #directories: readonly Directory[] = [];
+  #confirmed: Renames = {};
   #holdings: Holdings;
 
   /** Changes nothing. @throws QdfsError as sortDirectories and holdingsOf; BAD_USAGE: the secret is needed */
@@ -92,7 +102,18 @@ export class Entering {
       clusterId: this.#holdings.clusterId,
       givenUp: this.#holdings.record?.givenUp,
       diskProblems: problemsOf(own.name, this.#directories),
+      formerName: this.#formerName(),
+      machines: list.map(({ name }) => name),
     };
+  }
+
+  /** The directories with the record of a renamed machine, in which `qdfs renumber` finds the machine key. */
+  get renamedRoots(): readonly string[] {
+    return this.#formerName() === undefined ? [] : this.#directories.flatMap(({ root, record }) => (record ? [root] : []));
+  }
+
+  confirm(renames: Renames): void {
+    this.#confirmed = renames;
   }
 
   /** Undefined: the machine must wait, and try again. @throws QdfsError as planStart, Founding.run and the constructor */
@@ -110,7 +131,7 @@ export class Entering {
     this.#log.note("start", plan.step === "wait" ? plan.why : undefined);
     if (plan.step === "wait") return undefined;
     if (plan.step === "resume") for (const warning of plan.warnings) say(warning);
-    const record = await this.#recordFor(plan);
+    const record = await this.#recordFor(plan, answers);
     if (record === undefined) return undefined;
     const token = parseToken(record.token);
     const known = plan.step === "found" ? [] : token.addresses;
@@ -130,10 +151,37 @@ export class Entering {
     return this.#founding.stop();
   }
 
-  async #recordFor(plan: Exclude<StartPlan, { step: "wait" }>): Promise<MachineRecord | undefined> {
-    if (plan.step === "resume") return this.#holdings.record;
+  async #recordFor(plan: Exclude<StartPlan, { step: "wait" }>, answers: Answers): Promise<MachineRecord | undefined> {
+    if (plan.step === "resume") return this.#resume(answers);
     if (this.#secret === undefined) throw noSecret(this.#options, this.#holdings.holds);
+    // The missing disks of a machine that the others do not list may be those of a retired one.
+    const mayBeRetired = isUnlisted(this.#owner.name, answers) && this.#directories.some(({ fault }) => fault !== undefined);
+    this.#log.note(
+      "unlisted",
+      mayBeRetired ? "the other machines do not list this one, so it waits for all its disks" : undefined,
+    );
+    if (mayBeRetired) return undefined;
     return plan.step === "found" ? await this.#found(this.#secret) : await this.#join(plan, this.#secret);
+  }
+
+  /** Undefined while the machine has a new name that nobody has confirmed. */
+  #resume(answers: Answers): MachineRecord | undefined {
+    const { list, own } = this.#options;
+    const { record } = this.#holdings;
+    if (record === undefined || record.name === own.name) return record;
+    const renames = mergeRenames(list, record.renames, ...renamesIn(answers, record.clusterId), this.#confirmed);
+    const isConfirmed = renames[record.name] === own.name;
+    this.#log.note("name", isConfirmed ? undefined : formatUnconfirmed(record.name, own.name));
+    if (!isConfirmed) return undefined;
+    const token = parseToken(record.token);
+    const addresses = token.addresses
+      .map((at) => parseAddress(at))
+      .map(({ host, port }) => formatAddress(renames[host] ?? host, port));
+    return { ...record, name: own.name, renames, token: formatToken({ ...token, addresses }), revision: record.revision + 1 };
+  }
+
+  #formerName(): string | undefined {
+    return formerNameOf(this.#directories, this.#options.list, this.#options.own.name);
   }
 
   async #found(secret: string): Promise<MachineRecord> {
@@ -195,7 +243,7 @@ export class Entering {
     this.#directories = sortDirectories(disks.directories, this.#owner);
     const home = this.#home();
     const storedMap = () => home && storedMapOf(home.superNode, keyFiles);
-    return holdingsOf({ name: own.name, secret: this.#given, directories: this.#directories, storedMap });
+    return holdingsOf({ name: this.#formerName() ?? own.name, secret: this.#given, directories: this.#directories, storedMap });
   }
 }
 

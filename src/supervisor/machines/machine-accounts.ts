@@ -2,12 +2,14 @@
  * The accounts of one machine: an administrator, and its S3 gateway. Each machine has its own, so that one can be revoked alone.
  * The machine stores only the administrator's token, from which that of the gateway is derived.
  */
+
 import { createHmac, randomBytes } from "node:crypto";
 import { keyFromSeed, keyIdOf, publicPartOf, SEED_BYTES } from "../../access/keys.ts";
 import { formatToken, type Token, tokenIn } from "../../access/token.ts";
 import { assert } from "../../base/errors.ts";
 import type { Client } from "../../client/client.ts";
-import type { Account } from "../../wire/messages.ts";
+import { accountLabel, accountsOf, labelIn } from "../../cluster/machines.ts";
+import type { Account, ClusterMap } from "../../wire/messages.ts";
 
 /** How long a new DataNode may take to join. After that, it is started with a new token. */
 const JOIN_MS = 3_600_000;
@@ -28,8 +30,29 @@ export async function addMachineAccounts(client: Client, admin: Token, machine: 
 
 /** Revokes the accounts that a machine has made under this name. */
 export async function removeMachineAccounts(client: Client, machine: string): Promise<void> {
-  for (const { name } of await client.accounts())
-    if (/^(?:machine|gateway)-(.*)-[\da-f]{6}$/.exec(name)?.[1] === labelOf(machine)) await client.removeAccount(name);
+  for (const account of await client.accounts())
+    if (labelIn(account) === accountLabel(machine)) await client.removeAccount(account.name);
+}
+
+export function isAccountOf({ key }: Account, { seed }: Token): boolean {
+  return Buffer.compare(key, publicPartOf(keyFromSeed(seed))) === 0;
+}
+
+/** The accounts that earlier machines of this name have made. */
+export function predecessorAccounts(map: ClusterMap, own: Token, machine: string): readonly Account[] {
+  const ownPart = nameOf("-", machine, own);
+  return accountsOf(map, machine).filter(({ name }) => !name.includes(ownPart));
+}
+
+/** Gives the accounts of a renamed machine its new name, by which `qdfs retire` finds them. Their keys stay the same. */
+export async function renameAccounts(client: Client, map: ClusterMap, own: Token, from: string, to: string): Promise<void> {
+  for (const prefix of ["gateway-", "machine-"]) {
+    const [former, name] = [nameOf(prefix, from, own), nameOf(prefix, to, own)];
+    const account = map.accounts?.find((one) => one.name === former);
+    if (account === undefined || former === name) continue;
+    await client.addAccount({ ...account, name });
+    await client.removeAccount(former);
+  }
 }
 
 /** Returns the token of the machine's gateway, and creates its account if that is missing. */
@@ -53,11 +76,7 @@ export async function addJoinAccount(client: Client, own: Token, machine: string
  */
 function nameOf(prefix: string, machine: string, { seed }: Token): string {
   const id = keyIdOf(publicPartOf(keyFromSeed(seed))).slice(0, 6);
-  return `${prefix}${labelOf(machine)}-${id}`;
-}
-
-function labelOf(machine: string): string {
-  return machine.replaceAll(/[^\w.-]/g, "-").slice(0, 40);
+  return `${prefix}${accountLabel(machine)}-${id}`;
 }
 
 async function addAccount(client: Client, { seed }: Token, name: string, role: Account["role"], validMs = 0): Promise<void> {

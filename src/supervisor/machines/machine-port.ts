@@ -42,6 +42,11 @@ const Report = v.object({
   /** As in the machine's record. */
   givenUp: v.optional(v.array(v.string())),
   diskProblems: v.optional(v.pipe(v.array(ReportedProblem), v.readonly())),
+  renames: v.optional(v.record(v.string(), v.string())),
+  /** The name in the machine's directories, while it waits for `qdfs renumber`. */
+  formerName: v.optional(v.string()),
+  /** The names in the machine's list. */
+  machines: v.optional(v.array(v.string())),
   /** Missing until the machine is a member, and others can join through it. */
   member: v.optional(
     v.object({

@@ -40,6 +40,8 @@ const StoredRecord = v.object({
   isFounding: v.boolean(),
   /** The disks of the machines that `qdfs recover` has given up (given-up.ts). */
   givenUp: v.optional(v.array(v.string())),
+  /** The new names that `qdfs renumber` has confirmed, by the old ones (renames.ts). */
+  renames: v.optional(v.record(v.string(), v.string())),
 });
 const SealedRecord = v.object({ format: v.literal(FORMAT), keyFile: v.string(), sealed: v.string() });
 

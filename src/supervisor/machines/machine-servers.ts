@@ -2,11 +2,12 @@
  * Keeps the servers of one machine running: a DataNode for each directory, and at most one SuperNode. Members start without
  * asking anybody. An empty directory starts only when the cluster's map shows that it takes no member's place.
  */
+
 import { createHash } from "node:crypto";
-import { ignoreFailure, QdfsError } from "../../base/errors.ts";
+import { ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
-import { isLoopback } from "../../base/units.ts";
+import { formatAddress, isLoopback } from "../../base/units.ts";
 import type { Client } from "../../client/client.ts";
 import { type DiskProblem, formatDiskProblem } from "../../cluster/disk-problem.ts";
 import { hostOf } from "../../cluster/hosts.ts";
@@ -19,11 +20,18 @@ import { type Directory, isMember, type ServerDirectory } from "./directories.ts
 import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
 import { vouchFor } from "./founding.ts";
 import { KeptServer } from "./kept-server.ts";
+import { isLeaving, isRemovedSuperNode } from "./leaving-plan.ts";
 import { addJoinAccount, parseToken } from "./machine-accounts.ts";
 import { copiesFor, countDisks, superNodeMachines } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import type { MachineState } from "./machine-state.ts";
+import { mergeRenames } from "./renames.ts";
+import type { RepairRequest } from "./repair-requests.ts";
+import { findSetAside, moveSuperNode, setAside } from "./supernode-directory.ts";
 import type { WaitingLog } from "./waiting-log.ts";
+
+/** The pause after a failed move of the SuperNode, because each attempt stops it. */
+const MOVE_RETRY_MS = 600_000;
 
 export class MachineServers {
   readonly #options: MachineOptions;
@@ -33,6 +41,9 @@ export class MachineServers {
   readonly #servers = new Map<string, KeptServer>();
   /** Arguments for the next successful start of the SuperNode only. */
   #onceArgs: readonly string[];
+  /** Set while the SuperNode's directory is being moved, which keeps it from starting. */
+  #moving: Promise<void> | undefined;
+  #moveDueMs = 0;
   #isStopped = false;
 
   constructor(options: MachineOptions, state: MachineState, log: WaitingLog) {
@@ -56,7 +67,7 @@ export class MachineServers {
     const { list, own } = this.#options;
     const mayRunSuperNode = this.#state.record.superNodeIn !== undefined || superNodeMachines(list).includes(own);
     const usable = this.#usable();
-    if (mayRunSuperNode && usable.every(({ superNode }) => !isMember(superNode))) return true;
+    if (mayRunSuperNode && usable.every(({ superNode }) => !this.#serverOf(superNode).serving)) return true;
     return usable.some(({ dataNodes }) => dataNodes.some((directory) => this.#serverOf(directory).serving === undefined));
   }
 
@@ -69,7 +80,8 @@ export class MachineServers {
     const usable = this.#usable();
     this.#watchDisks();
     const superNode = this.#superNodeAmong(usable);
-    if (superNode !== undefined && this.#isDue(superNode)) void this.#startSuperNode(superNode, ["--existing"]);
+    if (superNode !== undefined && this.#moving === undefined && this.#isDue(superNode))
+      void this.#startSuperNode(superNode, ["--existing"]);
     for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
       if (isMember(directory) && this.#isDue(directory) && !this.#lacksKeys(directory)) void this.#startDataNode(directory);
   }
@@ -79,12 +91,74 @@ export class MachineServers {
     const dataNodes = this.#usable().flatMap((directory) => directory.dataNodes);
     for (const directory of dataNodes) await this.#admitDataNode(client, map, directory);
     const starting = dataNodes.filter((directory) => this.#serverOf(directory).serving === undefined);
-    const moved = map.nodes.filter(
-      ({ diskId, grpc }) => isLoopback(hostOf(grpc)) && starting.some(({ identity }) => identity?.diskId === diskId),
-    );
+    const { name, renames } = this.#state.record;
     // Only a cluster that comes from one machine has addresses on loopback, and then its SuperNode is here.
-    if (!isLoopback(this.#options.own.name)) await vouchFor(client, moved);
+    const isFormer = (host: string): boolean => (isLoopback(host) && !isLoopback(name)) || renames?.[host] === name;
+    // A DataNode that is `entering` has its new address already, but may wait for others that have moved, too.
+    const isRenamed = Object.values(renames ?? {}).includes(name);
+    const moved = map.nodes.filter(({ grpc, entering }) => isFormer(hostOf(grpc)) || (isRenamed && entering));
+    await vouchFor(
+      client,
+      moved.filter(({ diskId }) => starting.some(({ identity }) => identity?.diskId === diskId)),
+    );
+    await this.#dropRemovedSuperNode(map);
     await this.#admitSuperNode(map, mayAddSuperNode);
+    if (performance.now() < this.#moveDueMs || this.#moving !== undefined) return;
+    void this.releaseDisks(map).catch((error: unknown) => {
+      this.#moveDueMs = performance.now() + MOVE_RETRY_MS;
+      this.#options.say(`the SuperNode stays on a disk that leaves the cluster: ${messageOf(error)}`);
+    });
+  }
+
+  /** Moves the SuperNode off a disk that is being drained or was removed. @throws QdfsError WRONG_STATE, or as moveSuperNode */
+  async releaseDisks(map: ClusterMap): Promise<void> {
+    if (this.#moving !== undefined) return await this.#moving;
+    const current = this.#superNodeAmong(this.#usable());
+    const from = this.#usable().find(({ superNode }) => superNode === current);
+    if (from === undefined || !isLeaving(map, from)) return;
+    const [to] = this.#servingDisks().filter((directory) => !isLeaving(map, directory));
+    if (to === undefined) throw new QdfsError("WRONG_STATE", "this machine has no other disk for it");
+    await this.#whileStopped(async () => {
+      await moveSuperNode(from.superNode, to.superNode);
+      this.#state.update({ superNodeIn: to.path });
+      this.#options.say(`the SuperNode has moved from ${from.path} to ${to.path}`);
+    });
+  }
+
+  /** Ends the SuperNode, which `startMembers` then starts again. */
+  async endSuperNode(): Promise<void> {
+    await Promise.all(this.#state.directories.map(({ superNode }) => this.#serverOf(superNode).end()));
+  }
+
+  async #whileStopped(move: () => Promise<void>): Promise<void> {
+    if (this.#moving !== undefined) throw new QdfsError("WRONG_STATE", "the directory of the SuperNode is being moved");
+    this.#moving = this.endSuperNode()
+      .then(move)
+      .finally(() => this.#state.refresh());
+    await this.#moving.finally(() => {
+      this.#moving = undefined;
+    });
+  }
+
+  async #setAside(superNode: ServerDirectory): Promise<void> {
+    await this.#whileStopped(async () => {
+      this.#options.say(`the cluster continues without the SuperNode whose data is now in ${await setAside(superNode)}`);
+    });
+  }
+
+  /** The directory of a removed SuperNode would keep this machine from starting a new one. */
+  async #dropRemovedSuperNode(map: ClusterMap): Promise<void> {
+    const { own, port } = this.#options;
+    const superNode = this.#superNodeAmong(this.#usable());
+    if (superNode === undefined || this.#serverOf(superNode).isRunning || this.#moving !== undefined) return;
+    if (isRemovedSuperNode(map, superNode, formatAddress(own.name, port))) await this.#setAside(superNode);
+  }
+
+  /** The directories whose DataNodes serve, which shows that the right disks are mounted. That of the SuperNode comes first. */
+  #servingDisks(): readonly Directory[] {
+    const rank = ({ path }: Directory): number => Number(path === this.#state.record.superNodeIn);
+    const serving = this.#usable().filter(({ dataNodes }) => dataNodes.some((one) => this.#serverOf(one).serving));
+    return serving.toSorted((a, b) => rank(b) - rank(a));
   }
 
   /**
@@ -98,13 +172,31 @@ export class MachineServers {
     await this.#requireStart(directory, ["--existing", ...onceArgs]);
   }
 
+  /** Rebuilds a SuperNode from the DataNodes, after all were lost. @throws QdfsError WRONG_STATE, or why it did not start */
+  async rebuildSuperNode({
+    from,
+    replaced,
+    lostNodes = [],
+  }: Extract<RepairRequest, { step: "rebuild-supernode" }>): Promise<void> {
+    const home = replaced === undefined ? this.#servingDisks()[0] : this.#replacedHome(replaced);
+    if (home === undefined)
+      throw new QdfsError("WRONG_STATE", "no DataNode runs on this machine. Run the command on another one");
+    const given = this.#options.secret() ?? this.#state.record.secret;
+    if (given === undefined) throw new QdfsError("WRONG_STATE", "a new SuperNode needs the cluster secret on this machine");
+    for (const { superNode } of this.#usable()) if (isMember(superNode)) await this.#setAside(superNode);
+    await this.endSuperNode();
+    this.#state.update({ superNodeIn: home.path });
+    const wayIn = ["--recover-from", from.join(","), ...lostNodes.map((number) => `--lost-node=${nodeName(number)}`)];
+    await this.#requireStart({ ...home.superNode, identity: undefined }, wayIn, { [SECRET_ENV]: given });
+  }
+
   /**
-   * Rebuilds the cluster's only SuperNode from the DataNodes at `from`, in its former directory. That may only be unmounted, so
-   * the operator must have given up the DataNode of the same disk: its address must be in `replaced`.
-   * @throws QdfsError WRONG_STATE, or why it did not start
+   * The former directory of the only SuperNode. That may only be unmounted, so the operator must have given up the DataNode of
+   * the same disk: its address must be in `replaced`.
+   * @throws QdfsError WRONG_STATE
    */
-  async rebuildSuperNode(from: readonly string[], replaced: readonly string[]): Promise<void> {
-    const { own, port, secret } = this.#options;
+  #replacedHome(replaced: readonly string[]): Directory {
+    const { own, port } = this.#options;
     const { record } = this.#state;
     const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", `the only SuperNode does not answer, and ${why}`);
     const home = this.#usable().find(({ path }) => path === record.superNodeIn);
@@ -114,10 +206,7 @@ export class MachineServers {
     const addresses = home.dataNodes.map(({ place }) => dataNodeAddress({ name: own.name, port }, record.slots[place] ?? 0));
     if (!addresses.some((address) => replaced.includes(address)))
       throw refusal(`it was in ${home.path}. Replace that disk first`);
-    const given = secret() ?? record.secret;
-    if (given === undefined) throw refusal("a new one needs the cluster secret on this machine");
-    await this.#serverOf(home.superNode).end();
-    await this.#requireStart(home.superNode, ["--recover-from", from.join(",")], { [SECRET_ENV]: given });
+    return home;
   }
 
   async #requireStart(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
@@ -206,20 +295,38 @@ export class MachineServers {
     });
   }
 
-  /** A new SuperNode starts once the DataNode on the same disk has joined, which shows that the right disk is mounted. */
+  /**
+   * The disk for a new SuperNode. It waits for the usual one while that starts, or while the map has both the old SuperNode and
+   * the DataNode of that disk, because the disk may then only be unmounted.
+   */
+  #newHome(map: ClusterMap): Directory | undefined {
+    const { own, port } = this.#options;
+    const { directories, record } = this.#state;
+    const usual = directories.find(({ path }) => path === record.superNodeIn) ?? directories[0];
+    const [home] = this.#servingDisks().filter((directory) => !isLeaving(map, directory));
+    if (usual === undefined || home === usual || isLeaving(map, usual)) return home;
+    const isInMap = ({ place }: ServerDirectory): boolean =>
+      map.nodes.some(({ grpc }) => grpc === dataNodeAddress({ name: own.name, port }, record.slots[place] ?? 0));
+    const mayReturn = map.supernodes.includes(formatAddress(own.name, port)) && usual.dataNodes.some(isInMap);
+    const isStarting = record.superNodeIn === undefined && usual.dataNodes.some((one) => this.#serverOf(one).isRunning);
+    return mayReturn || isStarting ? undefined : home;
+  }
+
   async #admitSuperNode(map: ClusterMap, mayAdd: () => Promise<boolean>): Promise<void> {
     const { list, own, port, secret } = this.#options;
     const { directories, record } = this.#state;
-    const home = directories.find(({ path }) => path === record.superNodeIn) ?? directories[0];
+    if (this.#moving !== undefined || directories.some(({ superNode }) => this.#serverOf(superNode).isRunning)) return;
+    const home = this.#newHome(map);
     if (home === undefined || this.#superNodeAmong(this.#usable()) !== undefined || !this.#isDue(home.superNode)) return;
-    if (!this.#usable().includes(home) || home.dataNodes.every((directory) => !this.#serverOf(directory).serving)) return;
     if (!needsSuperNode(map, list, { name: own.name, port })) return;
     const given = secret() ?? record.secret;
+    const former = given === undefined ? await findSetAside(home) : undefined;
     const lacking = "this machine should run a SuperNode, which needs the cluster secret to join: give --cluster-secret-file";
-    this.#log.note("secret", given === undefined ? lacking : undefined);
-    if (given === undefined || !(await mayAdd())) return;
+    this.#log.note("secret", (given ?? former) === undefined ? lacking : undefined);
+    if ((given ?? former) === undefined || !(await mayAdd())) return;
     this.#state.update({ superNodeIn: home.path });
-    void this.#startSuperNode(home.superNode, ["--join", map.supernodes.join(",")], { [SECRET_ENV]: given });
+    const wayIn = ["--join", map.supernodes.join(","), ...(former === undefined ? [] : ["--keys-from", former])];
+    void this.#startSuperNode(home.superNode, wayIn, given === undefined ? {} : { [SECRET_ENV]: given });
   }
 
   async #startDataNode(directory: ServerDirectory, joinToken?: string): Promise<Ready | undefined> {
@@ -241,10 +348,13 @@ export class MachineServers {
     const { list, port, quorum, superFlags } = this.#options;
     const onceArgs = isMember(directory) ? this.#onceArgs : [];
     // A recovery moves partitions, so it must not wait for the cluster to grow.
-    const isGrowing = this.#state.record.copies < copiesFor(list) && !wayIn.includes("--without-others");
+    const isGrowing =
+      this.#state.record.copies < copiesFor(list) && !wayIn.some((arg) => /^--(without-others|lost-node)/.test(arg));
     const growing = isGrowing ? [`--grow-to=${parseQuorumSpec(quorum).n}`] : [];
     const expect = ["--expect", String(countDisks(list))];
-    const args = [...this.#commonArgs(directory), ...wayIn, ...expect, ...growing, ...onceArgs, ...superFlags];
+    const renames = Object.entries(mergeRenames(list, this.#state.record.renames));
+    const moves = renames.map((hosts) => `--moved=${hosts.map((host) => formatAddress(host, port)).join(",")}`);
+    const args = [...this.#commonArgs(directory), ...wayIn, ...moves, ...expect, ...growing, ...onceArgs, ...superFlags];
     const ready = await this.#serverOf(directory).start(directory.identity?.diskId, { role: "supernode", port, args, env });
     if (ready !== undefined && this.#onceArgs === onceArgs) this.#onceArgs = [];
   }

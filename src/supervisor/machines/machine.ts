@@ -3,6 +3,7 @@
  * servers, and never waits for the network. One does what needs the cluster (cluster-tasks.ts). The third ends the machine if
  * the others have gone on without it.
  */
+import { isDeepStrictEqual } from "node:util";
 import { QdfsError } from "../../base/errors.ts";
 import { formatDiskProblem } from "../../cluster/disk-problem.ts";
 import { isWildcard } from "../../cluster/hosts.ts";
@@ -17,6 +18,7 @@ import type { MachineOptions } from "./machine-options.ts";
 import { type MachineReport, serveMachinePort } from "./machine-port.ts";
 import type { MachineRecord } from "./machine-record.ts";
 import { MachineServers } from "./machine-servers.ts";
+import { mergeRenames, type Renames, renamesIn } from "./renames.ts";
 import type { RepairRequest } from "./repair-requests.ts";
 import { checkRivals, rivalsOf } from "./start-plan.ts";
 import { WaitingLog } from "./waiting-log.ts";
@@ -56,6 +58,11 @@ export class Machine {
     return this.#member?.servers.serving ?? [];
   }
 
+  /** @throws QdfsError as ClusterTasks.mayChangeRootKey */
+  async mayChangeRootKey(): Promise<boolean> {
+    return (await this.#tasks?.mayChangeRootKey()) ?? false;
+  }
+
   /** Resolves after `stop`. @throws QdfsError why the machine cannot become a member, or cannot complete the founding */
   async run(): Promise<void> {
     this.#listen();
@@ -85,6 +92,7 @@ export class Machine {
 
   /** @throws QdfsError CLUSTER_WAITING, or why the step has failed */
   async #repair(request: RepairRequest): Promise<void> {
+    if (this.#member === undefined && request.step === "renumber") return this.#entering.confirm(request.renames);
     if (this.#member === undefined) throw new QdfsError("CLUSTER_WAITING", "this machine is not a member of a cluster yet");
     const { state, servers } = this.#member;
     await state.refresh();
@@ -98,16 +106,29 @@ export class Machine {
         state.update({ copies: request.copies });
         return await servers.restartSuperNode([]); // it now holds back rebalancing until N has risen
       case "rebuild-supernode":
-        return await servers.rebuildSuperNode(request.from, request.replaced);
+        return await servers.rebuildSuperNode(request);
+      case "release-disks":
+        return await this.#tasks?.releaseDisks();
+      case "renumber":
+        return await this.#adoptRenames(this.#member, [request.renames]);
     }
   }
 
+  /** The SuperNode learns new addresses only when it starts. */
+  async #adoptRenames({ state, servers }: Member, more: readonly Renames[]): Promise<void> {
+    const renames = mergeRenames(this.#options.list, state.record.renames, ...more);
+    if (isDeepStrictEqual(renames, state.record.renames ?? {})) return;
+    state.update({ renames });
+    await servers.endSuperNode();
+  }
+
   /** The machines that were silent at the start may answer at any time. @throws QdfsError as refuseIfGivenUp and checkRivals */
-  async #watchOthers({ state }: Member): Promise<void> {
+  async #watchOthers({ state, servers }: Member): Promise<void> {
     const ask = (among?: readonly ListedMachine[]) => askOthers(this.#options, this.#entering.machineKey, among);
     for (; !this.#isStopped; await Bun.sleep(WATCH_MS)) {
       const answers = await ask(superNodeMachines(this.#options.list));
       refuseIfGivenUp(state, answers);
+      await this.#adoptRenames({ state, servers }, renamesIn(answers, state.record.clusterId));
       const own = this.#report();
       this.#log.note("rivals", rivalsOf(own, answers).length === 0 ? undefined : checkRivals(own, await ask()));
     }
@@ -116,7 +137,7 @@ export class Machine {
   #listen(): void {
     const { listenHost, port } = this.#options;
     const local = async (): Promise<LocalAnswer> => ({
-      directories: (await this.#member?.state.recordRoots()) ?? [],
+      directories: (await this.#member?.state.recordRoots()) ?? this.#entering.renamedRoots,
       problems: this.#report().diskProblems?.map(formatDiskProblem) ?? [],
     });
     const served = {
@@ -140,11 +161,19 @@ export class Machine {
   #report(): MachineReport {
     const { record } = this;
     if (record === undefined) return this.#entering.report();
-    const { clusterId, token, isFounding, copies, givenUp } = record;
+    const { clusterId, token, isFounding, copies, givenUp, renames } = record;
     const { fingerprint, addresses } = parseToken(token);
     const cluster = { fingerprint: Buffer.from(fingerprint).toString("base64"), supernodes: [...addresses] };
     const member = { ...cluster, isFounding, copies, listedCopies: copiesFor(this.#options.list) };
-    return { ...this.#entering.report(), clusterId, givenUp, member, diskProblems: this.#member?.servers.diskProblems };
+    return {
+      ...this.#entering.report(),
+      clusterId,
+      givenUp,
+      renames,
+      formerName: undefined,
+      member,
+      diskProblems: this.#member?.servers.diskProblems,
+    };
   }
 
   async #keepServers({ servers }: Member): Promise<void> {

@@ -1,10 +1,12 @@
 /** Decides at the start of a machine which disks are its own, and whether it can begin without the others. Pure. */
+
 import { machineKeyOf } from "../../access/cluster-secret.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { DiskProblem } from "../../cluster/disk-problem.ts";
 import { type Directory, hasData, unlessForeign } from "./directories.ts";
 import type { MachineList } from "./machine-list.ts";
 import type { MachineRecord } from "./machine-record.ts";
+import { formerNameOf } from "./renames.ts";
 
 export interface DiskOwner {
   readonly name: string;
@@ -47,6 +49,7 @@ function ownRecord(directories: readonly Directory[], { name, secret }: DiskOwne
 export function mustAwaitDisks(directories: readonly Directory[], { name, list, secret }: DiskOwner): boolean {
   if (directories.every(({ fault }) => fault === undefined) || directories.some(({ record }) => record?.name === name))
     return false;
+  if (formerNameOf(directories, list, name) !== undefined) return false;
   return secret === undefined || list.length === 1 || directories.some((one) => hasData(one) || one.fault === "foreign");
 }
 

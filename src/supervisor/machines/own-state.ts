@@ -36,7 +36,8 @@ export function holdingsOf({ name, secret, directories, storedMap }: OwnFacts): 
     );
   const record = newestRecord(directories);
   for (const { path, record: own } of directories)
-    if (own !== undefined && own.name !== name && own.name !== LOCAL_MACHINE) throw otherMachine(path, own.name, name);
+    if (own !== undefined && own.name !== name && own.name !== LOCAL_MACHINE && record?.renames?.[own.name] !== name)
+      throw otherMachine(path, own.name, name);
   // A cluster of plain directories is founded again when it gets a network address, or a secret in place of its generated one.
   const isOtherSecret = record !== undefined && secret !== undefined && record.machineKey !== machineKeyOf(secret);
   if (record?.name === name && !(isOtherSecret && record.secret !== undefined)) {
@@ -91,7 +92,7 @@ function requireWhole(map: ClusterMap, directories: readonly Directory[]): void 
 
 function otherMachine(path: string, recorded: string, name: string): QdfsError {
   const now = name === LOCAL_MACHINE ? "the command has no list of machines" : `this machine is ${name} in the list`;
-  const hint = `a machine keeps its name, so start it with the list of URLs that has http://${recorded}${path}`;
+  const hint = `start it with the list of URLs that has http://${recorded}${path}`;
   return new QdfsError("BAD_USAGE", `${path} belongs to the machine ${recorded}, but ${now}. Nothing was changed`, { hint });
 }
 

@@ -1,6 +1,6 @@
 /**
- * What `qdfs recover` and `qdfs replace` ask of the server on their own machine, because the cluster has no leader to do it. The
- * machine port takes these requests only from loopback, and only with a recent proof of the machine key.
+ * What commands such as `qdfs recover` ask of the server on their own machine, because no leader can do it. The machine port
+ * takes these requests only from loopback, and only with a recent proof of the machine key.
  */
 import * as v from "valibot";
 
@@ -16,8 +16,20 @@ export const RepairRequest = v.variant("step", [
   v.object({ step: v.literal("give-up"), diskIds: Texts }),
   /** Records that N was lowered, so that it rises again once all listed disks have joined. */
   v.object({ step: v.literal("await-copies"), copies: v.pipe(v.number(), v.integer(), v.minValue(1)) }),
-  /** Rebuilds the only SuperNode from these DataNodes (P17), if it was on the disk of one of the `replaced` addresses. */
-  v.object({ step: v.literal("rebuild-supernode"), from: Texts, replaced: Texts }),
+  /**
+   * Rebuilds a SuperNode from these DataNodes (P17), without waiting for `lostNodes`. With `replaced`, the old one must have been
+   * on the disk of one of those addresses.
+   */
+  v.object({
+    step: v.literal("rebuild-supernode"),
+    from: Texts,
+    replaced: v.optional(Texts),
+    lostNodes: v.optional(v.array(v.pipe(v.number(), v.integer(), v.minValue(1)))),
+  }),
+  /** Moves the SuperNode to another disk, if the DataNode of its own was drained or removed. */
+  v.object({ step: v.literal("release-disks") }),
+  /** Confirms the new names of the machines that wait for that (renames.ts). */
+  v.object({ step: v.literal("renumber"), renames: v.record(v.string(), v.string()) }),
 ]);
 
 export type RepairRequest = v.InferOutput<typeof RepairRequest>;

@@ -122,6 +122,12 @@ export function checkRivals(own: MachineReport, answers: Answers): string | unde
   throw new QdfsError("WRONG_CLUSTER", `${why}, which are most of the listed machines`, { hint: advice });
 }
 
+/** Whether members answer, and none of them has this machine in its list. Older versions do not report their lists. */
+export function isUnlisted(name: string, answers: Answers): boolean {
+  const members = reportsIn(answers).filter(({ member }) => member !== undefined);
+  return members.length > 0 && members.every(({ machines }) => machines?.includes(name) === false);
+}
+
 /** The reports that come from the machines that were asked. */
 export function reportsIn(answers: Answers): readonly MachineReport[] {
   return [...answers].flatMap(([name, answer]) => (typeof answer === "object" && answer.name === name ? [answer] : []));
