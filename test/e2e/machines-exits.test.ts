@@ -8,8 +8,9 @@ import { PATIENCE_MS, until } from "./harness.ts";
 import { BUCKET, presign, statusOf, untilSettled } from "./machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "./machine-runbooks.ts";
 import { ROOT_KEY, SUBNETS, TestNetwork, WITH_MACHINES } from "./machines.ts";
+import { FOURTH_RELEASE, releaseOf } from "./old-release.ts";
 
-setDefaultTimeout(4 * PATIENCE_MS);
+setDefaultTimeout(2 * PATIENCE_MS);
 
 const readJson = (machine, path) => JSON.parse(readFileSync(join(machine.disks, path), "utf8"));
 const nodeOn = (machine, disk) => `dn-${readJson(machine, `${disk}/dn1/identity.json`).node}`;
@@ -57,6 +58,23 @@ test.if(WITH_MACHINES)(
     await objects.compare(node1);
   },
 );
+
+test.if(WITH_MACHINES)("after the loss of all first disks, the other disks get SuperNodes again", async () => {
+  await using network = await TestNetwork.create(3);
+  const [node1] = network.machines;
+  await network.startAll(network.list(3, 2));
+  await Promise.all(network.machines.map((machine) => machine.crash()));
+  for (const machine of network.machines) machine.wipe("data1");
+  const runs = network.machines.map((machine) => machine.start(network.list(3, 2)));
+  for (const run of runs) await run.says("serving with the stored cluster map");
+  await untilSuggested(node1, "qdfs recover --accept-loss");
+  expect(await refused(node1, ["recover", "--only-supernodes"])).toContain("too few DataNodes answer");
+  await type(node1, "lost-majority");
+  const countUp = async () =>
+    JSON.parse((await node1.run(["doctor", "--json", "--limit", "0"])).stdout).supernodes.filter(({ state }) => state === "up")
+      .length;
+  await until(async () => (await countUp()) === 3, "three SuperNodes");
+});
 
 test.if(WITH_MACHINES)("the second of two machines goes on without the first, which had the only SuperNode", async () => {
   await using network = await TestNetwork.create(2);
@@ -188,4 +206,11 @@ test.if(WITH_MACHINES)("machines move to new addresses and names, without the cl
   // A removed SuperNode joins again with the key in its old directory.
   await node1.ok(["remove", "sn-2"]);
   await untilSettled(node1, 3);
+
+  // None of this keeps the cluster from going back to the previous release.
+  await Promise.all(network.machines.map((machine) => machine.stop()));
+  for (const machine of network.machines) machine.binary = releaseOf(FOURTH_RELEASE.commit);
+  await network.startAll(listOf(addresses()));
+  await untilSettled(node1, 3);
+  await objects.compare(node1);
 });

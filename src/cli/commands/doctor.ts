@@ -68,7 +68,8 @@ export class DoctorCommand extends ClientCommand {
       const examined = await client.examine(filesMax);
       const diskProblems = await askForDiskProblems(examined.map);
       const observations = { ...examined, diskProblems, ...(await examineBuckets(client, examined)) };
-      const findings = [...moved, ...diagnose(observations)];
+      // The usual advice would give up the servers that only wait at their new addresses.
+      const findings = [...moved, ...diagnose(observations).map((one) => (moved.length > 0 ? { ...one, fix: [] } : one))];
       const healthy = isHealthy(findings);
       const nodes = healthRows(observations);
       const hosts = hostRows(observations);

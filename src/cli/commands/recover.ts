@@ -35,7 +35,7 @@ export class RecoverCommand extends ClientCommand {
       The command gives up every server that does not answer. The surviving SuperNode continues alone, and the replication
       factor is lowered to the number of surviving machines. Writes that had reached only the lost machines are gone, and so are
       erasure-coded files with too few shards. The command shows what may be lost, and changes nothing without --accept-loss. It
-      refuses while another SuperNode answers, or if some files have no surviving replica.
+      refuses while another SuperNode answers, and never gives up the last replicas of a file.
 
       The lost machines must not run again with their old data. They stop as soon as they reach a survivor, but until then they
       can act as a second cluster. Machines with empty disks join as new members, and the replication factor then rises again.
@@ -78,7 +78,7 @@ export class RecoverCommand extends ClientCommand {
       if (lost.length > 0 && !this.acceptLoss && !this.onlySuperNodes)
         throw new QdfsError(
           "WRONG_STATE",
-          `${words}. Nothing was changed. Use ${plan.onlySuperNodes ? "--only-supernodes" : "--accept-loss"} to continue`,
+          `${words}. Nothing was changed. Use ${plan.onlySuperNodes && plan.losing === 0 ? "--only-supernodes" : "--accept-loss"} to continue`,
           row,
         );
       output.notice(words);
@@ -118,7 +118,7 @@ async function recover(client: Client, output: Output, plan: RecoveryPlan, map: 
       "WRONG_STATE",
       `first stop ${survivor.name} at ${survivor.address}, and start it once with --without-others`,
     );
-  if (survivor === undefined) await repair?.({ ...rebuildRequest(map), lostNodes: [...lostNodes, ...deadOf(map)] });
+  if (survivor === undefined) await repair?.({ ...rebuildRequest(map), lostNodes: [...plan.skippedNodes] });
   else if (lostSuperNodes.length > 0) await repair?.({ step: "continue-alone" });
   await untilSurvivorLeads(ports, plan);
   if (plan.onlySuperNodes) return;

@@ -2,9 +2,10 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { again, deadline, retry } from "../../base/retry.ts";
 import { andList } from "../../base/text.ts";
-import { machinesIn } from "../../cluster/machines.ts";
+import { machineOf, machinesIn } from "../../cluster/machines.ts";
 import { isLeaderless } from "../../cluster/supernodes.ts";
 import { findLocalMachine, findLocalToken } from "../../supervisor/local-machine.ts";
+import { NodeState } from "../../wire/messages.ts";
 import { QdfsCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 
@@ -55,7 +56,7 @@ export class RenumberCommand extends QdfsCommand {
     output.notice(plan);
     const { localRepair } = await import("../machines/local-repair.ts");
     await (await localRepair(record.clusterId, undefined))?.({ step: "renumber", renames });
-    await untilMoved(Object.keys(renames));
+    await untilMoved(renames);
     const tokens = 'Tokens on other computers stay valid, but need the new addresses after their "@"';
     output.row({ ...row, state: "renumbered" }, `the machines serve at their new addresses. ${tokens}`);
     return Exit.DONE;
@@ -63,7 +64,7 @@ export class RenumberCommand extends QdfsCommand {
 }
 
 /** Each attempt reads the token again, because its addresses change. @throws QdfsError CLUSTER_WAITING, or as `connect` */
-async function untilMoved(formerNames: readonly string[]): Promise<void> {
+async function untilMoved(renames: Readonly<Record<string, string>>): Promise<void> {
   const [{ connect }, { realRuntime }] = await Promise.all([
     import("../../client/connect.ts"),
     import("../../runtime/runtime.ts"),
@@ -75,8 +76,10 @@ async function untilMoved(formerNames: readonly string[]): Promise<void> {
     if (token === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "`qdfs server` has stopped on this machine");
     const client = await connect({ addresses: [token], runtime, cacheDir: null });
     const status = await client.status({ eventual: true }).finally(() => client.close());
-    const left = machinesIn(client.map).filter((machine) => formerNames.includes(machine));
-    if (left.length === 0 && !isLeaderless(status) && !client.map.nodes.some(({ entering }) => entering)) return undefined;
+    const absent = status.nodes.flatMap(({ node }) => (node.entering || node.state !== NodeState.UP ? [machineOf(node)] : []));
+    const present = machinesIn(client.map);
+    const left = Object.entries(renames).flatMap(([from, to]) => (present.includes(from) || absent.includes(to) ? [to] : []));
+    if (left.length === 0 && !isLeaderless(status)) return undefined;
     const why = `the new addresses are confirmed, but not all servers of ${andList(left) || "the cluster"} have joined`;
     return again(new QdfsError("CLUSTER_WAITING", why, { hint: "see `qdfs doctor`" }));
   });

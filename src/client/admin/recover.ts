@@ -30,6 +30,8 @@ export interface RecoveryPlan {
   /** The SuperNodes that are given up. If there are none, the survivor has a majority already. */
   readonly lostSuperNodes: readonly ObservedSuperNode[];
   readonly lostNodes: readonly NodeNumber[];
+  /** The DataNodes for which a SuperNode that is rebuilt does not wait. */
+  readonly skippedNodes: readonly NodeNumber[];
   /** True if the recovery ends as soon as a SuperNode leads, and leaves all DataNodes as they are. */
   readonly onlySuperNodes: boolean;
   /** The quorum afterwards. */
@@ -60,6 +62,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
     survivor,
     lostSuperNodes,
     lostNodes: [],
+    skippedNodes: [],
     onlySuperNodes: true,
     quorum: map.policy,
     losing: 0,
@@ -76,7 +79,10 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
     throw refusal("too few DataNodes answer to shut out the silent SuperNodes. Start more, or see `qdfs recover --dry-run`");
   if (alive !== undefined && !isListed(map))
     throw refusal(`${nodeName(alive.number)} answers at ${alive.grpc}, so that machine is not lost. Start its SuperNode instead`);
-  const { unreadable, fewShards } = outcomeOf(map, live);
+  const { unreadable, fewShards, lost } = outcomeOf(map, live);
+  const skippedNodes = [...lostNodes, ...dead];
+  // The last replicas of a partition cannot be given up. The other partitions still need a SuperNode for S3.
+  if (survivor === undefined && lost.length > 0) return { ...lossless, skippedNodes, losing: lost.length };
   if (hasMajority && lostNodes.length > 0 && unreadable.length === 0 && partitionsLosingWrites(map, lostNodes) === 0)
     throw refusal("all files have a quorum. Use `qdfs replace` or `qdfs remove --dead` for what has failed");
   const losing = partitionsLosingWrites(map, lostNodes);
@@ -85,6 +91,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
     survivor,
     lostSuperNodes,
     lostNodes,
+    skippedNodes,
     onlySuperNodes,
     quorum,
     losing,
