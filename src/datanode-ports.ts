@@ -140,6 +140,7 @@ export interface NodeWrites {
   readonly cursors?: readonly { readonly diskId: string; readonly sequence: number }[];
   /** The scrub's position (datanode/repair/scrub-state.ts). */
   readonly scrub?: string;
+  readonly purgedThroughMs?: number;
 }
 
 /** The SuperNode that this DataNode has promised to follow (P17). */
@@ -180,6 +181,8 @@ export interface DiskState {
   /** Undefined: no SuperNode has asked to be followed. */
   readonly followed: Followed | undefined;
   readonly scrub: string | undefined;
+  /** Automatic purging for this disk has taken versions that were replaced up to this time, Unix epoch (P60). */
+  readonly purgedThroughMs?: number | undefined;
   /** The incarnations of this disk, oldest first (P33). */
   readonly incarnations: readonly Run[];
   /** What it has heard of other disks (P34). */

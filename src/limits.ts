@@ -192,6 +192,8 @@ export const REBALANCE_LOOK_MS = 100;
 export const TOMBSTONE_GRACE_DEFAULT_MS = 7 * 24 * 3_600_000;
 /** How long a chunk that no version names is kept, unless the policy says otherwise. New chunks of its upload extend it. */
 export const ORPHAN_AGE_DEFAULT_MS = 3_600_000;
+/** How long the write of a chunk waits for space that is being freed (P60). Many S3 clients give up after 60 s. */
+export const FREEING_WAIT_MS = 50_000;
 /** Chunk owners that one DataNode examines per second. Collecting garbage is a background job. */
 export const GARBAGE_OWNERS_PER_SEC = 200;
 /** After SIGTERM, how long requests in progress may take before the process ends anyway. */

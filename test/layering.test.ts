@@ -153,7 +153,8 @@ const WORLDLY = [
 
 function partOf(file: string): string {
   const [, part = file, below] = file.split("/");
-  if (part === "buckets" && (below === "settings.ts" || below === "bucket-error.ts")) return "buckets/settings";
+  if (part === "buckets" && /^(settings|bucket-error|notification-rules|webhook-progress)\.ts$/.test(below ?? ""))
+    return "buckets/settings";
   if (file === "src/client/library.ts") return "library";
   if (PROCESSES.includes(dirname(file).slice("src/".length))) return `${part}/${below}/processes`;
   const inner = `${part}/${below}`;

@@ -49,6 +49,7 @@ const REQUESTS = {
   erase: DATANODES,
   remember: DATANODES,
   release: DATANODES,
+  reclaim: DATANODES,
   vouch: READERS, // of shards whose names they know
   needs: DATANODES,
   recheck: DATANODES,

@@ -54,6 +54,8 @@ const BY_CODE = {
   OUTCOME_UNKNOWN: { forgotten: "boolean" },
   // `sqlite`: the error code of SQLite. `damaged`: a stored value is invalid.
   DATA_DIR_UNUSABLE: { sqlite: "string", damaged: "boolean" },
+  // `isFreeing`: the DataNode is purging deleted data to make room (P60).
+  OVERLOADED: { isFreeing: "boolean" },
   CLIENT_TOO_OLD: { clusterId: "string" },
   NODE_UNREACHABLE: { retryAfterMs: "number", ...S3_REFUSAL },
   NOT_ALLOWED: S3_REFUSAL,

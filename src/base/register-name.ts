@@ -75,9 +75,12 @@ export function isBucket(name: Path): boolean {
   return !name.startsWith("/") && BUCKET.test(name);
 }
 
-/** Whether this register accepts writes on a full disk, so that users can still reduce a bucket's retention or revoke a key. */
+/**
+ * Whether this register accepts writes on a full disk. Users can then still reduce a bucket's retention or revoke a key, and
+ * gateways can record which changes they have delivered, so that those may be purged.
+ */
 export function isWritableWhenFull(name: Path): boolean {
-  return isBucket(name) || name === ACCESS_KEYS || name === USERS;
+  return isBucket(name) || isWebhook(name) || name === ACCESS_KEYS || name === USERS;
 }
 
 /** The register of a bucket's policy. `directory`: the bucket's directory. */

@@ -186,6 +186,8 @@ export interface ClusterStatus {
     readonly collectedChunks: number;
     readonly collectedBytes: number;
     readonly erasedTombstones: number;
+    /** How far back the trash is complete, if automatic purging has made that less than its setting; otherwise 0. */
+    readonly trashReachMs?: number;
     readonly waitsFor: string;
   } | null;
   readonly partitionFiles: readonly number[];

@@ -26,6 +26,8 @@ export const EVENT_KINDS = {
   "alarm-raised": "warning",
   "alarm-cleared": "note",
   "copies-repaired": "note",
+  /** Automatic purging has taken deleted files or old versions before their time. */
+  "trash-shortened": "note",
   "rebalance-started": "note",
   "rebalance-ended": "note",
   "quorum-changing": "note",

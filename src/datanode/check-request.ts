@@ -37,6 +37,7 @@ import {
   type Policy,
   type Put,
   type Recheck,
+  type Reclaim,
   type RecordStripe,
   type Release,
   type Request,
@@ -147,6 +148,13 @@ export function checkRelease({ path, uploads }: Release): void {
   checkedName(path);
   if (uploads.length > CHUNKS_MAX) throw bad(`${uploads.length} uploads to release, but at most ${CHUNKS_MAX} are allowed`);
   if (!uploads.every((upload) => ID.test(upload))) throw bad("the id of an upload must have 16 hex digits");
+}
+
+/** @throws QdfsError BAD_REQUEST, BAD_PATH */
+export function checkReclaim({ purge, ownersOf = [] }: Reclaim): void {
+  if (purge) checkedName(purge.path);
+  if (ownersOf.length > SHARDS_ASKED_MAX) throw bad(`${ownersOf.length} chunks, but at most ${SHARDS_ASKED_MAX} are allowed`);
+  for (const chunk of ownersOf) checkChunkId(chunk);
 }
 
 /** Matches 1 to 300 characters without whitespace or control characters. */

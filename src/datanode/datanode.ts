@@ -8,7 +8,7 @@ import { sleep } from "../base/sleep.ts";
 import { isReplica } from "../cluster/map.ts";
 import { isJoining } from "../cluster/moves.ts";
 import { CEILING_STEP, DRAIN_MS } from "../limits.ts";
-import type { Caller, DiskWitness, Handlers, SessionHandler } from "../ports.ts";
+import type { BulkHandler, Caller, DiskWitness, Handlers, SessionHandler } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
 import type { DataNodeCall } from "../wire/calls.ts";
 import type {
@@ -43,6 +43,8 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   readonly disks: DiskWitness;
   readonly chunks: ChunkStore;
   readonly stripes: Stripes;
+  /** Serves the bulk plane. */
+  readonly bulk: BulkHandler;
   readonly repairs: Repairs;
 
   constructor(given: DataNodeParts) {
@@ -53,6 +55,8 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.disks = witness;
     this.chunks = chunks;
     this.stripes = this.#parts.stripes;
+    const { bulk } = this.stripes;
+    this.bulk = { ...bulk, putChunk: (...put) => this.#parts.garbage.autoPurge.admit(() => bulk.putChunk(...put)) };
     this.repairs = repairs;
     maps.watch((map, before) => {
       given.onMap?.(map);

@@ -12,16 +12,7 @@ import { CEILING_STEP, OPERATION_BUDGET_MS } from "../limits.ts";
 import type { Caller, Clock, Runtime, Step, Tracer } from "../ports.ts";
 import type { BallotCounter } from "../register/counter.ts";
 import { failureAnswer } from "../wire/failure.ts";
-import {
-  type Accept,
-  type HeardDisk,
-  type Mutate,
-  type Prepare,
-  type Request,
-  type RequestBody,
-  type Settle,
-  Want,
-} from "../wire/messages.ts";
+import { type Accept, type HeardDisk, type Prepare, type Request, type RequestBody, Want } from "../wire/messages.ts";
 import {
   authored,
   checkAccept,
@@ -29,6 +20,7 @@ import {
   checkConfirm,
   checkMutate,
   checkRecheck,
+  checkReclaim,
   checkRecord,
   checkRelease,
   checkShards,
@@ -194,7 +186,7 @@ export class Dispatcher {
     const checkBallot = ({ path, ballot }: Prepare | Accept): void => {
       maps.check(path, ballot.configuration);
     };
-    const beginOperation = (asked: Mutate | Settle, body: Body): void => {
+    const beginOperation = (asked: { readonly path: Path }, body: Body): void => {
       if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", `${nodeName(maps.self)} is stopping`);
       checkConfiguration(asked, body);
       load.count();
@@ -244,6 +236,7 @@ export class Dispatcher {
           load.count();
           // Count a strong read once: only one of its R requests asks for more than the ballot.
           if (read.want !== Want.BALLOT && !read.age) this.reads += 1;
+          if (read.version > 0 && read.want === Want.CONTENT) parts.garbage.reclaims.noteRead(read.path, read.version);
         },
         run: (read, reply, body) => replica.submit(body, read.age ? this.#withAge(read.path, reply) : reply),
       },
@@ -324,6 +317,13 @@ export class Dispatcher {
           checkChunkConfiguration(record, body);
         },
         run: (record, reply) => this.#answerLater(parts.stripes.writers.record(record), () => reply({ noted: {} }), reply),
+      },
+      reclaim: {
+        admit: checkReclaim,
+        run: (reclaim, reply, body) => {
+          if (reclaim.purge) beginOperation(reclaim.purge, body);
+          this.#answerLater(parts.garbage.reclaims.answer(reclaim), (reclaimed) => reply({ reclaimed }), reply);
+        },
       },
       release: {
         run: (release, reply) => {

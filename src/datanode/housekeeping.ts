@@ -9,6 +9,7 @@ import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../li
 import type { Runtime, SessionState } from "../ports.ts";
 import type { Worker } from "../workers/worker.ts";
 import type { Workers } from "../workers/workers.ts";
+import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
@@ -39,6 +40,7 @@ export interface HousekeepingParts {
   readonly peers: Peers;
   readonly repairs: Repairs;
   readonly stripes: Stripes;
+  readonly garbage: GarbageCollector;
   readonly alarms: Alarms;
   readonly load: LoadMeter;
   readonly ownHealth: OwnHealth;
@@ -93,6 +95,7 @@ export class Housekeeping {
     this.#watchPeers(wasStalled, nowMs);
     this.#parts.repairs.scrub.tick();
     this.#parts.stripes.tick();
+    this.#parts.garbage.autoPurge.tick(this.#freeBytes);
     this.#worker.advance();
   }
 
@@ -101,7 +104,9 @@ export class Housekeeping {
     this.#freeBytes = files.freeBytes();
     if (this.#freeBytes < LOW_SPACE_BYTES) store.shrink(this.#freeBytes);
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
-    alarms.setDiskFull(isFull, isFull && !replica.full && store.reusableBytes() >= REUSABLE_BYTES_MIN);
+    // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.
+    const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
+    alarms.setDiskFull(isFull, isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN));
     if (this.#parts.repairSpace.refresh()) {
       repairs.chunks.retryNow();
       repairs.files.retryNow();

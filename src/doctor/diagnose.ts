@@ -11,6 +11,7 @@ import { policyFindings } from "./policies.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
+import { trashFindings } from "./trash.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
 import { webhookFindings } from "./webhooks.ts";
 
@@ -20,6 +21,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     shardFindings,
     serverFindings,
     storageFindings,
+    trashFindings,
     balanceFindings,
     waitingRepairFindings,
     changeFindings,

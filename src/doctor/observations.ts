@@ -104,6 +104,8 @@ export interface Observations {
   readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string; readonly isOfUser?: boolean }[] | undefined;
   /** Why no S3 user can sign in. Undefined: the users are in force, there are none, or they were not checked. */
   readonly usersProblem?: "unadopted" | "corrupt" | undefined;
+  /** About how much automatic purging could free, in all copies. Undefined: it was not checked. */
+  readonly purgeableBytes?: number | undefined;
   /** The notifications that webhooks refuse. Undefined: unknown. */
   readonly refusals?: readonly WebhookRefusals[] | undefined;
   /** The mirrors that copy buckets into this cluster. Undefined: unknown. */

@@ -3,6 +3,7 @@
 import { metric } from "../base/exposition.ts";
 import { nodeName } from "../base/ids.ts";
 import { asReported } from "../cluster/health.ts";
+import { tombstoneGraceMs } from "../cluster/retention.ts";
 import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import { failuresTolerated, PARTITION_STATES, partitionStates } from "../register/redundancy.ts";
 import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/messages.ts";
@@ -77,6 +78,9 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
         [`{reason="placement"}`, raised.filter(({ alarm }) => alarm.kind === "replacement-waits").length],
       ],
     ),
+    metric("qdfs_trash_reach_seconds", "How far back the trash is complete: its setting, or less after automatic purging.", [
+      ["", (status.garbage?.trashReachMs || tombstoneGraceMs(policy)) / 1_000],
+    ]),
     metric("qdfs_backup_timestamp_seconds", "When the SuperNode's state was last backed up, Unix epoch; 0: never.", [
       ["", status.backedUpAtMs / 1_000],
     ]),

@@ -174,7 +174,11 @@ export class SuperNode implements SuperNodeCalls {
     if (member === undefined || Object.values(retention).every((value) => value === undefined)) return;
     const asking = { runtime, addresses: this.map.supernodes, timeoutMs: Number.POSITIVE_INFINITY, isOver: () => this.#stopped };
     try {
-      await joinMembers({ ...asking, control, member, retention });
+      const { map } = await joinMembers({ ...asking, control, member, retention });
+      if (retention.autoPurge && !map.policy.autoPurge)
+        runtime.log.warn(
+          "--auto-purge has no effect, because the leader is too old. Give it again when all SuperNodes are upgraded",
+        );
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       if (!this.#stopped) runtime.log.warn("the leader has not taken the flags for retention", { error: messageOf(error) });

@@ -260,6 +260,7 @@ export interface RequestBody {
   readonly blocks?: ReadBlocks | null;
   readonly record?: RecordStripe | null;
   readonly inspect?: Inspect | null;
+  readonly reclaim?: Reclaim | null;
   /**
    * Where the request belongs in a trace: a `traceparent` (W3C Trace Context). Only sent with traced operations. Callers may send
    * anything.
@@ -612,6 +613,34 @@ export interface Release {
   readonly afterMs: number;
 }
 
+/** A step of automatic purging (P60). Exactly one field is set. */
+export interface Reclaim {
+  /** Release the versions that the receiver has dropped as a coordinator, if they take space on this node. */
+  readonly droppedAt?: NodeNumber;
+  /** drop this version and the older ones of its file, unless they are exempt */
+  readonly purge?: OldVersion | null;
+  /** report when a client last asked for this version by its number */
+  readonly readsOf?: OldVersion | null;
+  /** report the owners of these chunks */
+  readonly ownersOf?: readonly string[];
+}
+
+export interface OldVersion {
+  readonly path: Path;
+  readonly version: number;
+  readonly random: string;
+}
+
+export interface Reclaimed {
+  /** the versions that were purged, or released without a delay */
+  readonly count: number;
+  /** how long the chunks of the purged version stay for downloads */
+  readonly afterMs: number;
+  /** Unix epoch; 0: no client is known to have asked */
+  readonly readAtMs?: number;
+  readonly owners: readonly ChunkAt[];
+}
+
 /** One configuration of a partition, by number. */
 export interface Moving {
   readonly partition: number;
@@ -789,6 +818,7 @@ export interface AnswerBody {
   readonly needed?: Needed | null;
   readonly blocks?: Blocks | null;
   readonly inspected?: Inspected | null;
+  readonly reclaimed?: Reclaimed | null;
 }
 
 export interface Answer extends AnswerBody {
@@ -1111,6 +1141,11 @@ export interface Policy {
   readonly orphanAgeMs: number;
   /** how long a superseded version is kept; 0: its age does not matter */
   readonly keepForMs?: number;
+  /**
+   * The trash and old versions are purged early when a disk runs low (P60). It needs no store level: an older SuperNode drops the
+   * field, which turns it off.
+   */
+  readonly autoPurge?: boolean;
   /** since when all partitions have this quorum, Unix epoch; 0: not all have it yet */
   readonly sinceMs?: number;
 }
@@ -1778,6 +1813,8 @@ export interface Garbage {
   /** chunks that unfinished uploads owned when they were last checked */
   readonly uploadChunks: number;
   readonly uploadBytes: number;
+  /** How far back the trash is complete, if automatic purging has made that less than its setting; otherwise 0. */
+  readonly trashReachMs?: number;
 }
 
 /** A problem on a node. There is at most one alarm per kind. It disappears with the next heartbeat after the repair. */
@@ -2496,6 +2533,8 @@ export interface RetentionFlags {
   readonly orphanAgeMs: readonly number[];
   readonly keepVersions: readonly number[];
   readonly keepForMs: readonly number[];
+  /** 1: on; 0: off */
+  readonly autoPurge?: readonly number[];
 }
 
 export interface JoinSuperNodeReply {
@@ -2694,6 +2733,9 @@ export interface Messages {
   readonly Remember: Remember;
   readonly Erase: Erase;
   readonly Release: Release;
+  readonly Reclaim: Reclaim;
+  readonly OldVersion: OldVersion;
+  readonly Reclaimed: Reclaimed;
   readonly Moving: Moving;
   readonly ChunkAt: ChunkAt;
   readonly Stripe: Stripe;

@@ -39,7 +39,11 @@ test("a server can get each of its flags from a parent process", () => {
       .flatMap(({ options }) => options.flatMap(({ definition }) => definition.match(/--[a-z-]+/) ?? []));
     const { help, ...fields } = Object.fromEntries(Object.keys(new Server()).map((field) => [field, true]));
     expect(help).toBeTrue();
-    const hidden = ["--listed", "--supervised-nodes", ...(Server === SuperNodeCommand ? ["--existing", "--grow-to"] : [])];
+    const hidden = [
+      "--listed",
+      "--supervised-nodes",
+      ...(Server === SuperNodeCommand ? ["--existing", "--grow-to", "--server-defaults"] : []),
+    ];
     expect([...flagsFor(Server, { ...fields, nodes: "3" })].sort()).toEqual([...flags, ...hidden].sort());
   }
 });

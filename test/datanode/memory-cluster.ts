@@ -36,7 +36,7 @@ export class MemoryCluster {
 
   constructor(
     quorum: Pick<ClusterShape, "n" | "w" | "r" | "quorumName" | "upgrades"> &
-      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax" | "isOpen" | "machines">> = {
+      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax" | "isOpen" | "machines" | "autoPurge">> = {
       n: 3,
       w: 2,
       r: 2,

@@ -2,13 +2,13 @@
 import { beforeEach, expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { Buckets } from "../../src/buckets/buckets.ts";
+import { arnOf } from "../../src/buckets/notification-rules.ts";
 import { defaultSettings } from "../../src/buckets/settings.ts";
 import type { Client } from "../../src/client/client.ts";
 import { AccessKeys } from "../../src/s3/gateway/access-keys.ts";
 import { Gateway } from "../../src/s3/gateway/gateway.ts";
 import { S3Error } from "../../src/s3/s3-error.ts";
 import { Notifier } from "../../src/s3/webhooks/notifier.ts";
-import { arnOf } from "../../src/s3/webhooks/rules.ts";
 import { Webhook } from "../../src/s3/webhooks/webhook.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 

@@ -1,6 +1,7 @@
 /** Which of several gateways notifies a webhook. Time is virtual. */
 import { beforeEach, expect, test } from "bun:test";
-import { encodeLease, type ProgressByBucket, WebhookLease } from "../../src/s3/webhooks/lease.ts";
+import type { ProgressByBucket } from "../../src/buckets/webhook-progress.ts";
+import { encodeLease, WebhookLease } from "../../src/s3/webhooks/lease.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 const NEVER = new AbortController().signal;

@@ -12,6 +12,7 @@ import type { DoctorFinding } from "../../doctor/finding.ts";
 import { headline } from "../../doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../doctor/health-rows.ts";
 import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
+import { mayNeedAutoPurge } from "../../doctor/trash.ts";
 import { formatMirrorLine, mirrorRow } from "../../views/mirrors.ts";
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../views/servers.ts";
 import { formatSuperNodes, superNodeRows } from "../../views/supernodes.ts";
@@ -119,6 +120,9 @@ async function examineBuckets(client: Client, observations: Observations): Promi
   const runtime = realRuntime("quiet");
   return {
     mirrors,
+    purgeableBytes: mayNeedAutoPurge(observations)
+      ? await (await import("../../buckets/purgeable.ts")).purgeableBytes(client, runtime)
+      : undefined,
     lapsedPolicies: await lapsedPolicies(client, runtime),
     usersProblem: await usersProblem(client, runtime),
     refusals: await webhookRefusals(client, runtime),

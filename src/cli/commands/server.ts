@@ -74,6 +74,8 @@ export class MinioServerCommand extends UpCommand {
   readonly removeMinio = Option.Boolean("--remove-minio", false, {
     description: "delete the files of MinIO that an earlier start has copied, if they are unchanged and the copy is intact",
   });
+  /** This is passed on to the SuperNode as a flag. If it founds a cluster, automatic purging is on by default. */
+  readonly serverDefaults = true;
   override readonly nodes = Option.String("--nodes", {
     description: "K number of DataNodes (default: as at the last start, initially 1)",
   });

@@ -4,6 +4,7 @@ import { oneLine } from "../../base/text.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
 import { withOldNames } from "../../client/old-names.ts";
 import type { MirrorStatus } from "../../cluster/mirror-status.ts";
+import { formatTrashReach } from "../../cluster/retention.ts";
 import { storeLevelOf } from "../../cluster/store-level.ts";
 import { diskFindings } from "../../doctor/disks.ts";
 import { statusHeadline } from "../../doctor/headline.ts";
@@ -93,6 +94,7 @@ function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean, mirro
     ...(rebalance === null ? [] : formatRebalance(rebalance)),
     ...formatStorageStatus(status.storage),
     ...formatGarbage(garbage),
+    ...(garbage?.trashReachMs ? [formatTrashReach(policy, garbage.trashReachMs)] : []),
     ...(mirrors ?? []).map(formatMirrorLine),
     ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
     ...formatBadCopies(nodes),
@@ -115,6 +117,7 @@ function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean, mirro
     waitingFor,
     rebalance,
     garbage,
+    autoPurge: policy.autoPurge ?? false,
     storeLevel,
     storage: status.storage ?? null,
     mirrors: mirrors?.map(mirrorRow) ?? null,

@@ -17,7 +17,7 @@ import { childOptions, parseReplaceAfter } from "../flags/child-flags.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory } from "../flags/memory-flag.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
-import { retentionOf, retentionOptions } from "../flags/retention-flags.ts";
+import { retentionOf, retentionOfNewServer, retentionOptions } from "../flags/retention-flags.ts";
 import { isBySize } from "../flags/weights-rule.ts";
 import type { Output } from "../output/output.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
@@ -154,6 +154,7 @@ export class SuperNodeCommand extends ServerCommand {
   readonly orphanAge = retentionOptions.orphanAge();
   readonly keepVersions = retentionOptions.keepVersions();
   readonly keepFor = retentionOptions.keepFor();
+  readonly autoPurge = retentionOptions.autoPurge();
   readonly data = Option.String("--data", { description: "DIR data directory; created if missing" });
   readonly replaceAfter = childOptions.replaceAfter();
   readonly adaptiveCalm = Option.String("--adaptive-calm", {
@@ -162,9 +163,10 @@ export class SuperNodeCommand extends ServerCommand {
   readonly adaptiveDwell = Option.String("--adaptive-dwell", {
     description: "DURATION minimum time between two changes of an adaptive quorum (default: 1m)",
   });
-  /** Only `qdfs server` gives these two. */
+  /** Only `qdfs server` gives these three. */
   readonly existing = Option.Boolean("--existing", false, { hidden: true });
   readonly growTo = Option.String("--grow-to", { hidden: true });
+  readonly serverDefaults = Option.Boolean("--server-defaults", false, { hidden: true });
   /** `qdfs server` sets these two flags for `qdfs recover` and `qdfs renumber`. */
   readonly lostNodes = Option.Array("--lost-node", { hidden: true });
   readonly moves = Option.Array("--moved", { hidden: true });
@@ -198,13 +200,14 @@ export class SuperNodeCommand extends ServerCommand {
     ]);
     endWithParent(dataDir);
     await this.requirePorts(listening, dataDir);
+    const isFounding = (members ?? recoverFrom) === undefined && !this.existing && !existsSync(join(dataDir, "map.db"));
     const server = await serveSuperNode({
       ...listening,
       dataDir,
       quorum,
       weightsBySize,
       expect,
-      retention,
+      retention: this.serverDefaults && isFounding ? retentionOfNewServer(retention, (text) => output.notice(text)) : retention,
       replaceAfterMs,
       adaptive,
       recoverFrom,

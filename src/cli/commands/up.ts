@@ -150,6 +150,7 @@ export class UpCommand extends GatewayCommand {
   readonly orphanAge = retentionOptions.orphanAge();
   readonly keepVersions = retentionOptions.keepVersions();
   readonly keepFor = retentionOptions.keepFor();
+  readonly autoPurge = retentionOptions.autoPurge();
 
   override async run(output: Output): Promise<Exit> {
     return await this.up(output, { ...this, nodesDefault: NODES_DEFAULT });

@@ -1,4 +1,4 @@
-/** `--tombstone-grace`, `--orphan-age`, `--keep-versions` and `--keep-for` of commands that start a SuperNode. */
+/** The flags for retention, of the commands that start a SuperNode. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { parseCount, parseDuration } from "../../base/units.ts";
@@ -19,6 +19,11 @@ export const retentionOptions = {
     Option.String("--keep-for", {
       description: "AGE on a file's next change, also delete versions replaced more than AGE ago (default: off)",
     }),
+  autoPurge: () =>
+    Option.String("--auto-purge", {
+      description:
+        "on|off purge the trash and old versions early when a disk runs low (default: as stored; see docs/operations/space.md)",
+    }),
 };
 
 export interface RetentionFlags {
@@ -26,19 +31,34 @@ export interface RetentionFlags {
   readonly orphanAge: string | undefined;
   readonly keepVersions: string | undefined;
   readonly keepFor: string | undefined;
+  readonly autoPurge?: string | undefined;
 }
 
 /** Value of --keep-for: versions are never deleted because of their age. */
 const NO_AGE_LIMIT = "off";
 
 /** @throws QdfsError BAD_USAGE */
-export function retentionOf({ tombstoneGrace, orphanAge, keepVersions, keepFor }: RetentionFlags): Retention {
+export function retentionOf({ tombstoneGrace, orphanAge, keepVersions, keepFor, autoPurge }: RetentionFlags): Retention {
   return {
     tombstoneGraceMs: tombstoneGrace === undefined ? undefined : parseAge(tombstoneGrace, "--tombstone-grace"),
     orphanAgeMs: orphanAge === undefined ? undefined : parseAge(orphanAge, "--orphan-age"),
     keepVersions: keepVersions === undefined ? undefined : parseCount(keepVersions, "--keep-versions", 0, KEEP_VERSIONS_MAX),
     keepForMs: keepFor === undefined ? undefined : keepFor === NO_AGE_LIMIT ? 0 : parseAge(keepFor, "--keep-for"),
+    autoPurge: autoPurge === undefined ? undefined : parseAutoPurge(autoPurge),
   };
+}
+
+/** The retention of a cluster that `qdfs server` founds. Whoever sets any retention relies on it, so then nothing gives way. */
+export function retentionOfNewServer(asked: Retention, notice: (text: string) => void): Retention {
+  if (Object.values(asked).some((value) => value !== undefined)) return asked;
+  notice("when a disk runs low, this cluster purges its trash and old versions, oldest first. `--auto-purge off` turns that off");
+  return { autoPurge: true };
+}
+
+function parseAutoPurge(text: string): boolean {
+  if (/^(on|true|yes|1)$/i.test(text)) return true;
+  if (/^(off|false|no|0)$/i.test(text)) return false;
+  throw new QdfsError("BAD_USAGE", `--auto-purge takes on or off, not ${JSON.stringify(text)}`);
 }
 
 function parseAge(text: string, flag: string): number {

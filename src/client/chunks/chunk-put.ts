@@ -3,11 +3,12 @@
  * have confirmed it. The other copies continue until they are done, or until their buffer is needed.
  */
 import { backoffMs } from "../../base/backoff.ts";
+import { detailsOf } from "../../base/error-details.ts";
 import { codeOf, ERRORS, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { CHUNK_STRAGGLE_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
+import { CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { reaches, Tally, writeNeed } from "../../register/quorum.ts";
 import type { Configuration } from "../../wire/messages.ts";
@@ -50,6 +51,8 @@ export class ChunkPut {
   readonly #underWay = new Set<NodeNumber>();
   #heldBack: NodeNumber[];
   #isDurable = false;
+  /** Whether a replica has said that it is making room, which takes longer than other failures last. */
+  #awaitsRoom = false;
   #resolve: () => void = () => {};
   #reject: (error: unknown) => void = () => {};
   #end: (clean: boolean) => void = () => {};
@@ -129,13 +132,15 @@ export class ChunkPut {
     const code = codeOf(error);
     if (code === undefined) throw error;
     this.#tally.no(node, messageOf(error), code);
+    this.#awaitsRoom ||= detailsOf(error, "OVERLOADED").isFreeing === true;
     for (const other of this.#heldBack.splice(0)) this.#start(other);
     const retryable = code === "CORRUPT" || (code !== "STORAGE_FULL" && ERRORS[code].retry !== "never");
     return retryable && this.#wanted();
   }
 
   #wanted(): boolean {
-    return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < this.#put.retryTimeoutMs;
+    const timeoutMs = Math.max(this.#put.retryTimeoutMs, this.#awaitsRoom ? FREEING_WAIT_MS : 0);
+    return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < timeoutMs;
   }
 
   #copyEnded(node: NodeNumber): void {

@@ -10,7 +10,7 @@ import { codeOf, messageOf } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { bucketName, markerOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
-import { decodeSettings, rulesInForce } from "../../buckets/settings.ts";
+import { decodeSettings, type NotificationRule, rulesInForce } from "../../buckets/settings.ts";
 import type { LifecycleRule } from "../../cluster/lifecycle.ts";
 import { configurationOf, partitionOf } from "../../cluster/map.ts";
 import type { Periods } from "../../cluster/versioning.ts";
@@ -32,9 +32,10 @@ interface Settings {
   readonly rules: readonly LifecycleRule[];
   /** Whether the bucket keeps neither deleted files nor old versions. */
   readonly hasNoTrash: boolean;
+  readonly notifications: readonly NotificationRule[];
 }
 
-const NONE: Settings = { periods: [], rules: [], hasNoTrash: false };
+const NONE: Settings = { periods: [], rules: [], hasNoTrash: false, notifications: [] };
 
 interface Known {
   /** The cached settings. Undefined if the last attempt to read them failed. */
@@ -150,7 +151,8 @@ export class BucketSettings {
     const { current } = head;
     const bytes = isInline(current) ? await this.#contents.inlineBytes(register, configuration, current) : NO_BYTES;
     const settings = decodeSettings(bytes);
-    return { periods: settings.versioned, rules: rulesInForce(settings), hasNoTrash: settings.hasNoTrash ?? false };
+    const { versioned: periods, hasNoTrash = false, notifications } = settings;
+    return { periods, rules: rulesInForce(settings), hasNoTrash, notifications };
   }
 }
 

@@ -290,7 +290,7 @@ const GROUPED_ROWS_MAX = 100_000;
 /** The page size for reading the index rows of one upload. It is small, because most uploads have few chunks. */
 const UPLOAD_PAGE_ROWS = 32;
 
-function addTo(groups: Map<string, Group>, row: ChunkRow): void {
+export function addTo(groups: Map<string, Group>, row: ChunkRow): void {
   const key = keyOf(row);
   const group = groups.get(key);
   if (group === undefined) groups.set(key, { key, owner: row.owner, rows: [row] });

@@ -31,6 +31,8 @@ export class ChunkRelease {
   readonly #parts: ChunkCollectorParts;
   readonly #collector: ChunkCollector;
   readonly #queue: CleanupQueue;
+  /** When the releases in the queue are due (monotonic), by upload and file. */
+  readonly #scheduled = new Map<string, number>();
 
   constructor(parts: ChunkCollectorParts, collector: ChunkCollector, queue: CleanupQueue) {
     this.#parts = parts;
@@ -40,14 +42,20 @@ export class ChunkRelease {
 
   /** Tells the stores of these versions' chunks to collect them. A chosen head must have dropped the versions. */
   announce(register: Path, versions: readonly Version[], reason: DropReason): void {
+    this.announceAfter(register, versions, delayOf(versions, reason));
+  }
+
+  /** As `announce`, with the time for which the chunks must stay. */
+  announceAfter(register: Path, versions: readonly Version[], delayMs: number): void {
     const { maps, peers, onFatal } = this.#parts;
-    const delayMs = delayOf(versions, reason);
-    if (delayMs >= orphanAgeMs(maps.map.policy)) return; // the regular rounds are as quick
+    const { policy } = maps.map;
+    // The regular rounds are as quick. But a store with a low disk must still learn that it has to wait.
+    if (delayMs >= orphanAgeMs(policy) && !policy.autoPurge) return;
     const byStore = new Map<NodeNumber, Set<string>>();
     for (const { node, confirm } of versions.flatMap((version) => confirmsOf(maps.map, register, version)))
       byStore.set(node, (byStore.get(node) ?? new Set<string>()).add(confirm.upload));
     for (const [position, [node, uploads]] of [...byStore].entries()) {
-      const release = { path: fileOf(register), uploads: [...uploads], afterMs: delayMs + position * STAGGER_MS };
+      const release = { path: fileOf(register), uploads: [...uploads], afterMs: Math.ceil(delayMs) + position * STAGGER_MS };
       peers.call(node, 0, { release }, QUORUM_TIMEOUT_MS).catch((error: unknown) => {
         if (codeOf(error) === undefined) onFatal(error);
       });
@@ -79,13 +87,30 @@ export class ChunkRelease {
         for await (const group of this.#collector.groups(upload, (owner) => fileOf(owner) === path))
           await this.#collector.collect({ ...group, rows: (await this.#collector.unnamedIn(group)).rows });
       };
-      this.#queue.add(collect, delayMs);
+      const key = `${upload} ${path}`;
+      const dueMs = this.#parts.runtime.clock.monotonicMs() + delayMs;
+      const task = (): Promise<void> =>
+        collect().finally(() => this.#scheduled.get(key) === dueMs && this.#scheduled.delete(key));
+      if (this.#queue.add(task, delayMs)) this.#scheduled.set(key, dueMs);
     }
+  }
+
+  isScheduled(path: Path, upload: string): boolean {
+    return this.#scheduled.has(`${upload} ${path}`);
+  }
+
+  /** Whether any chunks will be collected by this time (monotonic). */
+  hasScheduled(byMs: number): boolean {
+    return this.#scheduled.values().some((dueMs) => dueMs <= byMs);
   }
 }
 
 function delayOf(versions: readonly Version[], reason: DropReason): number {
   if (reason !== "replaced") return reason === "purged" ? 0 : DISCARDED_MS;
-  const largestBytes = Math.max(0, ...versions.map(({ sizeBytes }) => sizeBytes));
-  return REPLACED_MS + Math.ceil((1_000 * largestBytes) / SLOW_READER_BYTES_PER_SEC);
+  return downloadGraceMs(Math.max(0, ...versions.map(({ sizeBytes }) => sizeBytes)));
+}
+
+/** How long the chunks of a replaced or deleted version stay, so that running downloads can finish. */
+export function downloadGraceMs(sizeBytes: number): number {
+  return REPLACED_MS + Math.ceil((1_000 * sizeBytes) / SLOW_READER_BYTES_PER_SEC);
 }

@@ -2,18 +2,22 @@
  * Garbage collection on a DataNode, in the background: tombstones (tombstone-collector.ts), chunks (chunk-collector.ts), files
  * without a row (stray-collector.ts), and what a bucket's lifecycle rules delete (lifecycle-collector.ts). Some garbage does not
  * wait for these: what is purged (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash
- * (no-trash-collector.ts).
+ * (no-trash-collector.ts), and what has to make room on a low disk (auto-purge.ts).
  */
 import type { Garbage } from "../../wire/messages.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
+import { AutoPurge } from "./auto-purge.ts";
 import { ChunkCollector } from "./chunk-collector.ts";
 import { ChunkRelease } from "./chunk-release.ts";
+import { ExemptBuckets } from "./exemptions.ts";
 import { LifecycleCollector } from "./lifecycle-collector.ts";
 import { NoTrashCollector } from "./no-trash-collector.ts";
 import { PurgeService } from "./purge-service.ts";
+import { ReclaimService } from "./reclaim-service.ts";
 import { cleanupQueue } from "./scheduling.ts";
 import { StrayCollector, type StrayCollectorParts } from "./stray-collector.ts";
 import { TombstoneCollector } from "./tombstone-collector.ts";
+import type { UndeliveredParts } from "./undelivered.ts";
 
 export class GarbageCollector {
   readonly #tombstones: TombstoneCollector;
@@ -24,9 +28,11 @@ export class GarbageCollector {
   readonly #noTrash: NoTrashCollector;
   readonly release: ChunkRelease;
   readonly purges: PurgeService;
+  readonly autoPurge: AutoPurge;
+  readonly reclaims: ReclaimService;
 
   /** `catchUp` fetches the changes that this node has missed. */
-  constructor(parts: StrayCollectorParts, catchUp: () => Promise<void>) {
+  constructor(parts: StrayCollectorParts & UndeliveredParts, catchUp: () => Promise<void>) {
     this.#tombstones = new TombstoneCollector(parts);
     this.#orphans = new ChunkCollector(parts);
     this.#strays = new StrayCollector(parts);
@@ -37,8 +43,12 @@ export class GarbageCollector {
     this.purges = new PurgeService({ ...purging, releases, catchUp });
     this.#noTrash = new NoTrashCollector(purging, parts.workers);
     this.#lifecycle = new LifecycleCollector({ ...parts, onNoTrash: (bucket) => this.#noTrash.sweep(bucket) });
+    const reclaiming = { ...purging, noTrash: this.#noTrash, exemptBuckets: new ExemptBuckets(parts) };
+    this.reclaims = new ReclaimService(reclaiming);
+    this.autoPurge = new AutoPurge(reclaiming);
     parts.coordinator.onDropped((path, { versions, reason, isErasable }) => {
       if (reason === "upload-ended") this.release.announceParts(path);
+      else if (reason === "expired") this.reclaims.noteDropped(path, versions);
       else this.release.announce(path, versions, reason);
       if (isErasable) this.#noTrash.deleted(path);
     });
@@ -66,6 +76,7 @@ export class GarbageCollector {
       waitsFor: this.#tombstones.waitsFor,
       uploadChunks: unfinished.chunks,
       uploadBytes: unfinished.sizeBytes,
+      trashReachMs: this.autoPurge.trashReachMs,
     };
   }
 

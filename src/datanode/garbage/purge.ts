@@ -38,7 +38,7 @@ const FILES_PER_PAGE = 256;
 const CAUSES_MAX = 5;
 const SKIPPED_MAX = 1_000;
 /** The accept of a put follows the confirmation of its chunks within this time, or they are confirmed again. */
-const ACCEPT_MS = 3_000;
+export const ACCEPT_MS = 3_000;
 /** Waits before a tombstone is offered again to replicas that were behind. */
 const ERASE_PAUSES_MS = [50, 250, 1_000];
 

@@ -15,8 +15,9 @@ export interface RecentPut {
 
 export class RecentPuts {
   readonly #clock: Clock;
-  /** By upload and owner, the quietest first. */
-  readonly #known = new Map<string, { readonly atMs: number; readonly isConfirmed: boolean }>();
+  /** When each put was last heard of, by upload and owner, the quietest first. Finished puts never displace unfinished ones. */
+  readonly #confirmed = new Map<string, number>();
+  readonly #unconfirmed = new Map<string, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -24,16 +25,16 @@ export class RecentPuts {
 
   /** The third copy of a chunk may arrive after the put was confirmed. It stays confirmed. */
   note(key: string, isConfirmed: boolean): void {
-    const wasConfirmed = this.#known.get(key)?.isConfirmed ?? false;
-    this.#known.delete(key);
-    this.#known.set(key, { atMs: this.#clock.monotonicMs(), isConfirmed: isConfirmed || wasConfirmed });
-    if (this.#known.size <= KNOWN_MAX) return;
-    const [quietest = ""] = this.#known.keys();
-    this.#known.delete(quietest);
+    const known = this.#confirmed.delete(key) || isConfirmed ? this.#confirmed : this.#unconfirmed;
+    this.#unconfirmed.delete(key);
+    known.set(key, this.#clock.monotonicMs());
+    if (known.size <= KNOWN_MAX) return;
+    const [quietest = ""] = known.keys();
+    known.delete(quietest);
   }
 
   of(key: string): RecentPut | undefined {
-    const known = this.#known.get(key);
-    return known && { quietMs: this.#clock.monotonicMs() - known.atMs, isConfirmed: known.isConfirmed };
+    const atMs = this.#confirmed.get(key) ?? this.#unconfirmed.get(key);
+    return atMs === undefined ? undefined : { quietMs: this.#clock.monotonicMs() - atMs, isConfirmed: this.#confirmed.has(key) };
   }
 }

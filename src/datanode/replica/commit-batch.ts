@@ -139,6 +139,7 @@ export class CommitBatch {
       map: last("map"),
       followed: last("followed"),
       scrub: last("scrub"),
+      purgedThroughMs: last("purgedThroughMs"),
       heard: last("heard"),
       moved: last("moved"),
       refused: last("refused"),

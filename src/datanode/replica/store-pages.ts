@@ -1,6 +1,6 @@
 /** Iterates over a table of the DataNode's store in pages. Pages are read between commits, so a scan never blocks writes. */
 import type { Path } from "../../base/ids.ts";
-import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
+import type { ChunkRow, NodeStore, ShardRow } from "../../datanode-ports.ts";
 import { SCAN_PAGE_MAX } from "../../limits.ts";
 import { rowName } from "../../wire/owned-chunk.ts";
 import type { Replica } from "./replica.ts";
@@ -32,6 +32,12 @@ export function chunkPages(
   options: PageOptions = {},
 ): AsyncGenerator<readonly ChunkRow[], undefined> {
   return pages<ChunkRow>(replica, (after, count) => store.chunksAfter(after, count), rowName, options);
+}
+
+/** The rows of the shards, in the order of their names. */
+export function shardPages({ store, replica }: Source, options: PageOptions): AsyncGenerator<readonly ShardRow[], undefined> {
+  const read = (after: string, count: number): readonly ShardRow[] => store.shardsAfter(after, count);
+  return pages(replica, read, ({ shard }) => shard, options);
 }
 
 async function* pages<Row>(

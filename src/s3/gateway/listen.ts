@@ -3,11 +3,12 @@
  * deletes come from the cluster's change log, so they include those of other gateways and clients. Reads are not logged, so a
  * listener receives only the reads that the gateways on its own port serve.
  */
+
+import { EVENTS, isAboutEvent, isAboutKey } from "../../buckets/notification-rules.ts";
 import { isOfReplacedVersions, watchedVersionOf } from "../../client/files/watch.ts";
 import type { FileVersion, WatchEvent } from "../../client/types.ts";
 import { asS3Error, invalidValue, refused, S3Error } from "../s3-error.ts";
 import { eventNameOf, type ObjectChange, recordOf, storedVersionOf } from "../webhooks/notification.ts";
-import { EVENTS, isAboutEvent, isAboutKey } from "../webhooks/rules.ts";
 import type { Call, S3Response } from "./call.ts";
 import { USER_RECHECK_MS } from "./known-users.ts";
 import type { Listener, Read } from "./listeners.ts";

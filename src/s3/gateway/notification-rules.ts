@@ -1,10 +1,10 @@
 /** The rules in a bucket's settings that say which webhooks are notified. s3/webhooks notifies them. */
 import { assert } from "../../base/errors.ts";
+import { arnOf, EVENTS, rulesFor, webhookIn } from "../../buckets/notification-rules.ts";
 import type { NotificationRule } from "../../buckets/settings.ts";
 import type { Client } from "../../client/client.ts";
 import type { XmlNode } from "../parse-xml.ts";
 import { invalidValue, refused, S3Error } from "../s3-error.ts";
-import { arnOf, EVENTS, rulesFor, webhookIn } from "../webhooks/rules.ts";
 import { xml } from "../xml.ts";
 import type { Call, S3Response } from "./call.ts";
 

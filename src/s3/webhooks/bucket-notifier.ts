@@ -9,16 +9,16 @@ import { LineLimit } from "../../base/line-limit.ts";
 import { again, backoff, NEVER_GIVE_UP, retry } from "../../base/retry.ts";
 import { pause, sleep } from "../../base/sleep.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
+import { isAboutEvent, isAboutKey, rulesFor } from "../../buckets/notification-rules.ts";
 import { storedVersions } from "../../buckets/versions.ts";
+import { type Mark, type Progress, resumePoint } from "../../buckets/webhook-progress.ts";
 import type { Client } from "../../client/client.ts";
 import { watchedVersionOf } from "../../client/files/watch.ts";
 import type { FileVersion, WatchEvent, WatchedVersion } from "../../client/types.ts";
 import type { Runtime } from "../../ports.ts";
 import { InOrder } from "./in-order.ts";
-import type { Progress } from "./lease.ts";
 import { eventNameOf, notificationOf, storedVersionOf } from "./notification.ts";
-import { type Mark, RefusedObjects, type RetryPorts } from "./refused.ts";
-import { isAboutEvent, isAboutKey, rulesFor } from "./rules.ts";
+import { RefusedObjects, type RetryPorts } from "./refused.ts";
 import type { Webhook } from "./webhook.ts";
 
 export interface NotifierParts {
@@ -58,10 +58,9 @@ export class BucketNotifier {
   constructor(parts: NotifierParts, bucket: string, { position, refused }: Omit<Progress, "since">) {
     this.#parts = parts;
     this.#bucket = bucket;
-    // If the list of refused objects did not fit into the register, the changes are sent again from before the first refusal.
-    const isListed = refused !== undefined && refused.objects.length === refused.count;
-    this.#events = new InOrder(isListed ? refused.position : position, this.#ended.signal);
-    this.#refused = new RefusedObjects(isListed ? refused.objects : []);
+    const resumed = resumePoint({ position, refused });
+    this.#events = new InOrder(resumed.position, this.#ended.signal);
+    this.#refused = new RefusedObjects(resumed.objects);
     this.#beforeRefused = position;
     void this.#run();
     void this.#retryRefused();

@@ -7,17 +7,16 @@
  * misses none: a gateway replaces only positions that it has read, so they never go back, and none is skipped.
  */
 
-import * as v from "valibot";
 import { codeOf, ignoreFailure, lostRace } from "../../base/errors.ts";
 import { webhookName } from "../../base/register-name.ts";
 import { pause } from "../../base/sleep.ts";
 import { json, StoredValue } from "../../buckets/stored-value.ts";
 import { storedId } from "../../buckets/versions.ts";
+import { type Progress, type ProgressByBucket, StoredLease } from "../../buckets/webhook-progress.ts";
 import type { Client } from "../../client/client.ts";
 import type { ExpectedVersion } from "../../client/types.ts";
 import { withoutBookmarks } from "../../cluster/position.ts";
 import type { Runtime } from "../../ports.ts";
-import { RefusedObject } from "./refused.ts";
 
 /** How often the active gateway renews its lease by writing the register, and how often the others read it. */
 export const BEAT_MS = 5_000;
@@ -26,30 +25,6 @@ const SILENT_MS = 15_000;
 const GATEWAY_DIGITS = 16;
 /** If the register has no room for all refused objects, it keeps this many of each bucket, for `qdfs doctor`. */
 const EXAMPLES_MAX = 3;
-
-/** How far a webhook has been notified of the changes in a bucket. */
-const Progress = v.object({
-  /** The start position from the bucket's rules. If the rules get another one, notifications restart from there. */
-  since: v.string(),
-  /** The webhook has accepted every change before this position. A gateway that does not know `refused` resumes here. */
-  position: v.string(),
-  /**
-   * The webhook has also accepted the changes before this later position, except for `count` objects. `objects` may list fewer.
-   */
-  refused: v.optional(v.object({ position: v.string(), count: v.number(), objects: v.array(RefusedObject) })),
-});
-export type Progress = v.InferOutput<typeof Progress>;
-
-/** `places` is not a `v.record`, which would drop a bucket called "constructor". */
-const StoredLease = v.object({
-  gateway: v.string(),
-  places: v.custom<ProgressByBucket>(
-    (value) => value instanceof Object && Object.values(value).every((one) => v.is(Progress, one)),
-  ),
-});
-
-/** The progress of each bucket, keyed by bucket name. */
-export type ProgressByBucket = Readonly<Record<string, Progress>>;
 
 interface Stored {
   /** The ID of the gateway that holds the lease. Empty if the last one has released it. */

@@ -5,10 +5,10 @@ import { LineLimit } from "../../base/line-limit.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
 import { pause } from "../../base/sleep.ts";
-import { withoutBookmarks } from "../../cluster/position.ts";
+import { rulesFor } from "../../buckets/notification-rules.ts";
+import { continuedProgress, type Progress, type ProgressByBucket } from "../../buckets/webhook-progress.ts";
 import { BucketNotifier, type NotifierParts, WARNED_MS } from "./bucket-notifier.ts";
-import { BEAT_MS, type Progress, type ProgressByBucket, WebhookLease } from "./lease.ts";
-import { rulesFor } from "./rules.ts";
+import { BEAT_MS, WebhookLease } from "./lease.ts";
 import type { Webhook } from "./webhook.ts";
 
 /** The buckets' positions, about 150 bytes each, must fit into a register without chunks. Gateways may not store chunks. */
@@ -159,9 +159,8 @@ class BucketNotifiers {
     });
     if (settings === "unknown" || this.#isEnded) return;
     const since = rulesFor(webhook.name, settings?.notifications)[0]?.since;
-    const cursor = this.#cursors.get(bucket);
-    const goesOn = cursor !== undefined && since !== undefined && withoutBookmarks(cursor.since) === withoutBookmarks(since);
-    if (goesOn && this.#notifiers.has(bucket)) return;
+    const continued = since === undefined ? undefined : continuedProgress(this.#cursors.get(bucket), since);
+    if (continued !== undefined && this.#notifiers.has(bucket)) return;
     void this.#notifiers.get(bucket)?.end();
     this.#notifiers.delete(bucket);
     this.#cursors.delete(bucket);
@@ -172,7 +171,7 @@ class BucketNotifiers {
       if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket, ...more });
       return;
     }
-    const progress = goesOn ? { ...cursor, since } : { since, position: since };
+    const progress = continued ?? { since, position: since };
     this.#cursors.set(bucket, progress);
     this.#notifiers.set(bucket, new BucketNotifier(this.#parts, bucket, progress));
   }

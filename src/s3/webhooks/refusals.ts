@@ -2,11 +2,11 @@
 import { codeOf } from "../../base/errors.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
 import { Buckets } from "../../buckets/buckets.ts";
+import { webhookIn } from "../../buckets/notification-rules.ts";
+import type { RefusedObject } from "../../buckets/webhook-progress.ts";
 import type { Client } from "../../client/client.ts";
 import type { Runtime } from "../../ports.ts";
 import { readLease } from "./lease.ts";
-import type { RefusedObject } from "./refused.ts";
-import { webhookIn } from "./rules.ts";
 
 export interface Refusals {
   readonly webhook: string;

@@ -7,7 +7,8 @@
  * themselves are read from the cluster. A deletion at either end of the range is sent even if its file has been erased, as
  * happens at once in a bucket without a trash. Otherwise the receiver would believe for ever that the object exists.
  */
-import * as v from "valibot";
+
+import type { Mark, RefusedObject } from "../../buckets/webhook-progress.ts";
 import type { FileVersion, WatchedVersion } from "../../client/types.ts";
 
 /** Beyond this number of objects, the bucket's notifications wait, as they do while the webhook is down. */
@@ -15,16 +16,8 @@ export const REFUSED_MAX = 1_000;
 /** The number of versions of one object that a retry holds in memory. */
 const VERSIONS_MAX = 1_000;
 
-/** A change of an object. Times are compared first, because version numbers begin at 1 again after a file was erased. */
-const Mark = v.object({ writtenAtMs: v.number(), version: v.number(), deletedBy: v.optional(v.string()) });
-export type Mark = v.InferOutput<typeof Mark>;
-
 /** A change as the cluster keeps it, or only the mark of a deletion whose file has been erased. */
 export type Waiting = FileVersion | Mark;
-
-/** `status`: the webhook's last HTTP status. `first` and `last`: the oldest and the newest change that it has not accepted. */
-export const RefusedObject = v.object({ key: v.string(), status: v.number(), first: Mark, last: Mark });
-export type RefusedObject = v.InferOutput<typeof RefusedObject>;
 
 export interface RetryPorts {
   /** The kept versions of the object, newest first. `below`: only those with a lower number. */

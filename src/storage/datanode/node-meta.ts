@@ -42,6 +42,7 @@ export class NodeMeta {
       map: map === undefined ? undefined : storedMap(map, database.path),
       followed: followedIn(meta("followed"), meta("recovery"), database.path),
       scrub: typeof scrub === "string" ? scrub : undefined,
+      purgedThroughMs: Number(meta("purged")) || undefined,
       unloggedCommits: storedCount(meta("facts") ?? 0, "count of commits", database.path),
       incarnations: incarnationsIn(meta("runs"), meta("moved"), database.path),
       heard: heardIn(meta("heard")),
@@ -82,6 +83,7 @@ export class NodeMeta {
     }
     for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
     if (writes.scrub !== undefined) this.#sql.putMeta.run("scrub", writes.scrub);
+    if (writes.purgedThroughMs !== undefined) this.#sql.putMeta.run("purged", writes.purgedThroughMs);
     if (writes.heard !== undefined) this.#sql.putMeta.run("heard", heardText(writes.heard));
     if (writes.moved) this.#sql.putMeta.run("moved", movedText(incarnations));
     if (writes.refused !== undefined) this.#sql.putMeta.run("refused", writes.refused);

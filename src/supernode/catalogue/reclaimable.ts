@@ -73,7 +73,13 @@ export function sumOfGarbage(all: readonly Garbage[]): Garbage | null {
       waitsFor: sum.waitsFor || one.waitsFor,
       uploadChunks: sum.uploadChunks + one.uploadChunks,
       uploadBytes: sum.uploadBytes + one.uploadBytes,
+      trashReachMs: shorterReachMs(sum.trashReachMs, one.trashReachMs),
     }),
     first,
   );
+}
+
+/** 0 stands for the full reach. */
+function shorterReachMs(a = 0, b = 0): number {
+  return Math.min(a || b, b || a);
 }

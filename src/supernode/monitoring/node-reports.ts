@@ -1,7 +1,8 @@
 /** Records events for changes in a DataNode's reports: its alarms, and the number of copies that it has repaired. */
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { formatCount } from "../../base/units.ts";
+import { formatCount, formatDuration } from "../../base/units.ts";
 import { ALARM_KINDS, type AlarmKind } from "../../cluster/alarm.ts";
+import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { LOW_SPACE_BYTES } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
 import type { HeartbeatRequest } from "../../wire/messages.ts";
@@ -22,13 +23,16 @@ export class NodeReports {
   readonly #clock: Clock;
   readonly #events: EventLog;
   readonly #known = new Map<NodeNumber, Known>();
+  /** The reach of the trash in the latest event about it, and the time of that event. */
+  #toldReach = { reachMs: Number.POSITIVE_INFINITY, atMs: 0 };
 
   constructor(clock: Clock, events: EventLog) {
     this.#clock = clock;
     this.#events = events;
   }
 
-  heard(node: NodeNumber, { run, alarms, freeBytes, badCopiesRepaired }: HeartbeatRequest): void {
+  heard(node: NodeNumber, { run, alarms, freeBytes, badCopiesRepaired, garbage }: HeartbeatRequest): void {
+    if (garbage?.trashReachMs) this.#trashShortened(node, garbage.trashReachMs);
     const before = this.#known.get(node);
     const kinds = new Set(alarms.map(({ kind }) => kind));
     if (freeBytes < LOW_SPACE_BYTES) kinds.add("low-space"); // the DataNode itself only complains when its disk is full
@@ -37,6 +41,15 @@ export class NodeReports {
     for (const kind of before?.alarms ?? [])
       if (!kinds.has(kind)) this.#events.record("alarm-cleared", node, `${nodeName(node)}: no longer: ${formatAlarmKind(kind)}`);
     this.#known.set(node, { incarnation: run, alarms: kinds, ...this.#repaired(node, run, badCopiesRepaired, before) });
+  }
+
+  /** A cluster may purge all the time. So this is recorded once a day, and whenever the reach has halved. */
+  #trashShortened(node: NodeNumber, reachMs: number): void {
+    const atMs = this.#clock.monotonicMs();
+    if (reachMs > this.#toldReach.reachMs / 2 && atMs - this.#toldReach.atMs < DAY_MS) return;
+    this.#toldReach = { reachMs, atMs };
+    const reach = `the trash and old versions reach back only ${formatDuration(reachMs)}`;
+    this.#events.record("trash-shortened", node, `${reach}: older ones were purged to make room on ${nodeName(node)}`);
   }
 
   /** Repairs before the first report to this SuperNode may be of any age. */

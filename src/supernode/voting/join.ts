@@ -85,13 +85,14 @@ export async function askAnyMember<T>(asking: JoinOptions, ask: (address: string
   });
 }
 
-function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs }: Retention): RetentionFlags {
+function flagsOf({ tombstoneGraceMs, orphanAgeMs, keepVersions, keepForMs, autoPurge }: Retention): RetentionFlags {
   const listOf = (value: number | undefined): readonly number[] => (value === undefined ? [] : [value]);
   return {
     tombstoneGraceMs: listOf(tombstoneGraceMs),
     orphanAgeMs: listOf(orphanAgeMs),
     keepVersions: listOf(keepVersions),
     keepForMs: listOf(keepForMs),
+    autoPurge: autoPurge === undefined ? [] : [Number(autoPurge)],
   };
 }
 
@@ -104,5 +105,6 @@ export function retentionIn(flags: RetentionFlags | null | undefined): Retention
     orphanAgeMs: flags?.orphanAgeMs[0],
     keepVersions: flags?.keepVersions[0],
     keepForMs: flags?.keepForMs[0],
+    autoPurge: flags?.autoPurge?.map(Boolean)[0],
   };
 }

@@ -279,7 +279,7 @@ export class SimCluster {
     const handler = this.#watched(host, node);
     const budget = new SessionBudget();
     const sessions = { handler, hello: () => node.greeting(), counter: node.counter, disks: node.disks, budget };
-    host.listeners.push(network.listen(grpc, { sessions, control: node }), network.listen(http, { bulk: node.stripes.bulk }));
+    host.listeners.push(network.listen(grpc, { sessions, control: node }), network.listen(http, { bulk: node.bulk }));
     node.start();
     this.#observer.serves(disk);
     this.#trace.event(`${host.name} serves as ${nodeName(disk.number)}`);

@@ -9,6 +9,8 @@ import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
 import { SECURE } from "./signed-maps.ts";
 
 export interface ClusterShape {
+  /** Automatic purging is on (P60). */
+  readonly autoPurge?: boolean | undefined;
   readonly n: number;
   readonly w: number;
   readonly r: number;
@@ -112,7 +114,17 @@ export function firstMap(shape: ClusterShape, supernode: string): ClusterMap {
     clusterId: "simulated",
     generation: 1,
     version: 1,
-    policy: { n, w, r, name: quorumName, chunkSizeBytes, inlineLimitBytes, keepVersions, ...garbage },
+    policy: {
+      n,
+      w,
+      r,
+      name: quorumName,
+      chunkSizeBytes,
+      inlineLimitBytes,
+      keepVersions,
+      ...garbage,
+      ...(shape.autoPurge && { autoPurge: true }),
+    },
     nodes,
     partitions: firstAssignment(nodes, { n, w, r }, partitions),
     supernodes: [supernode],

@@ -109,6 +109,8 @@ export interface Recipe {
   readonly purges?: boolean;
   /** A client checks the times of new versions, and tries to discard locked ones. Some DataNodes share a machine. */
   readonly checksTime?: boolean;
+  /** After the operations, the disks run low, and automatic purging has to make room. */
+  readonly autoPurge?: boolean;
   /** Minimum and maximum number of DataNodes beyond n. If left out, the seed decides. */
   readonly spare?: readonly [number, number];
   /** N, W and R at the start. If left out, the seed decides. */
@@ -492,6 +494,18 @@ export const RECIPES: readonly Recipe[] = [
     chunkedShare: 0.5,
     garbage: true,
     purges: true,
+  },
+  {
+    ...BASE,
+    name: "low-disks",
+    summary: "a client writes several times what the disks hold while a server crashes, and only what may be purged gives way",
+    weights: {},
+    faults: [0, 0],
+    links: GOOD_LINKS,
+    operations: 6,
+    spare: [0, 1],
+    quorum: { n: 3, w: 2, r: 2 },
+    autoPurge: true,
   },
   {
     ...CODED,

@@ -28,6 +28,7 @@ import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
 import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
 import { checkTimeDuring } from "./invariants/time.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
+import { checkLowDisks } from "./low-disks.ts";
 import { MountWorkload } from "./mounts/workload.ts";
 import { DIRECTORY, listAll, type OperationContext, read, start } from "./operations.ts";
 import { type Plan, type PlannedOperation, stream, TAKE_OVERS_MS } from "./plan.ts";
@@ -223,6 +224,11 @@ class Run {
       this.#several?.operator.retire();
       runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
       checkSimulatedReports(this.#cluster, this.#plan.options.seed, this.#violations, this.#trace);
+      return;
+    }
+    if (this.#plan.shape.autoPurge) {
+      runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
+      checkLowDisks(this.#cluster, this.#plan.options.seed, this.#violations, this.#trace);
       return;
     }
     if (this.#plan.shape.purges) this.#purgeDuring(workload);

@@ -403,6 +403,7 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readReadBlocks(r, r.enter()) : r.merged(tag, m.blocks, readReadBlocks); break;
       case 354: if (m.record === undefined) body += 1; m.record = m.record == null && !r.merges ? readRecordStripe(r, r.enter()) : r.merged(tag, m.record, readRecordStripe); break;
       case 362: if (m.inspect === undefined) body += 1; m.inspect = m.inspect == null && !r.merges ? readInspect(r, r.enter()) : r.merged(tag, m.inspect, readInspect); break;
+      case 482: if (m.reclaim === undefined) body += 1; m.reclaim = m.reclaim == null && !r.merges ? readReclaim(r, r.enter()) : r.merged(tag, m.reclaim, readReclaim); break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -440,6 +441,7 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.record != null) { w.uint32(354).fork(); writeRecordStripe(w, m.record); w.ldelim(); }
   if (m.inspect != null) { w.uint32(362).fork(); writeInspect(w, m.inspect); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeReadBlocks(w, m.blocks); w.ldelim(); }
+  if (m.reclaim != null) { w.uint32(482).fork(); writeReclaim(w, m.reclaim); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -1157,6 +1159,67 @@ function writeRelease(w: DirectWriter, m: Message): void {
   if (m.uploads != null) for (const value of m.uploads) w.uint32(18).string(value);
   if (m.afterMs != null) w.uint32(24).uint32(m.afterMs);
 }
+function readReclaim(r: StrictReader, outer: number): Message {
+  const m: Message = { droppedAt: 0, purge: null, readsOf: null, ownersOf: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.droppedAt = r.uint32(); break;
+      case 18: m.purge = m.purge == null && !r.merges ? readOldVersion(r, r.enter()) : r.merged(tag, m.purge, readOldVersion); break;
+      case 26: m.readsOf = m.readsOf == null && !r.merges ? readOldVersion(r, r.enter()) : r.merged(tag, m.readsOf, readOldVersion); break;
+      case 34: m.ownersOf.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReclaim(w: DirectWriter, m: Message): void {
+  if (m.droppedAt != null) w.uint32(8).uint32(m.droppedAt);
+  if (m.purge != null) { w.uint32(18).fork(); writeOldVersion(w, m.purge); w.ldelim(); }
+  if (m.readsOf != null) { w.uint32(26).fork(); writeOldVersion(w, m.readsOf); w.ldelim(); }
+  if (m.ownersOf != null) for (const value of m.ownersOf) w.uint32(34).string(value);
+}
+function readOldVersion(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", version: 0, random: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.version = r.uint64(); break;
+      case 26: m.random = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeOldVersion(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.version != null) w.uint32(16).uint64(m.version);
+  if (m.random != null) w.uint32(26).string(m.random);
+}
+function readReclaimed(r: StrictReader, outer: number): Message {
+  const m: Message = { count: 0, afterMs: 0, readAtMs: 0, owners: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.count = r.uint32(); break;
+      case 16: m.afterMs = r.uint32(); break;
+      case 24: m.readAtMs = r.int64(); break;
+      case 34: m.owners.push(readChunkAt(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReclaimed(w: DirectWriter, m: Message): void {
+  if (m.count != null) w.uint32(8).uint32(m.count);
+  if (m.afterMs != null) w.uint32(16).uint32(m.afterMs);
+  if (m.readAtMs != null) w.uint32(24).int64(m.readAtMs);
+  if (m.owners != null) for (const value of m.owners) { w.uint32(34).fork(); writeChunkAt(w, value); w.ldelim(); }
+}
 function readMoving(r: StrictReader, outer: number): Message {
   const m: Message = { partition: 0, number: 0 };
   while (r.pos < r.len) {
@@ -1487,6 +1550,7 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 338: if (m.needed === undefined) body += 1; m.needed = m.needed == null && !r.merges ? readNeeded(r, r.enter()) : r.merged(tag, m.needed, readNeeded); break;
       case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readBlocks(r, r.enter()) : r.merged(tag, m.blocks, readBlocks); break;
       case 362: if (m.inspected === undefined) body += 1; m.inspected = m.inspected == null && !r.merges ? readInspected(r, r.enter()) : r.merged(tag, m.inspected, readInspected); break;
+      case 482: if (m.reclaimed === undefined) body += 1; m.reclaimed = m.reclaimed == null && !r.merges ? readReclaimed(r, r.enter()) : r.merged(tag, m.reclaimed, readReclaimed); break;
       default: r.skip(tag);
     }
   }
@@ -1520,6 +1584,7 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.needed != null) { w.uint32(338).fork(); writeNeeded(w, m.needed); w.ldelim(); }
   if (m.inspected != null) { w.uint32(362).fork(); writeInspected(w, m.inspected); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeBlocks(w, m.blocks); w.ldelim(); }
+  if (m.reclaimed != null) { w.uint32(482).fork(); writeReclaimed(w, m.reclaimed); w.ldelim(); }
 }
 function readFailure(r: StrictReader, outer: number): Message {
   const m: Message = { code: "", message: "", details: "" };
@@ -2135,7 +2200,7 @@ function writeGone(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(18).string(m.diskId);
 }
 function readPolicy(r: StrictReader, outer: number): Message {
-  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, sinceMs: 0 };
+  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, sinceMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2149,6 +2214,7 @@ function readPolicy(r: StrictReader, outer: number): Message {
       case 240: m.tombstoneGraceMs = r.uint64(); break;
       case 248: m.orphanAgeMs = r.uint64(); break;
       case 256: m.keepForMs = r.uint64(); break;
+      case 320: m.autoPurge = r.bool(); break;
       case 64: m.sinceMs = r.uint64(); break;
       default: r.skip(tag);
     }
@@ -2168,6 +2234,7 @@ function writePolicy(w: DirectWriter, m: Message): void {
   if (m.tombstoneGraceMs != null) w.uint32(240).uint64(m.tombstoneGraceMs);
   if (m.orphanAgeMs != null) w.uint32(248).uint64(m.orphanAgeMs);
   if (m.keepForMs != null) w.uint32(256).uint64(m.keepForMs);
+  if (m.autoPurge != null) w.uint32(320).bool(m.autoPurge);
 }
 function readReplicaSet(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], w: 0, r: 0, since: [] };
@@ -3330,7 +3397,7 @@ function writeAuditPage(w: DirectWriter, m: Message): void {
   if (m.written != null) { w.uint32(26).fork(); writeSeal(w, m.written); w.ldelim(); }
 }
 function readGarbage(r: StrictReader, outer: number): Message {
-  const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "", uploadChunks: 0, uploadBytes: 0 };
+  const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "", uploadChunks: 0, uploadBytes: 0, trashReachMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3345,6 +3412,7 @@ function readGarbage(r: StrictReader, outer: number): Message {
       case 74: m.waitsFor = r.string(); break;
       case 80: m.uploadChunks = r.uint64(); break;
       case 88: m.uploadBytes = r.uint64(); break;
+      case 96: m.trashReachMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -3363,6 +3431,7 @@ function writeGarbage(w: DirectWriter, m: Message): void {
   if (m.waitsFor != null) w.uint32(74).string(m.waitsFor);
   if (m.uploadChunks != null) w.uint32(80).uint64(m.uploadChunks);
   if (m.uploadBytes != null) w.uint32(88).uint64(m.uploadBytes);
+  if (m.trashReachMs != null) w.uint32(96).uint64(m.trashReachMs);
 }
 function readAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { kind: "", count: 0, words: [], paths: [] };
@@ -4701,7 +4770,7 @@ function writeJoinSuperNodeRequest(w: DirectWriter, m: Message): void {
   if (m.retention != null) { w.uint32(26).fork(); writeRetentionFlags(w, m.retention); w.ldelim(); }
 }
 function readRetentionFlags(r: StrictReader, outer: number): Message {
-  const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [] };
+  const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [], autoPurge: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4709,6 +4778,7 @@ function readRetentionFlags(r: StrictReader, outer: number): Message {
       case 18: case 16: r.uint64s(tag, m.orphanAgeMs); break;
       case 26: case 24: r.uint64s(tag, m.keepVersions); break;
       case 34: case 32: r.uint64s(tag, m.keepForMs); break;
+      case 42: case 40: r.uint64s(tag, m.autoPurge); break;
       default: r.skip(tag);
     }
   }
@@ -4720,6 +4790,7 @@ function writeRetentionFlags(w: DirectWriter, m: Message): void {
   if (m.orphanAgeMs?.length > 0) { w.uint32(18).fork(); for (const value of m.orphanAgeMs) w.uint64(value); w.ldelim(); }
   if (m.keepVersions?.length > 0) { w.uint32(26).fork(); for (const value of m.keepVersions) w.uint64(value); w.ldelim(); }
   if (m.keepForMs?.length > 0) { w.uint32(34).fork(); for (const value of m.keepForMs) w.uint64(value); w.ldelim(); }
+  if (m.autoPurge?.length > 0) { w.uint32(42).fork(); for (const value of m.autoPurge) w.uint64(value); w.ldelim(); }
 }
 function readJoinSuperNodeReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
@@ -5053,6 +5124,9 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Remember: { read: readRemember, write: writeRemember },
   Erase: { read: readErase, write: writeErase },
   Release: { read: readRelease, write: writeRelease },
+  Reclaim: { read: readReclaim, write: writeReclaim },
+  OldVersion: { read: readOldVersion, write: writeOldVersion },
+  Reclaimed: { read: readReclaimed, write: writeReclaimed },
   Moving: { read: readMoving, write: writeMoving },
   ChunkAt: { read: readChunkAt, write: writeChunkAt },
   Stripe: { read: readStripe, write: writeStripe },

@@ -3,6 +3,7 @@
  * know nothing of them: plant.ts applies one change while it loads the sources, in a separate process.
  */
 
+import { AUTO_PURGE_BUGS } from "./planted-auto-purge-bugs.ts";
 import { FEW_PROMISES, NO_NEXT_PROMISES, type PlantedBug, SHORT_WINDOW } from "./planted-bug.ts";
 import { CLOCK_BUGS } from "./planted-clock-bugs.ts";
 import { DIRECT_BUGS } from "./planted-direct-bugs.ts";
@@ -46,6 +47,7 @@ const BUGS_BY_PART = [
   ROUND_BUGS,
   REPAIR_BUGS,
   GARBAGE_BUGS,
+  AUTO_PURGE_BUGS,
   MEMBERSHIP_BUGS,
   IDENTITY_BUGS,
   VERSION_BUGS,

@@ -1,5 +1,5 @@
 /** Which changes a webhook is notified of. Each bucket's rules are in its settings. */
-import type { NotificationRule } from "../../buckets/settings.ts";
+import type { NotificationRule } from "./settings.ts";
 
 /** The same names as in MinIO, so that its tools can be used. The region between the colons means nothing. */
 const ARN = /^arn:minio:sqs:[\w-]*:(\w{1,32}):webhook$/;

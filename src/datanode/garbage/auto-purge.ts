@@ -1,0 +1,266 @@
+/**
+ * Automatic purging (P60): when this DataNode's disk runs low, dropped versions, deleted files and old versions give way to new
+ * data. Each round frees the dropped versions first, because nobody can read them any more. If that is not enough, it has the
+ * oldest candidates of a scan (candidate-scan.ts) purged by their coordinators (reclaim-service.ts). Chunks are deleted by P22.
+ */
+import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
+import { several } from "../../base/parallel.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
+import { tombstoneGraceMs } from "../../cluster/retention.ts";
+import type { ChunkFiles } from "../../datanode-ports.ts";
+import { CONTROL_CALL_MS, FREE_BYTES_MIN, FREEING_WAIT_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
+import type { Reclaimed } from "../../wire/messages.ts";
+import type { Worker } from "../../workers/worker.ts";
+import { type Candidate, CandidateScan, type ScanParts, type Target } from "./candidate-scan.ts";
+import { DroppedChunks } from "./dropped-chunks.ts";
+import { type Space, spaceOf } from "./low-space.ts";
+import { Undelivered } from "./undelivered.ts";
+
+const BATCH_MAX = 256;
+const PURGES_AT_ONCE = 16;
+/** Space counts as being freed for this long after it was due. After that, something else is purged in its place. */
+const RELEASE_MS = 15_000;
+/** The time in which the stores usually delete released chunks, and their holders the shards. */
+const COLLECT_MS = 1_500;
+/** Some file systems, such as ZFS and Btrfs, take up to this long to report the space of deleted files as free. */
+const REPORTED_MS = 30_000;
+/** The pause after a scan that has left nothing to do: at least `msMin`, and `factor` times as long as the scan took. */
+const REST = { msMin: 10_000, factor: 20 };
+const REST_WHILE_WRITES_WAIT = { msMin: 1_000, factor: 3 };
+
+export interface AutoPurgeParts extends ScanParts {
+  readonly files: ChunkFiles;
+}
+
+/** A candidate whose chunks or shards are about to be deleted. `untilMs` is monotonic. */
+interface Leaving {
+  readonly candidate: Candidate;
+  readonly untilMs: number;
+  /** False if its coordinator had nothing to drop, probably because another DataNode has asked first. */
+  readonly isPurged: boolean;
+}
+
+export class AutoPurge {
+  readonly #parts: AutoPurgeParts;
+  readonly #worker: Worker;
+  readonly #dropped: DroppedChunks;
+  /** What is left of the last scan, oldest first. */
+  #candidates: Candidate[] = [];
+  #leaving: Leaving[] = [];
+  #scan = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0, hasPurged: false, canShrink: false };
+  /** The usable size of the disk before the latest purges. */
+  #before = { usableBytes: 0, untilMs: 0 };
+  /** Whether the last periodic check has found the disk full. Chunks are then refused until the next one. */
+  #wasFull = false;
+  #isLow = false;
+  #isPurging = false;
+  #hasWaitingWriter = false;
+
+  constructor(parts: AutoPurgeParts) {
+    this.#parts = parts;
+    this.#dropped = new DroppedChunks(parts);
+    const step = async (): Promise<boolean> => (await this.#round().catch(ignoreFailure)) ?? false;
+    this.#worker = parts.workers.add({ name: "auto-purge", unit: "versions", step });
+  }
+
+  /** Called with each periodic check of the disk. */
+  tick(freeBytes: number): void {
+    this.#wasFull = freeBytes < FREE_BYTES_MIN;
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (this.#parts.maps.map.policy.autoPurge && !this.#worker.isRunning) this.#worker.wake();
+  }
+
+  /** How far back deleted and replaced data is complete, if purges for this disk have made that less than the setting; or 0. */
+  get trashReachMs(): number {
+    const { maps, runtime, store } = this.#parts;
+    const { purgedThroughMs = 0 } = store.diskState;
+    if (purgedThroughMs === 0) return 0;
+    const reachMs = Math.max(1, Math.floor(runtime.clock.wallMs() - purgedThroughMs));
+    return reachMs < tombstoneGraceMs(maps.map.policy) ? reachMs : 0;
+  }
+
+  /** Whether space is known to become free within the time for which a writer waits. */
+  get isFreeing(): boolean {
+    const { maps, release } = this.#parts;
+    if (!maps.map.policy.autoPurge) return false;
+    if (this.#isPurging || this.#leaving.some(({ isPurged }) => isPurged)) return true;
+    const limitMs = this.#nowMs + FREEING_WAIT_MS;
+    const isSoon = ({ sample, dueMs }: Candidate): boolean => sample !== undefined && dueMs <= limitMs;
+    return release.hasScheduled(limitMs) || this.#dropped.nextDueMs <= limitMs || this.#candidates.some(isSoon);
+  }
+
+  /**
+   * Runs the write of a chunk or shard, unless the disk is nearly full and space may be about to become free.
+   * @throws QdfsError OVERLOADED with `isFreeing`: the writer should try again; and what `write` throws
+   */
+  async admit<Result>(write: () => Promise<Result>): Promise<Result> {
+    const { chunks, maps } = this.#parts;
+    const { autoPurge, chunkSizeBytes } = maps.map.policy;
+    if (!autoPurge) return await write();
+    const { spareBytes, lowBytes, tightBytes } = this.#space();
+    const mayFree = (): boolean => this.isFreeing || this.#hasRested(REST_WHILE_WRITES_WAIT);
+    if (spareBytes < Math.min(lowBytes, tightBytes + chunks.inFlight * chunkSizeBytes) && mayFree()) throw this.#busy();
+    try {
+      return await write();
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      const leftBytes = this.#space().spareBytes;
+      throw (this.#wasFull && leftBytes >= 0) || (leftBytes < lowBytes && mayFree()) ? this.#busy() : error;
+    }
+  }
+
+  #busy(): QdfsError {
+    this.#hasWaitingWriter = true;
+    this.#wake();
+    return new QdfsError("OVERLOADED", "the disk is nearly full, and deleted data is being purged", { isFreeing: true });
+  }
+
+  get #nowMs(): number {
+    return this.#parts.runtime.clock.monotonicMs();
+  }
+
+  #space(): Space {
+    const { files, store } = this.#parts;
+    return spaceOf(store.usage().bytes + store.reusableBytes(), files.freeBytes());
+  }
+
+  #hasRested({ msMin, factor }: typeof REST): boolean {
+    return this.#nowMs >= this.#scan.endedMs + Math.max(msMin, factor * this.#scan.tookMs);
+  }
+
+  /** How much has to be purged, beyond what is already being freed. */
+  #missingBytes(): number {
+    const { usableBytes, spareBytes, lowBytes, goalBytes } = this.#space();
+    this.#leaving = this.#leaving.filter(({ candidate, untilMs }) => this.#nowMs < untilMs && this.#isStored(candidate));
+    const isRecent = this.#nowMs < this.#before.untilMs;
+    const unreportedBytes = isRecent && spareBytes > lowBytes / 2 ? Math.max(0, this.#before.usableBytes - usableBytes) : 0;
+    const expectedBytes = this.#leaving.reduce((sum, { candidate }) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
+    this.#isLow = expectedBytes < (this.#isLow ? goalBytes : lowBytes);
+    if (this.#isLow && !isRecent) this.#before = { usableBytes, untilMs: this.#nowMs + REPORTED_MS };
+    return this.#isLow ? goalBytes - expectedBytes : 0;
+  }
+
+  #isStored({ sample }: Candidate): boolean {
+    const { store } = this.#parts;
+    return sample === undefined || store.rowsOfChunk(sample).length > 0 || store.shardBytes(sample) !== undefined;
+  }
+
+  /** Resolves with true if the next round should follow at once. */
+  async #round(): Promise<boolean> {
+    if (!this.#parts.maps.map.policy.autoPurge || this.#missingBytes() === 0) return false;
+    if (await this.#releaseDropped()) return true;
+    const isUsedUp = this.#scan.hasPurged && this.#candidates.length === 0;
+    if (isUsedUp || this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST)) await this.#findCandidates();
+    const batch = this.#takeBatch();
+    if (batch.length === 0) return false;
+    this.#isPurging = true;
+    try {
+      await this.#purgeBatch(batch);
+    } finally {
+      this.#isPurging = false;
+    }
+    return true;
+  }
+
+  /** Has all coordinators release the versions that retention has dropped. True if that has freed something at once. */
+  async #releaseDropped(): Promise<boolean> {
+    const { maps, peers, release } = this.#parts;
+    const reclaim = { droppedAt: maps.self };
+    const nodes = maps.map.nodes.filter(({ number }) => !peers.doubtful(number));
+    const answers = await Promise.all(
+      nodes.map(({ number }) => peers.call(number, 0, { reclaim }, QUORUM_TIMEOUT_MS).catch(ignoreFailure)),
+    );
+    if (!answers.some((answer) => answer?.reclaimed?.count) && !release.hasScheduled(this.#nowMs + COLLECT_MS / 4)) return false;
+    await this.#worker.pause(maps.map.storage ? COLLECT_MS : COLLECT_MS / 3);
+    return answers.some((answer) => answer?.reclaimed?.count);
+  }
+
+  async #findCandidates(): Promise<void> {
+    const { store } = this.#parts;
+    const beganMs = this.#nowMs;
+    const [large, small] = [new CandidateScan(this.#parts, this.#worker), new CandidateScan(this.#parts, this.#worker)];
+    const databaseBytes = store.usage().bytes - store.copyBytes() - store.shardUsage().sizeBytes;
+    try {
+      await large.chunks(this.#dropped);
+      await large.shards();
+      if (databaseBytes >= this.#poolBytes) await small.smallFiles();
+      const found = [...large.candidates, ...(small.totalBytes >= this.#poolBytes ? small.candidates : [])];
+      this.#candidates = found.sort((a, b) => a.replacedAtMs - b.replacedAtMs);
+    } finally {
+      const canShrink = databaseBytes - small.totalBytes < FREE_BYTES_MIN / 2;
+      this.#scan = { endedMs: this.#nowMs, tookMs: this.#nowMs - beganMs, hasPurged: false, canShrink };
+      this.#hasWaitingWriter = false;
+    }
+  }
+
+  /**
+   * Purging small files frees pages in the database, which only new small files can use. So they are purged only if they take
+   * more space than this, and only until this much is reusable. That keeps the database from growing.
+   */
+  get #poolBytes(): number {
+    return Math.max(this.#space().lowBytes / 8, FREE_BYTES_MIN / 4);
+  }
+
+  /** Removes the oldest candidates that free enough space from the list, and returns them. */
+  #takeBatch(): readonly Candidate[] {
+    const { spareBytes, tightBytes } = this.#space();
+    let missingBytes = this.#missingBytes();
+    // A database that would be nearly empty can be rewritten, which gives its space back to the disk.
+    const shrinks = this.#scan.canShrink && spareBytes < tightBytes;
+    let missingPagesBytes = shrinks ? Number.POSITIVE_INFINITY : this.#poolBytes - this.#parts.store.reusableBytes();
+    const batch: Candidate[] = [];
+    const left: Candidate[] = [];
+    for (const candidate of this.#candidates) {
+      const isSmall = candidate.sample === undefined;
+      const isNeeded = missingBytes > 0 && batch.length < BATCH_MAX && (!isSmall || missingPagesBytes > 0);
+      if (!isNeeded || candidate.dueMs > this.#nowMs) left.push(candidate);
+      else if (this.#isStored(candidate)) {
+        batch.push(candidate);
+        if (isSmall) missingPagesBytes -= candidate.sizeBytes;
+        else missingBytes -= candidate.sizeBytes;
+      }
+    }
+    this.#candidates = left;
+    return batch;
+  }
+
+  async #purgeBatch(batch: readonly Candidate[]): Promise<void> {
+    const { files, replica, runtime, store } = this.#parts;
+    const undelivered = new Undelivered(this.#parts);
+    let purgedThroughMs = 0;
+    await several(batch, PURGES_AT_ONCE, async (candidate) => {
+      for (const { path, successor } of candidate.targets) if (await undelivered.has(path, successor)) return;
+      let [isPurged, afterMs] = [false, 0];
+      for (const target of candidate.targets) {
+        const purged = this.#worker.isStopped ? undefined : await this.#purge(target);
+        if (purged === undefined) return;
+        this.#worker.advance(purged.count);
+        isPurged ||= purged.count > 0;
+        afterMs = Math.max(afterMs, purged.afterMs);
+      }
+      if (isPurged) purgedThroughMs = Math.max(purgedThroughMs, Math.min(candidate.replacedAtMs, runtime.clock.wallMs()));
+      if (candidate.sample === undefined || afterMs > FREEING_WAIT_MS) return;
+      this.#leaving.push({ candidate, isPurged, untilMs: this.#nowMs + (isPurged ? afterMs + RELEASE_MS : COLLECT_MS) });
+    });
+    if (purgedThroughMs === 0) return;
+    this.#scan.hasPurged = true;
+    // This commit also deletes the bytes of the small files (P23).
+    await replica.write({ purgedThroughMs: Math.max(Math.floor(purgedThroughMs), store.diskState.purgedThroughMs ?? 0) });
+    if (batch.some(({ sample }) => sample === undefined)) await replica.readBetweenCommits(() => store.shrink(files.freeBytes()));
+  }
+
+  /** Asks the file's replicas in turn, its home first. Undefined if none of them could coordinate the purge. */
+  async #purge({ path, version, random }: Target): Promise<Reclaimed | undefined> {
+    const { maps, peers } = this.#parts;
+    const configuration = configurationOf(maps.map, partitionOf(maps.map, path));
+    const reclaim = { purge: { path, version, random } };
+    for (const node of replicasOf(configuration).filter((one) => !peers.doubtful(one))) {
+      const answer = await peers.call(node, configuration.number, { reclaim }, 2 * CONTROL_CALL_MS).catch(ignoreFailure);
+      if (answer?.reclaimed) return answer.reclaimed;
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * On a low disk, collects chunks that no version names and that nobody has released, without waiting for the orphan age (P60).
+ * They are left when a coordinator restarts, for example. The chunks of a put that is under way look the same, and must stay.
+ */
+import { fileOf, isUpload } from "../../base/register-name.ts";
+import { S3_SILENT_MS } from "../../limits.ts";
+import { lastNumber } from "../../register/archived.ts";
+import { versionsOf } from "../../register/holdings.ts";
+import { partsOfId } from "../../wire/extents.ts";
+import type { Head } from "../../wire/messages.ts";
+import type { Group } from "./chunk-collector.ts";
+import { downloadGraceMs } from "./chunk-release.ts";
+import { ACCEPT_MS, type PurgeParts } from "./purge.ts";
+
+const WATCHED_MAX = 16_384;
+
+interface Watched {
+  /** When the chunks were first seen without a version (monotonic). Their version was dropped before that. */
+  readonly sinceMs: number;
+  /** An estimate of the size of their version. */
+  readonly sizeBytes: number;
+}
+
+export class DroppedChunks {
+  readonly #parts: PurgeParts;
+  /** What the previous scan and the current one have found, by upload and owner. */
+  #before = new Map<string, Watched>();
+  #watched = new Map<string, Watched>();
+  /** When the first chunks that the current scan has left may be collected (monotonic). */
+  nextDueMs = Number.POSITIVE_INFINITY;
+
+  constructor(parts: PurgeParts) {
+    this.#parts = parts;
+  }
+
+  beginScan(): void {
+    [this.#before, this.#watched] = [this.#watched, new Map()];
+    this.nextDueMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */
+  async examine(group: Group, head: Head): Promise<void> {
+    const { orphans, release, runtime } = this.#parts;
+    const { key, owner, rows } = group;
+    if (rows.some(({ chunk }) => release.isScheduled(fileOf(owner), partsOfId(chunk).upload))) return;
+    const put = orphans.recentPuts.of(key);
+    // This store does not know the puts from before its start. So the head must show that it has dropped a version.
+    const isFinished = put ? put.isConfirmed && put.quietMs >= ACCEPT_MS : lastNumber(head) > 1 + head.history.length;
+    if (!isFinished && !isUpload(owner)) return;
+    const nowMs = runtime.clock.monotonicMs();
+    const known = this.#watched.get(key) ?? this.#before.get(key) ?? { sinceMs: nowMs, sizeBytes: 0 };
+    const sizeBytes = Math.max(
+      known.sizeBytes,
+      ...rows.map((row) => row.sizeBytes * (partsOfId(row.chunk).index + 1)),
+      ...versionsOf(head).map((version) => version.sizeBytes),
+    );
+    const dueMs = known.sinceMs + Math.max(downloadGraceMs(sizeBytes), put ? 0 : S3_SILENT_MS);
+    if (nowMs >= dueMs) return await orphans.collect(group);
+    if (this.#watched.size < WATCHED_MAX) this.#watched.set(key, { ...known, sizeBytes });
+    this.nextDueMs = Math.min(this.nextDueMs, dueMs);
+  }
+}

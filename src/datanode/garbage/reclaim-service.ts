@@ -1,0 +1,156 @@
+/** Answers the requests of a DataNode whose disk is low (P60). That may be this DataNode itself. */
+import { BoundedCache } from "../../base/bounded-cache.ts";
+import { ignoreFailure, QdfsError } from "../../base/errors.ts";
+import type { NodeNumber, Path } from "../../base/ids.ts";
+import { replicasOf } from "../../cluster/map.ts";
+import { orphanAgeMs } from "../../cluster/retention.ts";
+import { CONTROL_CALL_MS, MIB, QUORUM_TIMEOUT_MS } from "../../limits.ts";
+import { historyBytes } from "../../register/history-room.ts";
+import { confirmsOf } from "../../register/holdings.ts";
+import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../wire/messages.ts";
+import { downloadGraceMs } from "./chunk-release.ts";
+import { type ExemptBuckets, isExemptFile } from "./exemptions.ts";
+import type { NoTrashCollector } from "./no-trash-collector.ts";
+import type { PurgeParts } from "./purge.ts";
+
+/** The memory for dropped versions, and what each takes besides its chunk list. dropped-chunks.ts finds those that do not fit. */
+const DROPPED_BYTES_MAX = 4 * MIB;
+const DROPPED_ENTRY_BYTES = 512;
+/** The dropped versions that one request releases. */
+const RELEASED_MAX = 256;
+const READS_KNOWN_MAX = 16_384;
+
+const NOTHING: Reclaimed = { count: 0, afterMs: 0, owners: [] };
+
+export interface ReclaimParts extends PurgeParts {
+  readonly exemptBuckets: ExemptBuckets;
+  readonly noTrash: NoTrashCollector;
+}
+
+interface DroppedVersion {
+  readonly path: Path;
+  readonly version: Version;
+  /** Monotonic. */
+  readonly atMs: number;
+}
+
+export class ReclaimService {
+  readonly #parts: ReclaimParts;
+  /** The versions that this coordinator has dropped by retention, and whose chunks wait for the orphan age. Oldest first. */
+  readonly #dropped = new Set<DroppedVersion>();
+  #droppedBytes = 0;
+  /** When a client last began to download a version by its number, on the wall clock. */
+  readonly #reads = new BoundedCache<string, number>(READS_KNOWN_MAX);
+
+  constructor(parts: ReclaimParts) {
+    this.#parts = parts;
+  }
+
+  /** Remembers versions that a chosen head has dropped, until a disk runs low or the regular rounds collect their chunks. */
+  noteDropped(path: Path, versions: readonly Version[]): void {
+    const { maps, runtime } = this.#parts;
+    const atMs = runtime.clock.monotonicMs();
+    for (const version of versions.filter(({ extents }) => extents.length > 0)) {
+      // The checksums are copied, because they may be views of a whole head.
+      const extents = version.extents.map((extent) => ({ ...extent, checksums: new Uint8Array(extent.checksums) }));
+      const dropped = { path, version: { ...version, extents, metadata: {}, headers: {} }, atMs };
+      this.#dropped.add(dropped);
+      this.#droppedBytes += memoryOf(dropped);
+    }
+    for (const oldest of this.#dropped) {
+      if (this.#droppedBytes <= DROPPED_BYTES_MAX && atMs - oldest.atMs < 2 * orphanAgeMs(maps.map.policy)) return;
+      this.#forget(oldest);
+    }
+  }
+
+  /** A client has asked this replica for the content of a version by its number. */
+  noteRead(path: Path, version: number): void {
+    const { maps, runtime } = this.#parts;
+    if (maps.map.policy.autoPurge) this.#reads.set(`${version} ${path}`, runtime.clock.wallMs());
+  }
+
+  /** @throws QdfsError WRONG_STATE: automatic purging is off; and as a settle does */
+  async answer({ droppedAt, purge, readsOf, ownersOf = [] }: Reclaim): Promise<Reclaimed> {
+    const { maps, store } = this.#parts;
+    if (!maps.map.policy.autoPurge) throw new QdfsError("WRONG_STATE", "automatic purging is off");
+    if (droppedAt) return { ...NOTHING, count: this.#releaseDropped(droppedAt) };
+    if (purge) return await this.#purge(purge);
+    if (readsOf) return { ...NOTHING, readAtMs: this.#reads.get(`${readsOf.version} ${readsOf.path}`) ?? 0 };
+    return { ...NOTHING, owners: ownersOf.flatMap((chunk) => store.rowsOfChunk(chunk)) };
+  }
+
+  #forget(dropped: DroppedVersion): void {
+    this.#dropped.delete(dropped);
+    this.#droppedBytes -= memoryOf(dropped);
+  }
+
+  /** Releases the dropped versions that take space on a DataNode. Returns how many of them need not wait for downloads. */
+  #releaseDropped(node: NodeNumber): number {
+    const { maps, release, runtime } = this.#parts;
+    // With an erasure code, any DataNode may hold shards.
+    const isThere = ({ path, version }: DroppedVersion): boolean =>
+      Boolean(maps.map.storage) || confirmsOf(maps.map, path, version).some((store) => store.node === node);
+    // Versions can share chunks, and stores collect them by upload. So the latest end of a grace holds for the whole upload.
+    const endsMs = new Map<string, number>();
+    for (const { version, atMs } of this.#dropped) {
+      const endMs = atMs + downloadGraceMs(version.sizeBytes);
+      for (const { upload } of version.extents) endsMs.set(upload, Math.max(endMs, endsMs.get(upload) ?? 0));
+    }
+    const nowMs = runtime.clock.monotonicMs();
+    let count = 0;
+    for (const dropped of this.#dropped.values().filter(isThere).take(RELEASED_MAX)) {
+      const { path, version } = dropped;
+      const leftMs = version.extents.reduce((ms, { upload }) => Math.max(ms, (endsMs.get(upload) ?? 0) - nowMs), 0);
+      release.announceAfter(path, [version], leftMs);
+      this.#forget(dropped);
+      if (leftMs === 0) count += 1;
+    }
+    return count;
+  }
+
+  /** Drops an old version and those before it. If these stayed, restoring a deleted file would bring back outdated content. */
+  async #purge({ path, version: number, random }: OldVersion): Promise<Reclaimed> {
+    const { coordinator, exemptBuckets, noTrash, release } = this.#parts;
+    if (await exemptBuckets.has(path)) return NOTHING;
+    let successor: Version | undefined;
+    let isEmptied = false;
+    const choose = (head: Head): readonly Version[] => {
+      const at = head.history.findIndex(({ version, operation }) => version === number && operation.random === random);
+      if (at === -1 || isExemptFile(path, head) || exemptBuckets.mayHaveVersioning(path)) return [];
+      successor = head.history[at - 1] ?? head.current;
+      isEmptied = at === 0 && head.current.tombstone;
+      return head.history.slice(at);
+    };
+    const dropped = await coordinator.dropVersions(path, choose, CONTROL_CALL_MS);
+    const delaysMs = await Promise.all(
+      dropped.map((one, at) => this.#graceLeftMs(path, one, dropped[at - 1] ?? successor ?? one)),
+    );
+    const afterMs = Math.ceil(Math.max(0, ...delaysMs)); // the versions may share chunks
+    release.announceAfter(path, dropped, afterMs);
+    if (isEmptied && dropped.length > 0) noTrash.deleted(path);
+    return { ...NOTHING, count: dropped.length, afterMs };
+  }
+
+  /**
+   * How long the chunks of a version that was just dropped must stay. The grace began when the version was replaced. But if a
+   * client has recently asked for it as an old version, the grace begins now.
+   */
+  async #graceLeftMs(path: Path, version: Version, { writtenAtMs: replacedAtMs }: Version): Promise<number> {
+    const { clusterTime, maps, peers } = this.#parts;
+    if (version.extents.length === 0) return 0;
+    const graceMs = downloadGraceMs(version.sizeBytes);
+    const reclaim = { readsOf: { path, version: version.version, random: version.operation.random } };
+    const replicas = replicasOf(maps.configurationOf(path)).filter((node) => !peers.doubtful(node));
+    const answers = await Promise.all(
+      replicas.map((node) => peers.call(node, 0, { reclaim }, QUORUM_TIMEOUT_MS).catch(ignoreFailure)),
+    );
+    const nowMs = clusterTime.passedMs();
+    const sinceMs = Math.max(replacedAtMs, nowMs - orphanAgeMs(maps.map.policy));
+    const mayBeRead = answers.some((answer) => !answer?.reclaimed || (answer.reclaimed.readAtMs ?? 0) > sinceMs);
+    return mayBeRead ? graceMs : Math.max(0, graceMs - Math.max(0, nowMs - replacedAtMs));
+  }
+}
+
+function memoryOf({ path, version }: DroppedVersion): number {
+  return DROPPED_ENTRY_BYTES + path.length + historyBytes(version);
+}
