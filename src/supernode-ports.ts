@@ -228,10 +228,10 @@ export interface CatalogueStore {
   /** Totals of the files below a directory, including a file with exactly this name. */
   usage(prefix: Path): CatalogueUsage;
   /**
-   * Like `usage`, for the trash; slower, the more there is in it. `sizeBytes`: what was deleted. `storedBytes`: all that
-   * is still kept of it.
+   * Like `usage`, for the files that were deleted, if that was before `beforeMs`. The first call for a prefix scans them.
+   * `sizeBytes`: what was deleted. `storedBytes`: all that is still kept of it.
    */
-  trashUsage(prefix: Path): CatalogueTotals;
+  trashUsage(prefix: Path, beforeMs?: number): CatalogueTotals;
   /** Totals by partition. Partitions without files may be missing. The sum over a node's partitions is what it holds. */
   totals(): ReadonlyMap<number, CatalogueTotals>;
   /**

@@ -1,6 +1,7 @@
 /** The user-facing settings of a bucket, as the command line and the web console name them. */
 import { QdfsError } from "../base/errors.ts";
 import { parseSize } from "../base/units.ts";
+import { withQuota } from "./bucket-sizes.ts";
 import type { Bucket, Buckets } from "./buckets.ts";
 import { statusOf } from "./versions.ts";
 
@@ -63,5 +64,5 @@ export async function applyOptions(buckets: Buckets, name: string, options: Buck
   if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);
   if (isVersioned !== undefined) await buckets.setVersioning(name, isVersioned, by);
   if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
-  if (quotaBytes !== undefined) await buckets.change(name, () => ({ quotaBytes: quotaBytes ?? undefined }), by);
+  if (quotaBytes !== undefined) await buckets.change(name, () => withQuota(quotaBytes ?? undefined), by);
 }

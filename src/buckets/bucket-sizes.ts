@@ -1,25 +1,42 @@
-/** The sizes of the buckets that have a quota. The SuperNode counts their bytes. */
+/** What counts against the quota of a bucket, for gateways, the web console and mounts. The SuperNode counts the bytes. */
 import { ignoreFailure } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
 import type { Runtime } from "../ports.ts";
-import type { ClusterMap, UsageReply } from "../wire/messages.ts";
 import { Recent } from "./recent.ts";
+import type { BucketSettings } from "./settings.ts";
+import { usageInBucket } from "./usage.ts";
 
 /** How long a bucket's size is cached. Counting involves all servers, so it is not done for each write. */
 export const SIZE_KNOWN_MS = 5_000;
 /** How long a write waits for the size of its bucket. */
 export const SIZE_TIMEOUT_MS = 1_000;
 
+export type QuotaSettings = Pick<BucketSettings, "versioned" | "quotaBytes" | "quotaCountsDeleted">;
+
+/** The change of settings that sets or removes a quota. */
+export function withQuota(quotaBytes: number | undefined): Partial<BucketSettings> {
+  return { quotaBytes, quotaCountsDeleted: quotaBytes === undefined ? undefined : true };
+}
+
+/** Whether an older release has set the quota, so that it leaves out the versions behind delete markers. */
+export function hasPartialQuota({ versioned, quotaBytes, quotaCountsDeleted }: QuotaSettings): boolean {
+  return versioned.length > 0 && quotaBytes !== undefined && !quotaCountsDeleted;
+}
+
 /** What counts against a quota: the bytes of the objects, and those of their versions if the bucket keeps them. */
-export function countedBytes({ sizeBytes, storedBytes }: UsageReply, keepsVersions: boolean, { policy }: ClusterMap): number {
-  return keepsVersions ? storedBytes / policy.n : sizeBytes;
+export async function countedBytes(client: Client, bucket: string, settings: QuotaSettings): Promise<number> {
+  const path = `/${bucket}`;
+  if (settings.versioned.length === 0) return (await client.usage(path)).sizeBytes;
+  if (hasPartialQuota(settings)) return (await client.usage(path)).storedBytes / client.map.policy.n;
+  const { sizes } = await usageInBucket(client, path, settings.versioned);
+  return sizes.currentBytes + sizes.oldVersionBytes;
 }
 
 export class BucketSizes {
   readonly #client: Client;
   readonly #timers: Runtime["timers"];
-  readonly #known: Recent<UsageReply | undefined>;
+  readonly #known: Recent<number | undefined>;
 
   constructor(client: Client, { clock, timers }: Pick<Runtime, "clock" | "timers">) {
     this.#client = client;
@@ -27,17 +44,13 @@ export class BucketSizes {
     this.#known = new Recent(clock, SIZE_KNOWN_MS);
   }
 
-  /**
-   * The bytes of the objects, as of a few seconds ago. If the bucket keeps its versions, they count, too. Undefined: no
-   * SuperNode answered in time.
-   */
-  async of(bucket: string, keepsVersions: boolean): Promise<number | undefined> {
-    const usage = await this.#known.get(bucket, () => this.#count(bucket));
-    return usage && countedBytes(usage, keepsVersions, this.#client.map);
-  }
-
-  async #count(bucket: string): Promise<UsageReply | undefined> {
-    const tooLate = sleep(this.#timers, SIZE_TIMEOUT_MS).then(() => undefined);
-    return await Promise.race([this.#client.usage(`/${bucket}`), tooLate]).catch(ignoreFailure);
+  /** `countedBytes` as of a few seconds ago. Undefined: no SuperNode answered in time. */
+  async of(bucket: string, settings: QuotaSettings = { versioned: [] }): Promise<number | undefined> {
+    // A change of the rules takes effect at once.
+    const key = `${bucket}/${settings.versioned.length}/${hasPartialQuota(settings)}`;
+    return await this.#known.get(key, () => {
+      const tooLate = sleep(this.#timers, SIZE_TIMEOUT_MS).then(() => undefined);
+      return Promise.race([countedBytes(this.#client, bucket, settings), tooLate]).catch(ignoreFailure);
+    });
   }
 }

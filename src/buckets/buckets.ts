@@ -168,7 +168,7 @@ export class Buckets {
 
   /** What counts against the quota, as of a few seconds ago. Undefined: no SuperNode answered in time. */
   async usedBytes(name: string): Promise<number | undefined> {
-    return await this.#sizes.of(name, (await this.versioned(name)).length > 0);
+    return await this.#sizes.of(name, await this.settings(name));
   }
 
   /**

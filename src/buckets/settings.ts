@@ -109,6 +109,8 @@ export interface BucketSettings {
   readonly hasNoTrash?: boolean;
   /** Undefined: the bucket may grow without limit. */
   readonly quotaBytes?: number;
+  /** The quota also counts the versions behind delete markers. Releases before 0.4.0 keep this field, but ignore it. */
+  readonly quotaCountsDeleted?: boolean;
   /** Objects are only written while the cluster is encrypted. As in S3, a bucket key changes nothing without a key service. */
   readonly encryption?: { readonly hasBucketKey: boolean };
   readonly tags?: readonly (readonly [name: string, value: string])[];
@@ -210,6 +212,7 @@ const Stored = v.looseObject({
   objectLock: maybe(v.looseObject({ mode: Text, days: Count, years: Count })),
   hasNoTrash: maybe(v.literal(true)),
   quotaBytes: maybe(v.number()),
+  quotaCountsDeleted: maybe(v.literal(true)),
   encryption: maybe(v.looseObject({ hasBucketKey: v.boolean() })),
   tags: maybe(v.array(v.tuple([v.string(), v.string()]))),
   hasImportedIds: maybe(v.literal(true)),

@@ -36,7 +36,14 @@ import type {
   VacateReply,
   VacateRequest,
 } from "../wire/messages.ts";
-import { type BackupReply, type ClusterMap, ListKind, type UsageReply, type Version } from "../wire/messages.ts";
+import {
+  type BackupReply,
+  type ClusterMap,
+  ListKind,
+  type UsageReply,
+  type UsageRequest,
+  type Version,
+} from "../wire/messages.ts";
 import { accounts } from "./admin/accounts.ts";
 import { hasMajorityWithout, type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
@@ -362,7 +369,7 @@ export class Client implements FileClient {
   /**
    * Counts files and bytes under a prefix. `reclaimable` adds the bytes that are kept only for a while or are about to be freed.
    */
-  async usage(prefix: string, options: { readonly reclaimable?: boolean } = {}): Promise<UsageReply> {
+  async usage(prefix: string, options: Omit<UsageRequest, "prefix"> = {}): Promise<UsageReply> {
     const directory = checkedDirectory(prefix);
     return await this.#ports.superNodes.call((server) => server.usage({ prefix: directory, ...options }), { isIncomplete });
   }

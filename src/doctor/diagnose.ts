@@ -8,6 +8,7 @@ import { type DoctorFinding, SEVERITIES } from "./finding.ts";
 import { mirrorFindings } from "./mirrors.ts";
 import type { Observations } from "./observations.ts";
 import { policyFindings } from "./policies.ts";
+import { quotaFindings } from "./quotas.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
@@ -27,6 +28,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     changeFindings,
     accessFindings,
     policyFindings,
+    quotaFindings,
     webhookFindings,
     mirrorFindings,
   ];

@@ -102,6 +102,15 @@ export interface Observations {
   readonly accounts?: readonly KnownAccount[] | undefined;
   /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */
   readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string; readonly isOfUser?: boolean }[] | undefined;
+  /** Quotas that miss stored versions (buckets/partial-quotas.ts). Undefined: they were not checked. */
+  readonly partialQuotas?:
+    | readonly {
+        readonly bucket: string;
+        readonly quotaBytes: number;
+        readonly usedBytes: number;
+        readonly uncountedBytes: number;
+      }[]
+    | undefined;
   /** Why no S3 user can sign in. Undefined: the users are in force, there are none, or they were not checked. */
   readonly usersProblem?: "unadopted" | "corrupt" | undefined;
   /** About how much automatic purging could free, in all copies. Undefined: it was not checked. */

@@ -98,21 +98,22 @@ export class Quotas {
   }
 
   /** The bucket's usage, recounted if the last count is `ageMs` old. If no SuperNode answers, the last count is used. */
-  async #usedBytes(path: Path, { versioned }: BucketSettings, ageMs: number): Promise<number> {
+  async #usedBytes(path: Path, settings: BucketSettings, ageMs: number): Promise<number> {
     const bucket = bucketOf(path) ?? "";
     const size = this.#sizes.get(bucket) ?? { usedBytes: 0, addedBytes: 0, countedMs: -Infinity, keepsVersions: false };
     this.#sizes.set(bucket, size);
-    size.keepsVersions = versioned.length > 0;
-    if (this.#clock.monotonicMs() - size.countedMs >= ageMs) await this.#bestEffort.ask(() => this.#count(bucket, size));
+    size.keepsVersions = settings.versioned.length > 0;
+    if (this.#clock.monotonicMs() - size.countedMs >= ageMs)
+      await this.#bestEffort.ask(() => this.#count(bucket, settings, size));
     const open = this.#open.values().filter((node) => bucketOf(node.path) === bucket);
     return open.reduce((sum, node) => sum + pendingBytes(node, size.keepsVersions), size.usedBytes);
   }
 
-  async #count(bucket: string, size: Size): Promise<void> {
+  async #count(bucket: string, settings: BucketSettings, size: Size): Promise<void> {
     const [beganMs, { addedBytes }] = [this.#clock.monotonicMs(), size];
     try {
-      const usage = await this.#client.usage(`/${bucket}`);
-      size.usedBytes = countedBytes(usage, size.keepsVersions, this.#client.map) + size.addedBytes - addedBytes;
+      const counted = await countedBytes(this.#client, bucket, settings);
+      size.usedBytes = counted + size.addedBytes - addedBytes;
     } finally {
       size.countedMs = beganMs;
     }

@@ -2021,6 +2021,8 @@ export interface UsageRequest {
   readonly prefix: Path;
   /** also report what is kept only for a while, and what is about to be freed */
   readonly reclaimable?: boolean;
+  /** with `reclaimable`: when the bucket first had versioning */
+  readonly versionedSinceMs?: number;
 }
 
 export interface UsageReply {
@@ -2029,6 +2031,8 @@ export interface UsageReply {
   readonly storedBytes: number;
   readonly incomplete: string;
   readonly reclaimable?: readonly Reclaimable[];
+  /** one copy of the files that were deleted before `versionedSinceMs` */
+  readonly earlierTrashBytes?: number;
 }
 
 /** Bytes, counting all copies, that are kept only temporarily or are about to be freed. `why` and `when` are text for people. */

@@ -439,7 +439,9 @@ const ballotArbitrary = fc.record({
 });
 const fileArbitrary = fc
   .record({ path: pathArbitrary, ballot: ballotArbitrary, tombstone: fc.boolean(), sizeBytes: fc.nat(1000) })
-  .map(({ path, ballot, tombstone, sizeBytes }) => fileOf(path, 1, { ballot, tombstone, sizeBytes, storedBytes: 2 * sizeBytes }));
+  .map(({ path, ballot, tombstone, sizeBytes }) =>
+    fileOf(path, 1, { ballot, tombstone, sizeBytes, storedBytes: 2 * sizeBytes, writtenAtMs: sizeBytes }),
+  );
 const writesArbitrary: fc.Arbitrary<CatalogueWrites> = fc.record({
   files: fc.array(fileArbitrary, { maxLength: 6 }),
   erased: fc.array(fc.record({ path: pathArbitrary, ballot: ballotArbitrary }), { maxLength: 2 }),
@@ -457,6 +459,7 @@ function compare(store: CatalogueStore, model: CatalogueStore): void {
   expect(nonEmpty(store.totals())).toEqual(nonEmpty(model.totals()));
   for (const prefix of PREFIXES) {
     expect([store.usage(prefix), store.trashUsage(prefix)]).toEqual([model.usage(prefix), model.trashUsage(prefix)]);
+    expect(store.trashUsage(prefix, 500)).toEqual(model.trashUsage(prefix, 500));
     for (const recursive of [true, false]) {
       for (const kind of [ListKind.FILES, ListKind.TRASH]) {
         for (const partitions of PARTITION_SETS)

@@ -1,10 +1,10 @@
-/** A gateway and a command of the release that knows no policies, beside today's. They must err on the safe side. */
+/** Gateways, commands and servers of older releases, beside today's. They must err on the safe side. */
 import { expect, test } from "bun:test";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { LONG } from "../long.ts";
-import { PATIENCE_MS, startCluster } from "./harness.ts";
-import { releaseOf, SECOND_RELEASE } from "./old-release.ts";
+import { BINARY, PATIENCE_MS, startCluster } from "./harness.ts";
+import { FOURTH_RELEASE, releaseOf, SECOND_RELEASE } from "./old-release.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 
 test.if(LONG)(
@@ -33,6 +33,30 @@ test.if(LONG)(
     expect((await runCommand(binary, ["bucket", "set", "granting", "--public", "none"], { env: cluster.env })).exit).toBe(0);
     await Bun.sleep(SETTINGS_KNOWN_MS);
     expect(await anonymous()).toEqual([403, 403]);
+  },
+  PATIENCE_MS,
+);
+
+test.if(LONG)(
+  "a new quota counts deleted objects on old servers, and old programs keep working with it",
+  async () => {
+    await using cluster = await startCluster({ binary: releaseOf(FOURTH_RELEASE.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
+    const { env } = cluster;
+    const today = async (...words: string[]) =>
+      JSON.parse(String((await runCommand(BINARY, [...words, "--json"], { env })).stdout));
+    await cluster.ok(["bucket", "create", "team", "--versions", "on", "--quota", "10"]);
+    await using old = await S3Gateway.start(cluster);
+    await old.send("PUT", "/team/a", { body: "12345678" });
+    await old.send("DELETE", "/team/a");
+    for (const words of [["du"], ["bucket", "ls"]])
+      expect(await today(...words)).toMatchObject({ currentBytes: 0, oldVersionBytes: 8, trashBytes: 0 });
+    expect((await today("doctor")).findings.map(({ kind }) => kind)).toContain("quota-misses-versions");
+
+    await today("bucket", "set", "team", "--quota", "10");
+    await cluster.ok(["bucket", "set", "team", "--public", "read"]);
+    await using gateway = await S3Gateway.start({ binary: BINARY, env });
+    expect((await gateway.send("PUT", "/team/b", { body: "12345678" })).status).toBe(403);
+    expect((await old.send("PUT", "/team/b", { body: "12345678" })).status).toBe(200);
   },
   PATIENCE_MS,
 );

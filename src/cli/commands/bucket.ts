@@ -1,12 +1,15 @@
 import { Command, Option } from "clipanion";
-import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
+import { codeOf, Exit, ignoreFailure, QdfsError } from "../../base/errors.ts";
+import { several } from "../../base/parallel.ts";
 import { parseDirectoryPath } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { formatSize, formatTime, isoTime } from "../../base/units.ts";
 import { asQdfsError } from "../../buckets/bucket-error.ts";
 import { applyOptions, type BucketOptions, optionsOf, parseOptions, type ShownOptions } from "../../buckets/bucket-options.ts";
 import { type Bucket, Buckets } from "../../buckets/buckets.ts";
+import { type SizesByKind, usageInBucket } from "../../buckets/usage.ts";
 import type { Client } from "../../client/connect.ts";
+import { FILES_IN_FLIGHT } from "../../limits.ts";
 import { author } from "../../local/author.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { CommandGroup } from "../entry/verb.ts";
@@ -26,7 +29,7 @@ const SETTINGS_HELP = `
   has now are permanently deleted. This cannot be combined with versioning, object lock or notifications.
 
   With --quota 500GiB, gateways, mounts and the web console reject an object that would take the bucket over this size. The quota
-  does not limit \`qdfs put\` and \`qdfs import\`.
+  counts all versions if the bucket has versioning. It does not limit \`qdfs put\` and \`qdfs import\`.
 `;
 
 abstract class BucketCommand extends ClientCommand {
@@ -72,13 +75,23 @@ abstract class BucketSettingsCommand extends BucketCommand {
 class BucketLsCommand extends BucketCommand {
   static override paths = [["bucket", "ls"]];
   static override usage = Command.Usage({
+    details: `
+      Lists the buckets with their settings, and the logical sizes of their current objects, their old versions and their trash.
+      The versions behind delete markers count as old versions. Sizes that cannot be counted are empty, or null in JSON.
+    `,
     examples: [["List the buckets and their settings", "$0 bucket ls"]],
   });
 
   override async run(output: Output): Promise<Exit> {
     return await this.withBuckets(undefined, async (buckets, client) => {
-      const rows = (await buckets.list()).map(rowOf);
-      list(output, rows);
+      const all = await buckets.list();
+      const sizes = new Map<string, SizesByKind>();
+      await several(all, FILES_IN_FLIGHT, async ({ name, versioned }) => {
+        const usage = await usageInBucket(client, `/${name}`, versioned).catch(ignoreFailure);
+        if (usage?.reply.incomplete === "") sizes.set(name, usage.sizes);
+      });
+      const rows = all.map((bucket) => ({ ...rowOf(bucket), ...(sizes.get(bucket.name) ?? UNKNOWN_SIZES) }));
+      list(output, rows, SIZE_COLUMNS);
       // A bucket still shows as `custom` when its policy no longer allows anything.
       if (rows.some((row) => row.public === "custom")) await warnOfLapsedPolicies(client, output);
     });
@@ -196,12 +209,24 @@ async function emptyTrash(client: Client, output: Output, bucket: string): Promi
   }
 }
 
-interface Row extends ShownOptions {
+const UNKNOWN_SIZES = { currentBytes: null, oldVersionBytes: null, trashBytes: null };
+const SIZE_COLUMNS = (
+  [
+    ["current", "currentBytes"],
+    ["old versions", "oldVersionBytes"],
+    ["in trash", "trashBytes"],
+  ] as const
+).map(([title, field]) => ({
+  title,
+  cell: ({ [field]: sizeBytes }: Row) => (typeof sizeBytes === "number" ? formatSize(sizeBytes) : ""),
+}));
+
+interface Row extends ShownOptions, Partial<Record<keyof SizesByKind, number | null>> {
   readonly name: string;
   readonly createdAt: string | null;
 }
 
-function list(output: Output, rows: readonly Row[]): void {
+function list(output: Output, rows: readonly Row[], more: typeof SIZE_COLUMNS = []): void {
   if (output.options.json) for (const row of rows) output.row(row);
   else {
     const columns = [
@@ -211,6 +236,7 @@ function list(output: Output, rows: readonly Row[]): void {
       { title: "quota", cell: (row: Row) => (row.quotaBytes === null ? "off" : formatSize(row.quotaBytes)) },
       { title: "created", cell: (row: Row) => (row.createdAt === null ? "" : formatTime(Date.parse(row.createdAt))) },
       { title: "trash", cell: (row: Row) => row.trash },
+      ...more,
     ];
     output.text(table(rows, columns));
   }

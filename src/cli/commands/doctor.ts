@@ -124,6 +124,7 @@ async function examineBuckets(client: Client, observations: Observations): Promi
       ? await (await import("../../buckets/purgeable.ts")).purgeableBytes(client, runtime)
       : undefined,
     lapsedPolicies: await lapsedPolicies(client, runtime),
+    partialQuotas: await (await import("../../buckets/partial-quotas.ts")).partialQuotas(client, runtime),
     usersProblem: await usersProblem(client, runtime),
     refusals: await webhookRefusals(client, runtime),
   };

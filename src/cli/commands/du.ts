@@ -3,6 +3,8 @@ import type { Exit } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { parseDirectoryPath, typedName } from "../../base/path.ts";
 import { formatFiles, formatSize } from "../../base/units.ts";
+import { Buckets } from "../../buckets/buckets.ts";
+import { usageOf } from "../../buckets/usage.ts";
 import type { Client } from "../../client/connect.ts";
 import { refuseMissing } from "../../sync/existence.ts";
 import { RECLAIMABLE_COLUMNS } from "../../views/files.ts";
@@ -22,6 +24,9 @@ export class DuCommand extends ClientCommand {
       Counts the files under each DIR (default: /), and shows their logical size and the disk space that all their replicas use.
       With erasure coding, the disk space is an estimate, based on the fraction of the whole cluster's chunks that are
       erasure-coded.
+
+      Old versions and the trash are shown separately, with their logical sizes. In a bucket with versioning, the versions of
+      deleted objects count as old versions, unless your token is for only a part of the bucket.
 
       --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
       unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
@@ -51,7 +56,8 @@ export class DuCommand extends ClientCommand {
   }
 
   async #count(client: Client, output: Output, path: Path, share: number): Promise<void> {
-    const usage = await client.usage(path, { reclaimable: this.reclaimable });
+    const { realRuntime } = await import("../../runtime/runtime.ts");
+    const { reply: usage, sizes } = await usageOf(client, new Buckets(client, realRuntime("quiet")), path);
     const { files, sizeBytes, storedBytes, incomplete } = usage;
     sayIncomplete(output, { incomplete });
     if (files === 0 && !this.reclaimable) await refuseMissing(client, path);
@@ -60,8 +66,10 @@ export class DuCommand extends ClientCommand {
       share === 1
         ? `${formatSize(storedBytes)} stored`
         : `about ${formatSize(diskBytes)} stored, ${formatSize(storedBytes)} as copies`;
-    const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${stored})`;
-    if (!this.reclaimable) return output.row({ path, files, sizeBytes, storedBytes, diskBytes }, words);
+    const old = sizes.oldVersionBytes > 0 ? `  old versions: ${formatSize(sizes.oldVersionBytes)}` : "";
+    const trash = sizes.trashBytes > 0 ? `  trash: ${formatSize(sizes.trashBytes)}` : "";
+    const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${stored})${old}${trash}`;
+    if (!this.reclaimable) return output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes }, words);
     const reclaimable = (usage.reclaimable ?? []).map(({ why, count, sizeBytes: bytes, when }) => ({
       why,
       count,
@@ -71,7 +79,7 @@ export class DuCommand extends ClientCommand {
     }));
     const onDisks = reclaimable.map((row) => ({ ...row, sizeBytes: row.diskBytes }));
     const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}`;
-    output.row({ path, files, sizeBytes, storedBytes, diskBytes, reclaimable }, text);
+    output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes, reclaimable }, text);
   }
 }
 

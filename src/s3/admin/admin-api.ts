@@ -2,6 +2,8 @@
  * MinIO's admin API under /minio/admin/v3/. This file recognizes its requests, checks the signature and the caller's right, and
  * only then decrypts the body, which is expensive. routes.ts lists the handlers.
  */
+
+import { withQuota } from "../../buckets/bucket-sizes.ts";
 import { type Change, ROOT_USER } from "../../buckets/users/changes.ts";
 import type { Users } from "../../buckets/users/model.ts";
 import { userAuthor } from "../../cluster/user-authors.ts";
@@ -146,7 +148,7 @@ export class AdminApi implements AdminEndpoint {
       change,
       cluster,
       setQuota: async (bucket, quotaBytes) => {
-        await cluster().buckets.change(bucket, () => ({ quotaBytes }), by);
+        await cluster().buckets.change(bucket, () => withQuota(quotaBytes), by);
         owners.forgetSettings();
         await siblings?.tell({ kind: "settings" });
       },

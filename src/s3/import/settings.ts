@@ -7,6 +7,7 @@ import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { ROOT } from "../../base/path.ts";
 import { markerOf } from "../../base/register-name.ts";
 import { BucketError } from "../../buckets/bucket-error.ts";
+import { withQuota } from "../../buckets/bucket-sizes.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import type { Caller } from "../../buckets/policy/decide.ts";
 import { EVERYBODY, type Policy, parsePolicy, type Statement } from "../../buckets/policy/parse.ts";
@@ -225,7 +226,7 @@ export class SettingsImport {
     const { remote, by } = this.#parts;
     const quotaBytes = await this.#read("quota", () => remote.quotaBytes());
     if (quotaBytes === undefined) return;
-    await this.#buckets.change(await this.#bucket(), (own) => ({ quotaBytes: own.quotaBytes ?? quotaBytes }), by);
+    await this.#buckets.change(await this.#bucket(), (own) => (own.quotaBytes === undefined ? withQuota(quotaBytes) : {}), by);
   }
 
   async #copyPolicy(): Promise<void> {

@@ -179,8 +179,8 @@ export class MemoryCatalogueStore implements CatalogueStore {
     return { ...sum(files), oldVersions: files.reduce((total, { oldVersions }) => total + oldVersions, 0) };
   }
 
-  trashUsage(prefix: Path): CatalogueTotals {
-    const trash = [...this.#files.values()].filter(({ tombstone }) => tombstone);
+  trashUsage(prefix: Path, beforeMs = Number.MAX_SAFE_INTEGER): CatalogueTotals {
+    const trash = [...this.#files.values()].filter(({ tombstone, writtenAtMs }) => tombstone && writtenAtMs < beforeMs);
     return sum(trash.filter(({ path }) => path !== markerOf(prefix) && isAtOrBelow(path, prefix)));
   }
 

@@ -26,7 +26,7 @@ export function directoryOf(path: Path): DirectoryPath {
 }
 
 /** All directories above the path, from the nearest to the root. */
-function* ancestorsOf(path: Path): Generator<DirectoryPath> {
+export function* ancestorsOf(path: Path): Generator<DirectoryPath> {
   for (let end = path.lastIndexOf("/"); end >= 0; end = end === 0 ? -1 : path.lastIndexOf("/", end - 1)) yield path.slice(0, end);
 }
 

@@ -231,7 +231,8 @@ export function catalogueStatements(database: Database) {
     putChangedAt: database.prepare<[]>("INSERT OR REPLACE INTO directory_times VALUES (?, ?)"),
     dropChangedAt: database.prepare<[]>("DELETE FROM directory_times WHERE marker = ?"),
     trashBelow: database.prepare<[files: number, size: number, stored: number]>(
-      "SELECT count(*), coalesce(sum(size), 0), coalesce(sum(stored), 0) FROM files WHERE deleted = 1 AND path > ? AND path < ?",
+      `SELECT count(*), coalesce(sum(size), 0), coalesce(sum(stored), 0) FROM files
+       WHERE deleted = 1 AND path > ? AND path < ? AND written < ?`,
     ),
     totals: database.prepare<[partition: number, files: number, size: number, stored: number]>("SELECT * FROM totals"),
     putTotals: database.prepare<[]>("INSERT OR REPLACE INTO totals VALUES (?, ?, ?, ?)"),

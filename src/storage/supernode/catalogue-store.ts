@@ -53,6 +53,7 @@ import {
   type FileRow,
   type ListedRow,
 } from "./catalogue-schema.ts";
+import { DeletedTotals } from "./deleted-totals.ts";
 
 /** Directory ids that the catalogue caches. A directory that was written to is likely to be written to again. */
 const DIRECTORIES_CACHED = 64 * KIB;
@@ -69,6 +70,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   /** Ids of directories. An id stays the same as long as the directory exists. */
   readonly #ids = new BoundedCache<DirectoryPath, number>(DIRECTORIES_CACHED);
   readonly #totals: Map<number, CatalogueTotals>;
+  readonly #deleted = new DeletedTotals();
   readonly #cursors: Map<string, number>;
   #log: CatalogueLog;
   /** True once the jump in sequence numbers that this process made at its start (SEQUENCE_LEAP) is on stable storage. */
@@ -129,7 +131,8 @@ export class SqliteCatalogueStore implements CatalogueStore {
         for (const [diskId, { run, commits }] of writes.heard ?? []) this.#sql.putHeard.run(diskId, run, commits);
       }, logBytes);
     } catch (error) {
-      // After the rollback, ids from this transaction do not exist.
+      // After the rollback, ids and totals from this transaction are wrong.
+      this.#deleted.clear();
       this.#ids.clear();
       throw error;
     }
@@ -204,14 +207,16 @@ export class SqliteCatalogueStore implements CatalogueStore {
     });
   }
 
-  trashUsage(prefix: Path): CatalogueTotals {
+  trashUsage(prefix: Path, beforeMs = Number.MAX_SAFE_INTEGER): CatalogueTotals {
     return this.#database.reading(() => {
-      // "0" is the character after "/".
       const base = directoryOf(markerOf(prefix));
-      const [files, sizeBytes, storedBytes] = this.#sql.trashBelow.row(`${base}/`, `${base}0`) ?? [0, 0, 0];
+      const below = this.#deleted.of(base, beforeMs, () => {
+        // "0" is the character after "/".
+        const [files, sizeBytes, storedBytes] = this.#sql.trashBelow.row(`${base}/`, `${base}0`, beforeMs) ?? [0, 0, 0];
+        return { files, sizeBytes, storedBytes };
+      });
       const self = this.#fileAt(prefix);
-      if (!self?.tombstone) return { files, sizeBytes, storedBytes };
-      return { files: files + 1, sizeBytes: sizeBytes + self.sizeBytes, storedBytes: storedBytes + self.storedBytes };
+      return self?.tombstone && self.writtenAtMs < beforeMs ? sumOf(below, { ...self, files: 1 }) : below;
     });
   }
 
@@ -235,6 +240,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     }, 0);
     this.#ids.clear();
     this.#totals.clear();
+    this.#deleted.clear();
     this.#cursors.clear();
     this.#log = newLog();
     this.#database.syncNow(); // a rebuild must survive a crash, because its cause may not be detected again
@@ -294,9 +300,11 @@ export class SqliteCatalogueStore implements CatalogueStore {
     if (before !== undefined) {
       if (compareBallots(file.ballot, before.ballot) <= 0) return;
       counts.add(before, -1);
+      this.#deleted.add(before, -1);
       if (before.tombstone !== file.tombstone) this.#sql.remove.run(before.tombstone ? 1 : 0, file.path);
     }
     counts.add(file, 1);
+    this.#deleted.add(file, 1);
     changes.listed(before, file);
     const steps = noteListed(log, logged, file);
     const { ballot, partition, version, sizeBytes, storedBytes, modifiedAtMs, writtenAtMs, by, checksum, kind } = file;
@@ -325,6 +333,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     const logged = this.#logged(gone.path);
     if (logged === undefined || compareBallots(logged.file.ballot, gone.ballot) > 0) return;
     counts.add(logged.file, -1);
+    this.#deleted.add(logged.file, -1);
     changes.erased(logged.file, gone);
     noteErased(log, logged, gone);
     this.#sql.remove.run(logged.file.tombstone ? 1 : 0, gone.path);

@@ -104,8 +104,10 @@ export class Listing {
     const { files, sizeBytes, storedBytes } = live;
     const usage = { files, sizeBytes, storedBytes: storedBytes * this.#map().policy.n, incomplete };
     if (!request.reclaimable) return usage;
+    const { versionedSinceMs } = request;
     return {
       ...usage,
+      ...(versionedSinceMs && { earlierTrashBytes: this.#store.trashUsage(prefix, versionedSinceMs).storedBytes }),
       reclaimable: reclaimable({
         policy: this.#map().policy,
         live,

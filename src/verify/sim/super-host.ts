@@ -162,7 +162,7 @@ function catalogueOf(store: CatalogueStore, proc: SimProcess): CatalogueStore {
     subdirectories: (marker, limit) => store.subdirectories(marker, limit),
     changedAtUs: (marker) => store.changedAtUs(marker),
     usage: (prefix) => store.usage(prefix),
-    trashUsage: (prefix) => store.trashUsage(prefix),
+    trashUsage: (prefix, beforeMs) => store.trashUsage(prefix, beforeMs),
     totals: () => store.totals(),
     get log() {
       return store.log;

@@ -3782,12 +3782,13 @@ function writeRevisionsReply(w: DirectWriter, m: Message): void {
   if (m.complete != null) w.uint32(40).bool(m.complete);
 }
 function readUsageRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", reclaimable: false };
+  const m: Message = { prefix: "", reclaimable: false, versionedSinceMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.prefix = r.string(); break;
       case 240: m.reclaimable = r.bool(); break;
+      case 248: m.versionedSinceMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -3797,9 +3798,10 @@ function readUsageRequest(r: StrictReader, outer: number): Message {
 function writeUsageRequest(w: DirectWriter, m: Message): void {
   if (m.prefix != null) w.uint32(10).string(m.prefix);
   if (m.reclaimable != null) w.uint32(240).bool(m.reclaimable);
+  if (m.versionedSinceMs != null) w.uint32(248).uint64(m.versionedSinceMs);
 }
 function readUsageReply(r: StrictReader, outer: number): Message {
-  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [] };
+  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [], earlierTrashBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3808,6 +3810,7 @@ function readUsageReply(r: StrictReader, outer: number): Message {
       case 24: m.storedBytes = r.uint64(); break;
       case 34: m.incomplete = r.string(); break;
       case 242: m.reclaimable.push(readReclaimable(r, r.enter())); break;
+      case 248: m.earlierTrashBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -3820,6 +3823,7 @@ function writeUsageReply(w: DirectWriter, m: Message): void {
   if (m.storedBytes != null) w.uint32(24).uint64(m.storedBytes);
   if (m.incomplete != null) w.uint32(34).string(m.incomplete);
   if (m.reclaimable != null) for (const value of m.reclaimable) { w.uint32(242).fork(); writeReclaimable(w, value); w.ldelim(); }
+  if (m.earlierTrashBytes != null) w.uint32(248).uint64(m.earlierTrashBytes);
 }
 function readReclaimable(r: StrictReader, outer: number): Message {
   const m: Message = { why: "", count: 0, sizeBytes: 0, when: "" };

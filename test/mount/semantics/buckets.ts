@@ -2,6 +2,7 @@
 import { describe, expect } from "bun:test";
 import { QdfsError } from "../../../src/base/errors.ts";
 import { policyName } from "../../../src/base/register-name.ts";
+import { withQuota } from "../../../src/buckets/bucket-sizes.ts";
 import { Buckets } from "../../../src/buckets/buckets.ts";
 import { DAY_MS } from "../../../src/cluster/lifecycle.ts";
 import { LOCK } from "../../../src/cluster/locks.ts";
@@ -55,6 +56,13 @@ describe("the quota of a bucket", () => {
     await set(scene, { ...VERSIONED, quotaBytes: 1000 });
     for (const seed of [1, 2]) await scene.a.writeFile("f", textOf(400, seed));
     expect(await errnoOf(scene.a.writeFile("f", "x", "r+"))).toBe("EDQUOT");
+  });
+
+  it("counts the versions of removed files in a bucket with versioning", async (scene) => {
+    await set(scene, { ...VERSIONED, ...withQuota(1000) });
+    await scene.a.writeFile("f", textOf(600));
+    await scene.a.unlink("f");
+    expect(await errnoOf(scene.a.writeFile("g", textOf(600)))).toBe("EDQUOT");
   });
 
   it("counts a rename in a bucket with versioning, because the old name keeps its version", async (scene) => {

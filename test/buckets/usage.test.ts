@@ -1,0 +1,40 @@
+/** Current data, old versions and the trash, and which of them a quota counts. */
+import { expect, test } from "bun:test";
+import { applyOptions, parseOptions } from "../../src/buckets/bucket-options.ts";
+import { Buckets } from "../../src/buckets/buckets.ts";
+import { partialQuotas } from "../../src/buckets/partial-quotas.ts";
+import { usageOf } from "../../src/buckets/usage.ts";
+import { quotaFindings } from "../../src/doctor/quotas.ts";
+import { Stage } from "../mount/mounted.ts";
+
+test(
+  "versions behind delete markers are old versions, and a stored quota counts them once it is set again",
+  new Stage().scene(async ({ client, cluster: { runtime }, root, wait }) => {
+    const [buckets, name] = [new Buckets(client, runtime), root.slice(1)];
+    const put = (path: string, sizeBytes: number) => client.put(path, Buffer.alloc(sizeBytes));
+    const putAndRemove = (path: string, sizeBytes: number) => put(path, sizeBytes).then(() => client.remove(path));
+    await putAndRemove("/plain/deleted", 1);
+    await putAndRemove(`${root}/before-versioning`, 2);
+    await wait(1_000);
+    await buckets.setVersioning(name, true, "");
+    await buckets.change(name, () => ({ quotaBytes: 30 }), "");
+    for (const sizeBytes of [4, 8]) await put(`${root}/replaced`, sizeBytes);
+    expect(await partialQuotas(client, runtime)).toEqual([]);
+    await putAndRemove(`${root}/in/marked`, 16);
+
+    const sizesOf = async (path: string) => (await usageOf(client, buckets, path)).sizes;
+    expect(await sizesOf("/")).toEqual({ currentBytes: 8, oldVersionBytes: 20, trashBytes: 3 });
+    expect(await sizesOf(root)).toEqual({ currentBytes: 8, oldVersionBytes: 20, trashBytes: 2 });
+    expect(await sizesOf(`${root}/in`)).toEqual({ currentBytes: 0, oldVersionBytes: 16, trashBytes: 0 });
+
+    expect(await buckets.usedBytes(name)).toBe(12);
+    expect(quotaFindings({ partialQuotas: await partialQuotas(client, runtime) })).toMatchObject([
+      { severity: "note", fix: [expect.stringContaining(`qdfs bucket set ${name} --quota 30 `)] },
+    ]);
+    await applyOptions(buckets, name, parseOptions({ quota: "30" }), "");
+    expect([await buckets.usedBytes(name), await partialQuotas(client, runtime)]).toEqual([28, []]);
+    const check = await buckets.quotaCheck(name, "new");
+    expect(() => check(2)).not.toThrow();
+    expect(() => check(3)).toThrow("no room");
+  }),
+);
