@@ -190,6 +190,8 @@ export class SuperNodeCommand extends ServerCommand {
     const secret = process.env[SECRET_ENV];
     const recoveryKey = secretOfFlag("--recovery-key", this.recoveryKey, this.recoveryKeyFile) ?? secret;
     const dataDir = parseDataDir(this.data);
+    endWithParent(dataDir);
+    await this.awaitBoot(output, dataDir, this.existing);
     this.#checkWayIn(existsSync(join(dataDir, "map.db")));
     const { secretsFile } = this;
     const mayFound = this.newKeys || (this.#isSecure() && members === undefined && !existsSync(join(dataDir, "keys.json")));
@@ -198,7 +200,6 @@ export class SuperNodeCommand extends ServerCommand {
       import("../../supernode/serve.ts"),
       serverRuntime(this, "supernode"),
     ]);
-    endWithParent(dataDir);
     await this.requirePorts(listening, dataDir);
     const isFounding = (members ?? recoverFrom) === undefined && !this.existing && !existsSync(join(dataDir, "map.db"));
     const server = await serveSuperNode({

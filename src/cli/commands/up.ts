@@ -35,6 +35,7 @@ import { storageFor, storageOptions } from "../flags/storage-flags.ts";
 import { forDataNodes, newToken } from "../locations/new-token.ts";
 import type { Output } from "../output/output.ts";
 import { GatewayCommand } from "../serve/gateway-command.ts";
+import { awaitHosts, awaitMount, hasRunIn } from "../serve/late-boot.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
@@ -153,6 +154,7 @@ export class UpCommand extends GatewayCommand {
   readonly autoPurge = retentionOptions.autoPurge();
 
   override async run(output: Output): Promise<Exit> {
+    if (!this.temp) await awaitMount(output, this.data ?? DATA_DEFAULT);
     return await this.up(output, { ...this, nodesDefault: NODES_DEFAULT });
   }
 
@@ -171,6 +173,7 @@ export class UpCommand extends GatewayCommand {
     const keyFiles = keyFilesOf(this);
     if (this.temp && flags.data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
     if (this.secretsFile !== undefined) requireWritable(this.secretsFile, resolve(flags.data ?? DATA_DEFAULT));
+    await awaitHosts(output, [wanted?.s3.host, wanted?.page?.host], () => !this.temp && hasRunIn(flags.data ?? DATA_DEFAULT));
     const stopped = stopSignal(() => cluster.kill());
     const stopping = new AbortController();
     void stopped.then(() => stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping")));

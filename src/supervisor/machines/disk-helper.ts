@@ -10,7 +10,8 @@ import { ENGINE_ENV, programArguments } from "../own-program.ts";
 import { settlesWithin } from "../time-limit.ts";
 import { type Directory, type DirectoryCall, visitDirectory } from "./directories.ts";
 
-const HAND_OVER_MS = 400;
+/** A call takes about a millisecond. This is long enough that a busy machine does not start one helper after another. */
+const HAND_OVER_MS = 1_000;
 
 /** The main function of the helper. It prints a line when it is ready, and then answers each line of its input with a line. */
 export async function serveDiskCalls(): Promise<void> {

@@ -252,7 +252,7 @@ export class MachineServers {
     );
     const disk = { machine: own.name, directory: path, addresses };
     if (failure !== undefined) return { ...disk, fault, error: failure.message };
-    const servers = [...dataNodes, superNode].map((one) => this.#serverOf(one));
+    const servers = [...dataNodes, ...[superNode].filter(isMember)].map((one) => this.#serverOf(one));
     if (servers.some(({ isBlocked }) => isBlocked))
       return { ...disk, fault: "hung", error: "a call on its disk does not return" };
     const ended = servers.find((server) => server.failure?.code === "DATA_DIR_UNUSABLE")?.failure;

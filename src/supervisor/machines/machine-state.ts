@@ -8,8 +8,9 @@ import type { MachineRecord } from "./machine-record.ts";
 
 /** How often the directories of running servers are inspected. */
 const WATCH_MS = 2_000;
-/** How long a command on this machine waits for a disk. */
-const ANSWER_MS = 1_500;
+/** How long a command on this machine waits for the disks, and for the record on a new one. It gives up after CONNECT_MS. */
+const ANSWER_MS = 2_500;
+const STORE_MS = 1_000;
 
 export function placesOf(directories: readonly Directory[]): readonly string[] {
   return directories.flatMap(({ dataNodes }) => dataNodes.map(({ place }) => place));
@@ -76,7 +77,7 @@ export class MachineState {
   /** Where a command finds the record. A disk may just have begun to hang, so those that have answered now come first. */
   async recordRoots(): Promise<readonly string[]> {
     const answering = await this.#disks.answering(ANSWER_MS);
-    if (this.#seen().every(({ record }) => record === undefined)) await settlesWithin(ANSWER_MS, this.stored());
+    if (this.#seen().every(({ record }) => record === undefined)) await settlesWithin(STORE_MS, this.stored());
     const rank = (one: Directory): number =>
       2 * Number(answering.includes(one.path)) + Number(one.record?.token === this.#record.token);
     const holders = this.#seen().filter(({ record }) => record !== undefined);
