@@ -15,6 +15,7 @@ import type { ClusterMap } from "../../wire/messages.ts";
 import { isMember } from "./directories.ts";
 import { dataNodeAddress, incompleteMachines, machinesWithoutVote, slotsInMap } from "./disk-plan.ts";
 import { askOthers, enrollMachine, withAddresses } from "./entering.ts";
+import { refuseIfGivenUp } from "./given-up.ts";
 import { hasTakenOver, refuseIfLeft } from "./leaving-plan.ts";
 import { parseToken, predecessorAccounts, renameAccounts } from "./machine-accounts.ts";
 import { copiesFor } from "./machine-list.ts";
@@ -86,6 +87,8 @@ export class ClusterTasks {
         this.#log.note("cluster", undefined);
       } catch (error) {
         if (this.#isStopped) return;
+        // A machine that was given up must record that, so that it also refuses to run when no survivor answers.
+        if (codeOf(error) === "DISK_REFUSED") refuseIfGivenUp(state, await askOthers(this.#options, this.#machineKey));
         if (!(error instanceof QdfsError) || error.code === "DISK_REFUSED") throw error;
         if (performance.now() - reachedMs >= QUIET_MS)
           this.#log.note("cluster", formatMissingSuperNode(state) ?? formatUnreached(error));
