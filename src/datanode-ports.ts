@@ -289,6 +289,11 @@ export interface ChunkFiles {
    * its memory, and bypass the page cache if possible.
    */
   read(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined>;
+  /**
+   * Fills `target` with the bytes from `start` on. Background work bypasses the page cache if possible.
+   * @throws QdfsError NOT_FOUND; CORRUPT: the file is too short or unreadable
+   */
+  readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground?: boolean): Promise<void>;
   /** A blob that an HTTP response can stream without copying, unless the files are encrypted; undefined: there is none. */
   blob(chunk: ChunkId): Blob | SealedBlob | undefined;
   /** Moves a damaged copy aside, where reads do not find it. If there is no copy at all, records the chunk's name there. */

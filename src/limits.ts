@@ -106,10 +106,20 @@ export const LIST_PAGE_MAX = 5000;
 export const CHUNKS_IN_FLIGHT = 4;
 /** Buffers of one transfer, bytes in total, including the one that is being filled. A copy is two transfers. */
 export const TRANSFER_BUFFER_BYTES_MAX = 16 * MIB;
-/** Chunks that a client has read and not yet sent, of all its uploads together. */
+/** Chunks of ordinary size that a client has read and not yet sent, of all its uploads together. */
 export const UPLOAD_BYTES_MAX = 48 * MIB;
-/** Besides that, for chunks whose content arrives slowly. */
+/** Besides that, for chunks whose content arrives slowly, if they cannot spill to a disk. */
 export const UPLOAD_RESERVE_BYTES_MAX = 256 * MIB;
+/** Slow uploads spill only to a disk with this much free space. */
+export const SPILL_FREE_BYTES_MIN = 256 * MIB;
+/** Bytes that a client has fetched and its readers have not taken yet, of all its downloads together. */
+export const DOWNLOAD_BYTES_MAX = 128 * MIB;
+/** What a download may always hold besides that. */
+export const DOWNLOAD_PIECE_BYTES = 64 * KIB;
+/** How long a new request waits for memory, before it is refused. */
+export const REQUEST_MEMORY_WAIT_MS = 10_000;
+/** How long a transfer in progress waits for the memory for a whole chunk. */
+export const CHUNK_MEMORY_WAIT_MS = 50_000;
 /** How often a read of the current version starts over if that version is replaced and dropped while it is being read. */
 export const RACE_ATTEMPTS_MAX = 5;
 /** Files that a recursive command processes at a time. */

@@ -451,7 +451,7 @@ export interface LocalChunkFiles {
   /** Writes the bytes to a new file in the DataNode's staging directory, without flushing it. Undefined: that failed. */
   stage(bytes: Uint8Array): Promise<StagedFile | undefined>;
   /** Fills `target` from the chunk's file. The caller verifies the bytes. False: the file is missing, short or unreadable. */
-  read(chunk: ChunkId, target: Uint8Array): Promise<boolean>;
+  read(chunk: ChunkId, target: Uint8Array, start?: number): Promise<boolean>;
 }
 
 export interface StagedFile {
@@ -491,8 +491,8 @@ export interface BulkHandler {
 /** Bytes that have to be in memory before they can be sent: those of an encrypted file, or of a chunk that is in shards. */
 export interface SealedBlob {
   readonly size: number;
-  /** @throws QdfsError CORRUPT; QUORUM_UNAVAILABLE: too few shards are within reach */
-  open(): Promise<Blob>;
+  /** Reads the bytes, or a range of them. @throws QdfsError CORRUPT; QUORUM_UNAVAILABLE: too few shards are within reach */
+  open(range?: ChunkRequest["range"]): Promise<Blob>;
 }
 
 export interface OpenedChunk {
@@ -507,6 +507,18 @@ export interface OpenedChunk {
 }
 
 // ------------------------------------------------------------------------------------------------------- spool
+
+/** Holds the unfinished chunk of a slow upload. Calls must not overlap. */
+export interface Spill {
+  /** Returns false if there is no room. The earlier bytes can then still be read, but no more may be appended. */
+  append(bytes: Uint8Array): Promise<boolean>;
+  /** Copies all bytes to the start of `target`. @throws QdfsError LOCAL_FILE */
+  readInto(target: Uint8Array): Promise<void>;
+  close(): void;
+}
+
+/** Resolves with undefined if there is no usable disk. */
+export type OpenSpill = () => Promise<Spill | undefined>;
 
 /** Holds what was written and is not in the cluster yet. */
 export interface Spool extends JournalStore {

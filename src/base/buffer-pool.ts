@@ -48,10 +48,18 @@ export class BufferPool {
       this.#keptBytes -= this.#free.shift()?.byteLength ?? 0;
   }
 
-  /** Frees the idle buffers at once, without waiting for a garbage collection. */
+  /** Frees the oldest idle buffers at once, without waiting for a garbage collection, until at most this much is left. */
+  shrinkTo(keptBytes: number): void {
+    while (this.#keptBytes > keptBytes) {
+      const buffer = this.#free.shift();
+      if (buffer === undefined) return;
+      this.#keptBytes -= buffer.byteLength;
+      freeBytes(new Uint8Array(buffer));
+    }
+  }
+
   clear(): void {
-    for (const buffer of this.#free.splice(0)) freeBytes(new Uint8Array(buffer));
-    this.#keptBytes = 0;
+    this.shrinkTo(0);
   }
 }
 

@@ -1,9 +1,9 @@
-import type { BulkClient, ChunkCache, ControlDialer, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
+import type { BulkClient, ChunkCache, ControlDialer, LamportCounter, OpenSpill, Runtime, SessionDialer } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
 import { CallerCache } from "./chunks/chunk-cache.ts";
 import { ChunkStores } from "./chunks/chunk-stores.ts";
 import type { DownloadPorts } from "./chunks/download.ts";
-import { TransferLimits } from "./chunks/transfer-limits.ts";
+import { transferLimits } from "./chunks/transfer-limits.ts";
 import { Client, type ClientPorts } from "./client.ts";
 import { BadCopyReports } from "./cluster/bad-copy-reports.ts";
 import { ControlServers } from "./cluster/control-servers.ts";
@@ -34,8 +34,8 @@ export interface Assembly extends Connections {
   readonly retryTimeoutMs?: number | undefined;
   /** Replaces `retryTimeoutMs` while files have only one replica (N = 1), because no other one can step in for a slow one. */
   readonly soleReplicaTimeoutMs?: number | undefined;
-  /** The memory for uploads whose content arrives slowly. Default: UPLOAD_RESERVE_BYTES_MAX. */
-  readonly uploadReserveBytes?: number | undefined;
+  /** Opens a temporary file for an upload whose content arrives slowly. Without it, such uploads stay in memory. */
+  readonly openSpill?: OpenSpill | undefined;
   /** If set, all chunks are read through this cache. The caller is responsible for closing it. */
   readonly chunkCache?: ChunkCache | undefined;
   /** See ConnectOptions. */
@@ -50,7 +50,8 @@ export async function assemble(assembly: Assembly): Promise<Client> {
   const counter = new HeardCounter();
   const servers = new ControlServers(assembly.control);
   const holder = new MapHolder(servers, addresses, cache, counter, runtime, timeoutMs, retryTimeoutMs, soleReplicaTimeoutMs);
-  const limits = new TransferLimits(runtime.timers, assembly.uploadReserveBytes);
+  const limits = transferLimits(runtime);
+  limits.memory.openDiskSpill ??= assembly.openSpill;
   const portsOver = (connections: Connections, servers: ControlServers, spokenFor?: string): ClientPorts & DownloadPorts => {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);

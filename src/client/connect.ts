@@ -29,7 +29,7 @@ export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
 type InternalOptions = Partial<
-  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "uploadReserveBytes" | "chunkCache">
+  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache">
 > & {
   /** Finds the files of the DataNode with this disk ID, if they are on this machine. */
   readonly localFiles?: ((diskId: string) => LocalChunkFiles | undefined) | undefined;
@@ -70,7 +70,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     absentMs: options.absentMs,
     retryTimeoutMs: options.retryTimeoutMs,
     soleReplicaTimeoutMs: options.soleReplicaTimeoutMs,
-    uploadReserveBytes: options.uploadReserveBytes,
+    openSpill: options.openSpill,
     chunkCache: options.chunkCache,
     traceparent: options.traceparent,
     ...connectionsWith(runtime, credentials, clusterId, findFiles),

@@ -6,7 +6,8 @@ import { codeOf, QdfsError } from "../base/errors.ts";
 import { baseName } from "../base/path.ts";
 import { isMarker, markerOf, unmarked } from "../base/register-name.ts";
 import { directoryBytesOf, type ZipEntry, zipStream } from "../base/zip-writer.ts";
-import { LIST_PAGE_MAX, MIB } from "../limits.ts";
+import { MIB } from "../limits.ts";
+import { type Reservation, requestMemory } from "../s3/request-memory.ts";
 import { jsonIn } from "./batch.ts";
 import type { UncheckedRequest } from "./call.ts";
 import { attachment, contentAnswer } from "./content.ts";
@@ -19,6 +20,8 @@ import { onObject } from "./needs.ts";
 const DIRECTORY_BYTES_MAX = 32 * MIB;
 /** Reverse proxies refuse URLs of more than about 8 KiB. */
 const QUERY_LENGTH_MAX = 4_000;
+/** A download holds one page of its listing. */
+const LISTED_AT_A_TIME = 1_000;
 const LEFT_OUT_LISTED_MAX = 1_000;
 
 /**
@@ -65,8 +68,15 @@ export async function downloadZip(asked: UncheckedRequest, folder: string): Prom
   await requireReadable(asked, folder, names);
   const [only = ""] = names.length === 1 ? names : [];
   const title = baseName(unmarked(markerOf(folder) + only)).replace("/", "") || "files";
-  const archive = zipStream(entriesOf(asked, folder, names), DIRECTORY_BYTES_MAX);
-  return contentAnswer(asked, folder, archive, { ...attachment(`${title}.zip`), "content-type": "application/zip" });
+  const memory = requestMemory().reserve(asked.runtime.timers);
+  const archive = zipStream(entriesOf(asked, folder, names, memory), DIRECTORY_BYTES_MAX);
+  return await contentAnswer(
+    asked,
+    folder,
+    archive,
+    { ...attachment(`${title}.zip`), "content-type": "application/zip" },
+    memory,
+  );
 }
 
 /** Refuses a selection that has files, but none that the caller may read. @throws QdfsError ACCESS_DENIED */
@@ -94,7 +104,7 @@ async function* selectedIn(
     let after = "";
     do {
       if (asked.signal.aborted) throw new QdfsError("INTERRUPTED", "the download was cancelled");
-      const { entries, next } = await tree(asked, path, { after, limit: LIST_PAGE_MAX });
+      const { entries, next } = await tree(asked, path, { after, limit: LISTED_AT_A_TIME });
       for (const listed of entries) if (listed.path !== marker) yield { path: listed.path, listed };
       after = next;
     } while (after !== "");
@@ -106,6 +116,7 @@ async function* entriesOf(
   asked: UncheckedRequest,
   folder: string,
   names: readonly string[],
+  memory: Reservation,
 ): AsyncGenerator<ZipEntry, undefined> {
   const lines: string[] = [];
   const files = new Set<string>();
@@ -113,6 +124,7 @@ async function* entriesOf(
   for await (const { path, listed } of selectedIn(asked, folder, names)) {
     const plain = nameInZip(folder, path);
     const name = besideFiles(plain, files);
+    await memory.add(2 * directoryBytesOf(name)); // for the archive's directory, and for `files`
     const found = isMarker(path)
       ? { name, sizeBytes: 0, modifiedAtMs: listed?.changedAtMs ?? 0, content: [] }
       : await read(asked, path, name);
@@ -129,7 +141,7 @@ async function* entriesOf(
 async function read(asked: UncheckedRequest, path: string, name: string): Promise<ZipEntry | string> {
   try {
     const { client, requireJudged } = await asked.permit(onObject("GetObject", path));
-    const { version, body } = await client.get(path);
+    const { version, passingBody: body } = await client.get(path);
     requireJudged(path, version);
     return { name, sizeBytes: version.sizeBytes, modifiedAtMs: version.modifiedAtMs, content: body };
   } catch (thrown) {

@@ -3,11 +3,15 @@
  * where it would have the rights of the user (XSS). So the content type of an answer always comes from this file, browsers may
  * not guess another one, and a Content Security Policy forbids scripts.
  */
+
+import { copyOf } from "../base/buffer-pool.ts";
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { baseName } from "../base/path.ts";
 import { parseCount } from "../base/units.ts";
-import { MIB } from "../limits.ts";
+import { ContentReader } from "../client/chunks/content-reader.ts";
+import { KIB, MIB } from "../limits.ts";
 import { contentTypeOf } from "../s3/attributes.ts";
+import { type Reservation, requestMemory } from "../s3/request-memory.ts";
 import type { Version } from "../wire/messages.ts";
 import type { ConsoleRequest } from "./call.ts";
 import type { FileDetails } from "./file-model.ts";
@@ -30,6 +34,9 @@ const MEDIA: readonly (readonly [Media["kind"], RegExp])[] = [
 
 /** The most bytes in the answer to a range request. They are held in memory, because players need a Content-Length. */
 const RANGE_BYTES_MAX = 4 * MIB;
+/** A streamed answer is sent in copies of this size. The HTTP server holds about three of them. */
+const PIECE_BYTES = 256 * KIB;
+const STREAM_BYTES = 3 * PIECE_BYTES;
 
 const SANDBOX = "sandbox; default-src 'none'";
 
@@ -46,7 +53,7 @@ export function mediaOf(path: string, version: Pick<Version, "contentType">): Me
 export async function download(asked: ConsoleRequest, path: string, version: number): Promise<Response> {
   const found = await asked.client.get(path, { version });
   asked.requireJudged(path, found.version);
-  return contentAnswer(asked, path, found.body, attachment(baseName(path)));
+  return await contentAnswer(asked, path, found.passingBody, attachment(baseName(path)));
 }
 
 /** Serves the first bytes of a file, which the web console shows as text. */
@@ -55,7 +62,7 @@ export async function preview(asked: ConsoleRequest, path: string, version: numb
   const whole = await asked.client.get(path, { version });
   const found = whole.version.sizeBytes === 0 ? whole : whole.withRange({ start: 0, end });
   asked.requireJudged(path, found.version);
-  return contentAnswer(asked, path, found.body, attachment(baseName(path)));
+  return await contentAnswer(asked, path, found.passingBody, attachment(baseName(path)));
 }
 
 /**
@@ -80,12 +87,33 @@ export async function view(asked: ConsoleRequest, path: string, expected: number
     "content-security-policy": isPdf ? "script-src 'none'; frame-ancestors 'self'" : SANDBOX,
   };
   const wanted = media.kind === "video" || media.kind === "audio" ? rangeIn(headers.get("range") ?? "", sizeBytes) : undefined;
-  if (wanted === undefined) return contentAnswer(asked, path, found.body, shown);
+  if (wanted === undefined) return await contentAnswer(asked, path, found.passingBody, shown);
   if (wanted.start > wanted.end) return new Response(null, { status: 416, headers: { "content-range": `bytes */${sizeBytes}` } });
   const range = { start: wanted.start, end: Math.min(wanted.end, wanted.start + RANGE_BYTES_MAX - 1) };
-  const bytes = Buffer.concat(await Array.fromAsync(found.withRange(range).body));
+  const bytes = await gatheredRange(asked, found.withRange(range).passingBody, range.end + 1 - range.start);
   const ranged = { "accept-ranges": "bytes", "content-range": `bytes ${range.start}-${range.end}/${sizeBytes}` };
   return new Response(bytes, { status: 206, headers: guarded({ ...shown, ...ranged }) });
+}
+
+/** Reads a range into one buffer. @throws QdfsError OVERLOADED */
+async function gatheredRange(
+  { runtime }: ConsoleRequest,
+  body: AsyncIterable<Uint8Array>,
+  sizeBytes: number,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const memory = requestMemory().reserve(runtime.timers);
+  try {
+    await memory.add(2 * sizeBytes);
+    const bytes = new Uint8Array(sizeBytes);
+    let filled = 0;
+    for await (const piece of body) {
+      bytes.set(piece, filled);
+      filled += piece.length;
+    }
+    return bytes;
+  } finally {
+    memory.release();
+  }
 }
 
 /** Parses a Range header with one range. Any other header is ignored, as HTTP allows. */
@@ -102,25 +130,38 @@ export function attachment(name: string): Headers {
   return { "content-disposition": `attachment; filename*=UTF-8''${encoded}` };
 }
 
-/** Streams a body at the speed at which the browser reads it. A failure is logged, and resets the connection. */
-export function contentAnswer(
-  { runtime }: Pick<ConsoleRequest, "runtime">,
+/**
+ * Streams a body at the speed at which the browser reads it. Its pieces are copied, so it may reuse their memory. A failure is
+ * logged, and resets the connection. `memory` is released at the end. @throws QdfsError OVERLOADED
+ */
+export async function contentAnswer(
+  { runtime, signal }: Pick<ConsoleRequest, "runtime" | "signal">,
   path: string,
   body: AsyncIterable<Uint8Array>,
   headers: Headers,
-): Response {
-  const pieces = body[Symbol.asyncIterator]();
+  memory: Reservation = requestMemory().reserve(runtime.timers),
+): Promise<Response> {
+  const reader = new ContentReader(body);
+  const end = async (): Promise<void> => {
+    memory.release();
+    await reader.close();
+  };
+  if (signal.aborted) memory.release();
+  signal.addEventListener("abort", memory.release);
+  await memory.add(STREAM_BYTES);
   const stream = new ReadableStream<Uint8Array>({
     pull: async (controller) => {
-      const next = await pieces.next().catch((error: unknown): undefined => {
+      const piece = await reader.next(PIECE_BYTES).catch((error: unknown): null => {
         runtime.log.warn("a download from the web console failed", { path, why: messageOf(error) });
+        return null;
       });
+      if (piece) return controller.enqueue(copyOf(piece));
+      memory.release();
       // The stream gets no reason for its failure, because Bun would print that with a stack trace, outside the log's format.
-      if (next === undefined) controller.error();
-      else if (next.done) controller.close();
-      else controller.enqueue(next.value);
+      if (piece === null) controller.error();
+      else controller.close();
     },
-    cancel: async () => void (await pieces.return?.()),
+    cancel: end,
   });
   return new Response(stream, { headers: guarded(headers) });
 }

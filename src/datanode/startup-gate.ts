@@ -138,9 +138,9 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
       const opened = await this.served().stripes.bulk.openChunk(chunk);
       if (opened === undefined || opened.blob instanceof Blob) return opened;
       const { blob } = opened;
-      const open = (): Promise<Blob> => {
-        this.#collector.moved(blob.size); // it will be in memory
-        return blob.open();
+      const open: typeof blob.open = (range) => {
+        this.#collector.moved(range === undefined ? blob.size : range.end + 1 - range.start); // it will be in memory
+        return blob.open(range);
       };
       return { ...opened, blob: { size: blob.size, open } };
     },

@@ -1,10 +1,12 @@
 /** Passes one HTTP request to the gateway, and sends its answer. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { freeBytes } from "../base/free-bytes.ts";
-import { S3_SILENT_MS } from "../limits.ts";
+import { MIB, S3_SILENT_MS } from "../limits.ts";
 import type { Runtime, Timers } from "../ports.ts";
 import { traffic } from "../telemetry/traffic.ts";
+import { limitSocketBuffer } from "../transport/descriptors.ts";
 import type { Answer, Gateway, Incoming } from "./gateway/gateway.ts";
+import { requestMemory } from "./request-memory.ts";
 import type { RequestMeter } from "./request-meter.ts";
 import { traced } from "./tracing.ts";
 
@@ -12,6 +14,15 @@ import { traced } from "./tracing.ts";
 const LINGER_MS = 120_000;
 /** A body up to this size that comes in one piece is sent in the same call as its headers. */
 const SMALL_BODY_BYTES = 64 * 1024;
+/** Once requests have reserved this much memory, as 50 downloads do, the kernel buffers less for each further large one. */
+const CROWDED_BYTES = 4 * MIB;
+const UNSENT_BYTES_MAX = 64 * 1024;
+/**
+ * The runtime reads all that the kernel has received, so only a small socket buffer keeps an upload within its reservation. That
+ * slows down distant clients, so it applies only once this part of the memory for requests is in use.
+ */
+const CROWDED_PART = 1 / 8;
+const RECEIVED_BYTES_MAX = 96 * 1024;
 
 /** Calls `begin` before it reads the body. Rejects if the answer cannot be sent completely. */
 export async function respond(
@@ -31,9 +42,14 @@ export async function respond(
     yield* piecesOf(request, timers);
   }
   const source = body();
+  const memory = requestMemory().reserve(timers);
+  response.once("close", memory.release);
+  const { usedBytes, bytesMax } = requestMemory();
+  if (usedBytes > CROWDED_PART * bytesMax && hasLargeBody(request))
+    limitSocketBuffer(request.socket, "received", RECEIVED_BYTES_MAX);
   const startMs = clock.monotonicMs();
   const answer = await traced(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: source, ...peerOf(request) }),
+    gateway.answer({ method, target: url, rawHeaders, body: source, memory, ...peerOf(request) }),
   );
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
@@ -46,6 +62,7 @@ export async function respond(
     request.on("data", () => {}).resume();
   }
   if (isAsked && isStillSending(request) && typeof answer.body !== "object") {
+    memory.release();
     response.flushHeaders();
     if (answer.body) response.write(answer.body);
     await bodyEnd(request, timers);
@@ -59,6 +76,10 @@ function peerOf({ socket }: IncomingMessage): Pick<Incoming, "address" | "tlsVer
     address: socket.remoteAddress ?? "",
     tlsVersion: typeof protocol === "string" ? protocol.replace("TLSv", "") : undefined,
   };
+}
+
+function hasLargeBody({ headers }: IncomingMessage): boolean {
+  return headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 2 * MIB;
 }
 
 function isStillSending({ headers, readableEnded }: IncomingMessage): boolean {
@@ -110,6 +131,8 @@ async function send(response: ServerResponse, { body, headers }: Answer): Promis
     return;
   }
   const sizeBytes = Number(headers["content-length"]);
+  if (sizeBytes > MIB && requestMemory().usedBytes > CROWDED_BYTES)
+    limitSocketBuffer(response.req.socket, "unsent", UNSENT_BYTES_MAX);
   for await (const piece of body) {
     if (response.destroyed) return;
     traffic.sentBytes += piece.length;

@@ -12,9 +12,10 @@ import { formatAddress, isLoopback } from "../base/units.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import type { AccessKey } from "../buckets/open-keys.ts";
 import { connect } from "../client/connect.ts";
-import { DRAIN_MS, S3_SOLE_REPLICA_MS, UPLOAD_RESERVE_BYTES_MAX } from "../limits.ts";
+import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { localChunkFiles } from "../storage/datanode/local-chunk-files.ts";
+import { diskSpills, temporaryDirectories } from "../storage/files/spill-file.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
@@ -31,6 +32,7 @@ import { Health } from "./health.ts";
 import { listenOn } from "./listen-on.ts";
 import { MirrorMetrics } from "./mirror/metrics.ts";
 import { parseRequest } from "./request.ts";
+import { requestMemory } from "./request-memory.ts";
 import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
 import { currentTraceparent } from "./tracing.ts";
@@ -80,7 +82,7 @@ export interface S3Options {
   readonly cache?: CacheOptions | undefined;
   /** The data directory of a DataNode on this machine. If the cluster has no other, the gateway uses its chunk files directly. */
   readonly nodeDirectory?: string | undefined;
-  /** Where slow uploads keep their unfinished chunks. Default: the directory for temporary files. */
+  /** Where slow uploads keep their unfinished chunks if the directory for temporary files cannot be used. */
   readonly spillDirectories?: readonly string[] | undefined;
   /** The other gateways that share the port. */
   readonly siblings?: Siblings | undefined;
@@ -122,7 +124,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     chunkCache: cache,
     traceparent: currentTraceparent,
     soleReplicaTimeoutMs: S3_SOLE_REPLICA_MS,
-    uploadReserveBytes: Math.floor(UPLOAD_RESERVE_BYTES_MAX / (siblings?.count ?? 1)),
+    openSpill: diskSpills([...temporaryDirectories(), ...(options.spillDirectories ?? [])], runtime.log),
   });
   const client = await connecting.catch(async (error: unknown) => {
     await cache?.close();
@@ -149,8 +151,9 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     let notifiers: readonly Notifier[] = [];
     let loop: EventLoopWatch | undefined;
     const ownMetrics = (): string => {
+      const ofRequests = meter.metrics() + requestMemory().metrics();
       const ofWebhooks = webhookMetrics(notifiers, client.timeMs());
-      return meter.metrics() + (cache?.metrics() ?? "") + ofWebhooks + (loop?.metrics() ?? "") + processMetrics(runtime.tracer);
+      return ofRequests + (cache?.metrics() ?? "") + ofWebhooks + (loop?.metrics() ?? "") + processMetrics(runtime.tracer);
     };
     const mirrors = new MirrorMetrics(client, runtime);
     const ofPort = async () => {

@@ -13,6 +13,8 @@ export interface Accepted {
 }
 
 const [AF_INET, AF_INET6, SHUT_RDWR] = [2, 10, 2];
+/** The levels and numbers of the socket options TCP_NOTSENT_LOWAT and SO_RCVBUF. */
+const BUFFER_OPTIONS = { unsent: [6, 25], received: [1, 8] } as const;
 /** The size of `struct sockaddr_storage`. */
 const SOCKADDR_BYTES = 128;
 
@@ -47,11 +49,33 @@ function openDescriptors(limit: number): Iterable<number> {
 function loadLibc() {
   const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
   const naming = { args: ["i32", "ptr", "ptr"], returns: "i32" } as const;
-  return dlopen("libc.so.6", { getsockname: naming, getpeername: naming, shutdown: { args: ["i32", "i32"], returns: "i32" } })
-    .symbols;
+  return dlopen("libc.so.6", {
+    getsockname: naming,
+    getpeername: naming,
+    setsockopt: { args: ["i32", "i32", "i32", "ptr", "u32"], returns: "i32" },
+    shutdown: { args: ["i32", "i32"], returns: "i32" },
+  }).symbols;
 }
 
 let libc: ReturnType<typeof loadLibc> | undefined;
+
+let canSetOptions = process.platform === "linux";
+
+/**
+ * Limits how many unsent or received bytes the kernel keeps for a connection. Otherwise it buffers megabytes for each
+ * transfer, and a container's memory limit counts them. It does nothing where the C library cannot be called.
+ */
+export function limitSocketBuffer(socket: object, buffer: keyof typeof BUFFER_OPTIONS, sizeBytes: number): void {
+  const descriptor: unknown = Reflect.get(Object(Reflect.get(socket, "_handle")), "fd");
+  if (!canSetOptions || typeof descriptor !== "number") return;
+  try {
+    libc ??= loadLibc();
+    const [level, option] = BUFFER_OPTIONS[buffer];
+    libc.setsockopt(descriptor, level, option, Uint32Array.of(sizeBytes), Uint32Array.BYTES_PER_ELEMENT);
+  } catch {
+    canSetOptions = false;
+  }
+}
 
 /** The connections that others have made to this port. Throws if the C library cannot be called. */
 export function acceptedAt(ownPort: number, limit: number): readonly Accepted[] {

@@ -4,13 +4,15 @@
  */
 import { CHECKSUM_BYTES } from "../base/checksum.ts";
 import { xxHash3 } from "../base/xxhash.ts";
-import { KIB } from "../limits.ts";
+import { KIB, MIB } from "../limits.ts";
 import type { Blocks } from "./messages.ts";
 
 export const BLOCK_BYTES_MAX = 16 * KIB;
 /** A small chunk has smaller blocks, so that it has about this many. */
 const BLOCKS_MIN = 16;
-/** The longest range of one request. A longer answer would hold up the other answers on its session. */
+/** The longest range of one request. */
+export const RANGE_BYTES_MAX = 4 * MIB;
+/** The longest range whose bytes come with their checksums. A longer answer would hold up the other answers on its session. */
 export const RANGE_REQUEST_BYTES_MAX = 512 * KIB;
 
 export function blockBytesOf(sizeBytes: number): number {

@@ -753,8 +753,9 @@ export interface Recheck {
 }
 
 /**
- * Asks for the blocks of a chunk or a shard that contain a range of at most 512 KiB. It needs the same permissions as reading the
- * whole chunk over HTTP. DataNodes before version 0.3.0 answer BAD_REQUEST.
+ * Asks for the blocks of a chunk or a shard that contain a range of at most 4 MiB. It needs the same permissions as reading the
+ * whole chunk over HTTP. Above 512 KiB, the answer has no content, and the blocks are read over HTTP. DataNodes before version
+ * 0.4.0 answer such a range with BAD_REQUEST, and those before 0.3.0 every range.
  */
 export interface ReadBlocks {
   /** a chunk's id or a shard's name */

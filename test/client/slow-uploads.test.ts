@@ -1,9 +1,11 @@
 import { expect, test } from "bun:test";
 import { checksumOf } from "../../src/base/checksum.ts";
+import { Semaphore } from "../../src/base/semaphore.ts";
 import { ChunkFiller } from "../../src/client/chunks/chunk-filler.ts";
 import { ContentReader } from "../../src/client/chunks/content-reader.ts";
+import { MemorySpill } from "../../src/client/chunks/memory-spill.ts";
 import { UploadMemory } from "../../src/client/chunks/upload-memory.ts";
-import { CHUNK_BYTES_DEFAULT as CHUNK, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../src/limits.ts";
+import { CHUNK_BYTES_DEFAULT as CHUNK, CHUNK_BYTES_MAX, MIB, UPLOAD_BYTES_MAX } from "../../src/limits.ts";
 import { HELD_ABSENT, mutated, someBytes, testCluster, testMap } from "./fakes.ts";
 
 const BYTES = someBytes(2 * CHUNK + 5);
@@ -15,13 +17,16 @@ async function* stalling(sentBytes: number, resumed: Promise<void>, sizeBytes = 
   for (let at = sentBytes; at < sizeBytes; at += 300_000) yield BYTES.subarray(at, Math.min(at + 300_000, sizeBytes));
 }
 
-function fillers() {
+/** Spills go to a fake disk with this much room. */
+function fillers(diskBytes = 1024 * MIB) {
   const c = testCluster();
   const { timers } = c.runtime;
-  const memory = new UploadMemory(timers);
+  const memory = new UploadMemory(timers, 50_000);
+  const disk = new Semaphore(diskBytes);
+  memory.openDiskSpill = async () => new MemorySpill(disk);
   const failed = new Promise(() => {});
-  const filler = (content, sizeHintBytes = 0) =>
-    new ChunkFiller({ reader: new ContentReader(content), memory, timers, chunkSizeBytes: CHUNK, sizeHintBytes, failed });
+  const filler = (content, sizeHintBytes = 0, chunkSizeBytes = CHUNK) =>
+    new ChunkFiller({ reader: new ContentReader(content), memory, timers, chunkSizeBytes, sizeHintBytes, failed });
   /** Compares each chunk with BYTES, and returns their sizes. */
   const drain = async (from: ChunkFiller) => {
     const sizes = [];
@@ -34,10 +39,7 @@ function fillers() {
     return sizes;
   };
   const pass = (ms: number) => c.run(new Promise((resolve) => timers.after(ms, resolve)));
-  const expectAllFree = () => {
-    expect(memory.take(UPLOAD_BYTES_MAX)).toBeDefined();
-    expect(memory.takeReserve(UPLOAD_RESERVE_BYTES_MAX)).toBeDefined();
-  };
+  const expectAllFree = () => expect([memory.usedBytes, disk.used]).toEqual([0, 0]);
   return { c, memory, filler, drain, pass, expectAllFree };
 }
 
@@ -55,33 +57,32 @@ test("twenty uploads that stall do not keep another from ending, and end themsel
   for (const { checksum } of await c.run(Promise.all(slow))) expect(checksum).toBe(checksumOf(BYTES.subarray(0, 200_000)));
 });
 
-test("a slow upload keeps its bytes while it moves to the reserve and grows there", async () => {
-  const { c, memory, filler, drain, pass, expectAllFree } = fillers();
+test.each([
+  ["has room", 1024 * MIB],
+  ["fills up later", 3 * MIB],
+])("slow uploads leave most of the memory to others, and keep their bytes if the disk %s", async (_, diskBytes) => {
+  const { c, memory, filler, drain, pass, expectAllFree } = fillers(diskBytes);
   const { promise: resumed, resolve } = Promise.withResolvers<void>();
-  const sizes = drain(filler(stalling(70_000, resumed)));
+  const sizes = Array.from({ length: 16 }, () => drain(filler(stalling(70_000, resumed))));
+  await pass(100);
+  expect(memory.usedBytes).toBe(UPLOAD_BYTES_MAX);
   await pass(500);
-  expect(memory.take(UPLOAD_BYTES_MAX)).toBeUndefined();
-  await pass(600);
-  const all = memory.take(UPLOAD_BYTES_MAX);
-  expect(memory.takeReserve(UPLOAD_RESERVE_BYTES_MAX)).toBeUndefined();
+  expect(memory.usedBytes).toBeLessThanOrEqual(UPLOAD_BYTES_MAX / 2);
   resolve();
-  await pass(10);
-  memory.give(all, false);
-  expect(await c.run(sizes)).toEqual([CHUNK, CHUNK, 5]);
+  for (const each of sizes) expect(await c.run(each)).toEqual([CHUNK, CHUNK, 5]);
   expectAllFree();
 });
 
-test("a slow upload stays within the bounds when the reserve is used up, and still ends", async () => {
-  const { c, memory, filler, drain, pass, expectAllFree } = fillers();
-  const others = memory.takeReserve(UPLOAD_RESERVE_BYTES_MAX - 200_000);
-  const { promise: resumed, resolve } = Promise.withResolvers<void>();
-  const sizes = [70_000, 1_000_000].map((sentBytes) => drain(filler(stalling(sentBytes, resumed))));
-  await pass(1100);
-  expect(memory.take(UPLOAD_BYTES_MAX - CHUNK + 1)).toBeUndefined();
-  resolve();
-  for (const each of sizes) expect(await c.run(each)).toEqual([CHUNK, CHUNK, 5]);
-  memory.give(others, false);
-  expectAllFree();
+test("large chunks that cannot spill wait for a bounded time, and do not hold up smaller ones", async () => {
+  const { c, filler, drain, pass } = fillers(1);
+  const large = () => filler(stalling(70_000, new Promise(() => {})), 0, CHUNK_BYTES_MAX).next();
+  void large();
+  const second = large().catch(({ code }) => code);
+  await pass(10);
+  const beganMs = c.runtime.clock.monotonicMs();
+  expect(await c.run(drain(filler(BYTES, BYTES.length)))).toEqual([CHUNK, CHUNK, 5]);
+  expect(c.runtime.clock.monotonicMs()).toBe(beganMs);
+  expect(await c.run(second)).toBe("OVERLOADED");
 });
 
 test("an upload takes only the memory that its hint asks for, and more if the hint is wrong", async () => {
@@ -94,10 +95,10 @@ test("an upload takes only the memory that its hint asks for, and more if the hi
   expect((await fillers().filler(BYTES.subarray(0, 100_000), 100_000).next()).buffer).toHaveLength(100_000);
 });
 
-test.each([500, 1500])("an upload that is closed after %d ms of silence gives its memory back", async (ms) => {
+test.each([100, 1500])("an upload that is closed after %d ms of silence gives its memory back", async (ms) => {
   const { filler, pass, expectAllFree } = fillers();
   const { promise: resumed, resolve } = Promise.withResolvers<void>();
-  const stalled = filler(stalling(70_000, resumed));
+  const stalled = filler(stalling(70_000, resumed), 0, CHUNK_BYTES_MAX);
   void stalled.next();
   await pass(ms);
   stalled.close();

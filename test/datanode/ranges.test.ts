@@ -9,7 +9,7 @@ import { Router } from "../../src/client/cluster/router.ts";
 import { BlockReads } from "../../src/datanode/chunks/block-reads.ts";
 import { openChunkCache } from "../../src/storage/cache/chunk-cache.ts";
 import { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
-import { RANGE_REQUEST_BYTES_MAX } from "../../src/wire/blocks.ts";
+import { RANGE_BYTES_MAX } from "../../src/wire/blocks.ts";
 import { failureAnswer } from "../../src/wire/failure.ts";
 import { isShardName } from "../../src/wire/stripe.ts";
 import { ANYONE, collect, someBytes } from "../client/fakes.ts";
@@ -152,7 +152,7 @@ test("a cache keeps ranges, and fetches their chunk once they have moved as many
 });
 
 /** A DataNode's block reads over ten chunks of /d/f, with counts of its whole reads. */
-async function served({ isEncrypted = false, listsBytesMax = undefined } = {}) {
+async function served({ listsBytesMax = undefined } = {}) {
   const files = new MemoryChunkFiles();
   const bytes = BYTES.subarray(0, CHUNK_BYTES);
   const checksum = checksumOf(bytes);
@@ -161,13 +161,13 @@ async function served({ isEncrypted = false, listsBytesMax = undefined } = {}) {
   const counts = { wholeReads: 0 };
   const openChunk = async (name) => {
     const blob = files.blob(name);
-    return blob && { blob: isEncrypted ? { size: CHUNK_BYTES } : blob, owners: ["/d/f"], checksum, sizeBytes: CHUNK_BYTES };
+    return blob && { blob, owners: ["/d/f"], checksum, sizeBytes: CHUNK_BYTES };
   };
-  const readWhole = (name) => {
-    counts.wholeReads += 1;
-    return files.read(name);
+  const readRange = (name, start, target) => {
+    if (target.length === CHUNK_BYTES) counts.wholeReads += 1;
+    return files.readRange(name, start, target);
   };
-  const reads = new BlockReads({ openChunk }, { read: readWhole }, listsBytesMax);
+  const reads = new BlockReads({ openChunk }, { readRange }, listsBytesMax);
   const read = (index, changes = {}, caller = ANYONE) =>
     reads.read({ name: nameOf(index), checksum, start: 300, sizeBytes: 10, ...changes }, caller).then(
       ({ content }) => (Buffer.compare(content, bytes.subarray(256, 512)) === 0 ? "block" : "other bytes"),
@@ -183,16 +183,11 @@ test("a chunk is read whole once, and again only if its list was evicted", async
   expect([await read(9), counts.wholeReads, await read(0), counts.wholeReads]).toEqual(["block", 10, "block", 11]);
 });
 
-test("an encrypted chunk is read whole for every range", async () => {
-  const { read, counts } = await served({ isEncrypted: true });
-  expect([await read(0), await read(0), counts.wholeReads]).toEqual(["block", "block", 2]);
-});
-
 test("blocks need access to a file that owns the chunk, the chunk's checksum, and a range within it", async () => {
   const { read } = await served();
   const anna = (prefix) => ({ ...ANYONE, grant: { name: "anna", role: "reader", prefixes: [prefix] } });
   expect([await read(0, {}, anna("/d")), await read(0, {}, anna("/other"))]).toEqual(["block", "ACCESS_DENIED"]);
   expect([await read(10), await read(0, { checksum: "xxh3:0000000000000000" })]).toEqual(["NOT_FOUND", "CORRUPT"]);
-  for (const wrong of [{ sizeBytes: 0 }, { sizeBytes: RANGE_REQUEST_BYTES_MAX + 1 }, { start: CHUNK_BYTES - 9 }])
+  for (const wrong of [{ sizeBytes: 0 }, { sizeBytes: RANGE_BYTES_MAX + 1 }, { start: CHUNK_BYTES - 9 }])
     expect(await read(0, wrong)).toBe("BAD_REQUEST");
 });

@@ -81,11 +81,14 @@ spec:
           resources: {{ toJson .Values.gateway.resources }}
           volumeMounts:
             - { name: config, mountPath: /config }
+            - { name: uploads, mountPath: /var/tmp }
             {{- if $tls }}
             - { name: tls, mountPath: /tls }
             {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ $name }}-config } }
+        # Slow uploads keep their unfinished chunks here.
+        - { name: uploads, emptyDir: {} }
         {{- if $tls }}
         - { name: tls, secret: { secretName: {{ quote $tls }} } }
         {{- end }}

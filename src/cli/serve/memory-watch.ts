@@ -7,7 +7,7 @@ const CHECK_MS = 100;
 const THRESHOLD = 0.6;
 /** Another collection is only worthwhile after the process has grown by this much. */
 const GROWTH_BYTES = 4 * MIB;
-/** The pause after a collection, as a multiple of its duration. */
+/** The pause after a collection, as a multiple of its CPU time. */
 const PAUSE_FACTOR = 10;
 /** A process is assumed to grow no faster than this, so one that is far below its budget is rarely checked. */
 const GROWTH_BYTES_PER_MS = MIB;
@@ -18,13 +18,13 @@ export function collectGarbageNear(budgetBytes: number): void {
   const check = (): void => {
     const usedBytes = anonymousBytes();
     const roomBytes = THRESHOLD * budgetBytes - usedBytes;
-    const startedMs = performance.now();
+    const before = process.cpuUsage();
     lowestBytes = Math.min(lowestBytes, usedBytes);
     if (roomBytes < 0 && usedBytes >= lowestBytes + GROWTH_BYTES) {
       Bun.gc(true);
       lowestBytes = anonymousBytes();
     }
-    const pauseMs = PAUSE_FACTOR * (performance.now() - startedMs);
+    const pauseMs = PAUSE_FACTOR * (process.cpuUsage(before).user / 1_000);
     setTimeout(check, Math.max(CHECK_MS, pauseMs, Math.min(60_000, roomBytes / GROWTH_BYTES_PER_MS))).unref();
   };
   if (process.platform === "linux") check();

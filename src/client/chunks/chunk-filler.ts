@@ -1,17 +1,17 @@
 /**
  * Gathers the content of one upload into chunks, in the memory that all uploads share (upload-memory.ts).
  *
- * A chunk usually gets its whole buffer at once. If it is not full after SLOW_FILL_MS, it moves to the reserve, into a buffer
- * that grows with its bytes. So slow senders do not keep the others waiting. Once the reserve is used up, too, they wait like
- * everyone.
+ * A chunk usually gets its whole buffer at once. If it fills slowly while memory is short, it moves to a spill, which in a gateway
+ * is a temporary file. It then needs a buffer only while it is sent, so slow senders do not keep the others waiting. If the spill
+ * has no room, the chunk waits for a buffer like any other.
  */
-import { KIB } from "../../limits.ts";
-import type { Cancel, Timers } from "../../ports.ts";
+import type { Cancel, Spill, Timers } from "../../ports.ts";
 import type { ContentReader } from "./content-reader.ts";
 import type { UploadMemory } from "./upload-memory.ts";
 
-const SLOW_FILL_MS = 1_000;
-const RESERVE_BUFFER_BYTES_MIN = 64 * KIB;
+/** An upload is slow if, at its recent speed, the rest of its chunk would take longer than this. */
+const SLOW_FILL_MS = 1_500;
+const CHECK_MS = 250;
 
 export interface ChunkFillerParts {
   readonly reader: ContentReader;
@@ -33,12 +33,17 @@ export interface FilledChunk {
 
 export class ChunkFiller {
   readonly #parts: ChunkFillerParts;
+  /** The bytes of the chunk are in one of these two. */
   #buffer: Uint8Array | undefined;
+  #spill: Spill | undefined;
   #filledBytes = 0;
   #passedBytes = 0;
-  /** This chunk or the previous one took longer than SLOW_FILL_MS to fill. */
+  /** The previous chunk took longer than SLOW_FILL_MS. */
   #isSlow = false;
-  #wasLate = false;
+  /** How often the speed was checked during this chunk. */
+  #checks = 0;
+  /** The step that is using the buffer or the spill. Only one runs at a time. */
+  #step: Promise<void> | undefined;
   #cancel: Cancel | undefined;
   #isClosed = false;
 
@@ -50,69 +55,101 @@ export class ChunkFiller {
   async next(): Promise<FilledChunk | undefined> {
     await Promise.race([this.#fill(), this.#parts.failed]);
     const [buffer, sizeBytes] = [this.#buffer, this.#filledBytes];
-    this.#cancel?.();
-    this.#cancel = undefined;
     this.#buffer = undefined;
     this.#filledBytes = 0;
     this.#passedBytes += sizeBytes;
-    this.#isSlow = this.#wasLate;
-    this.#wasLate = false;
+    this.#isSlow = this.#checks * CHECK_MS >= SLOW_FILL_MS;
+    this.#checks = 0;
     return buffer && { buffer, bytes: buffer.subarray(0, sizeBytes) };
   }
 
-  /** Releases the buffer of a partly filled chunk. */
+  /** Releases a partly filled chunk. */
   close(): void {
     this.#isClosed = true;
     this.#cancel?.();
+    if (this.#step !== undefined) return; // it calls this method again
     if (this.#buffer !== undefined) this.#parts.memory.give(this.#buffer, true);
+    this.#spill?.close();
     this.#buffer = undefined;
+    this.#spill = undefined;
   }
 
   async #fill(): Promise<void> {
-    const { reader, chunkSizeBytes, timers } = this.#parts;
+    const { reader, chunkSizeBytes } = this.#parts;
     while (this.#filledBytes < chunkSizeBytes) {
       const piece = await reader.next(chunkSizeBytes - this.#filledBytes);
-      if (piece === undefined || this.#isClosed) return;
-      const neededBytes = this.#filledBytes + piece.length;
-      // The timer may move the chunk during any `await`, so the size is checked again.
-      while (neededBytes > (this.#buffer?.length ?? 0)) {
-        if (!this.#isSlow || !this.#moveToReserve(neededBytes)) await this.#takeWhole(neededBytes);
-        if (this.#isClosed) return;
-      }
-      this.#buffer?.set(piece, this.#filledBytes);
-      this.#filledBytes = neededBytes;
-      this.#cancel ??= timers.after(SLOW_FILL_MS, () => this.#late());
+      while (this.#step !== undefined) await this.#step;
+      if (this.#isClosed) return;
+      if (piece === undefined) break;
+      if (this.#filledBytes + piece.length <= (this.#buffer?.length ?? 0)) this.#buffer?.set(piece, this.#filledBytes);
+      else await this.#run(this.#store(piece));
+      if (this.#isClosed) return;
+      this.#filledBytes += piece.length;
+      if (this.#cancel === undefined) this.#checkLater();
     }
+    this.#cancel?.();
+    this.#cancel = undefined;
+    if (this.#spill !== undefined) await this.#run(this.#moveToBuffer(this.#filledBytes));
   }
 
-  #late(): void {
-    const { memory, timers } = this.#parts;
-    this.#isSlow = true;
-    this.#wasLate = true;
-    if (this.#buffer !== undefined && !memory.isReserve(this.#buffer)) this.#moveToReserve(this.#filledBytes);
-    this.#cancel = timers.after(SLOW_FILL_MS, () => this.#late()); // the reserve may be used up, now or later
+  #run(step: Promise<void>): Promise<void> {
+    this.#step = step.finally(() => {
+      this.#step = undefined;
+      if (this.#isClosed) this.close();
+    });
+    return this.#step;
   }
 
-  /** Moves the chunk into a buffer from the reserve for slow uploads. Returns false if the reserve is exhausted. */
-  #moveToReserve(neededBytes: number): boolean {
-    const roundedBytes = Math.max(RESERVE_BUFFER_BYTES_MIN, 2 ** Math.ceil(Math.log2(neededBytes)));
-    const buffer = this.#parts.memory.takeReserve(Math.min(roundedBytes, this.#wholeBytes(neededBytes)));
-    if (buffer !== undefined) this.#moveTo(buffer);
-    return buffer !== undefined;
-  }
-
-  async #takeWhole(neededBytes: number): Promise<void> {
+  /** Stores a piece for which there is no room in a buffer. */
+  async #store(piece: Uint8Array): Promise<void> {
     const { memory, failed } = this.#parts;
-    const sizeBytes = this.#wholeBytes(neededBytes);
-    const small = this.#buffer;
-    if (small === undefined || memory.isReserve(small)) {
-      this.#moveTo(memory.take(sizeBytes) ?? (await memory.wait(sizeBytes, failed)));
-      return;
+    const sizeBytes = this.#wholeBytes(this.#filledBytes + piece.length);
+    if (this.#filledBytes === 0) {
+      if (!this.#isSlow || !memory.isShort(sizeBytes))
+        this.#buffer = memory.take(sizeBytes) ?? (await memory.waitBriefly(sizeBytes, failed));
+      if (this.#buffer === undefined) this.#spill = await memory.openSpill();
     }
-    // The size hint was too small. Release the buffer before waiting for a larger one, or uploads could deadlock.
+    if (this.#spill !== undefined && (await this.#spill.append(piece))) return;
+    if (this.#buffer?.length !== sizeBytes) await this.#moveToBuffer(sizeBytes);
+    this.#buffer?.set(piece, this.#filledBytes);
+  }
+
+  /** Checks the speed regularly, and spills a slow chunk if its buffer is needed. */
+  #checkLater(): void {
+    const { memory, timers } = this.#parts;
+    const beforeBytes = this.#filledBytes;
+    this.#cancel = timers.after(CHECK_MS, () => {
+      this.#checks += 1;
+      this.#checkLater();
+      const buffer = this.#buffer;
+      if (buffer === undefined || this.#step !== undefined || !memory.isShort(buffer.length)) return;
+      const expectedBytes = ((this.#filledBytes - beforeBytes) * SLOW_FILL_MS) / CHECK_MS;
+      if (this.#filledBytes + expectedBytes <= buffer.length) void this.#run(this.#moveToSpill(buffer));
+    });
+  }
+
+  /** If the spill has no room, the chunk stays in its buffer. */
+  async #moveToSpill(buffer: Uint8Array): Promise<void> {
+    const { memory } = this.#parts;
+    memory.noteSlow(buffer.length);
+    const spill = await memory.openSpill();
+    if (!(await spill.append(buffer.subarray(0, this.#filledBytes)))) return spill.close();
+    this.#spill = spill;
     this.#buffer = undefined;
-    memory.give(small, false);
-    this.#moveTo(await memory.wait(sizeBytes, failed), small);
+    memory.give(buffer, true);
+  }
+
+  /** Moves the chunk out of its spill, or out of a buffer that is too small because the size hint was wrong. */
+  async #moveToBuffer(sizeBytes: number): Promise<void> {
+    const { memory, failed } = this.#parts;
+    const small = this.#buffer;
+    this.#buffer = undefined;
+    if (small !== undefined) memory.give(small, false); // before the wait, or uploads could deadlock
+    this.#buffer = await memory.wait(sizeBytes, failed);
+    if (small !== undefined) this.#buffer.set(small.subarray(0, this.#filledBytes));
+    await this.#spill?.readInto(this.#buffer);
+    this.#spill?.close();
+    this.#spill = undefined;
   }
 
   /** The size that this chunk will probably have. */
@@ -120,12 +157,5 @@ export class ChunkFiller {
     const { chunkSizeBytes, sizeHintBytes } = this.#parts;
     const restBytes = sizeHintBytes - this.#passedBytes;
     return restBytes >= neededBytes ? Math.min(restBytes, chunkSizeBytes) : chunkSizeBytes;
-  }
-
-  #moveTo(buffer: Uint8Array, from: Uint8Array | undefined = this.#buffer): void {
-    if (from !== undefined) buffer.set(from.subarray(0, this.#filledBytes));
-    if (this.#buffer !== undefined) this.#parts.memory.give(this.#buffer, true);
-    this.#buffer = buffer;
-    if (this.#isClosed) this.close();
   }
 }

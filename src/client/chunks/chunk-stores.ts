@@ -137,6 +137,16 @@ export class ChunkStores {
     return bytes;
   }
 
+  /** Reads a range of a chunk or shard, without verifying it. Rejects as BulkClient.getChunk does. */
+  getRange(
+    node: NodeNumber,
+    name: string,
+    range: ChunkRequest["range"],
+    allocate: ChunkRequest["allocate"],
+  ): Promise<Uint8Array> {
+    return this.#fetch("fetch range", node, name, { range, allocate });
+  }
+
   /** Reconstructs a chunk from its shards (P44). @throws as readStripe; CORRUPT also if the stripe belongs to another chunk */
   async #readShards(
     replica: NodeNumber,

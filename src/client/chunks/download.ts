@@ -1,38 +1,31 @@
 /**
- * Downloads the chunks of a version, in order. A few chunks are fetched ahead. Each is verified against its checksum in the head
+ * Downloads the chunks of a version, in order. A few are fetched ahead (download-window.ts).
+ * Each is verified against its checksum in the head
  * before any of it is passed on (I10). If a copy is missing, slow or corrupt, the next replica is asked, and the store with the
  * bad copy is told. Of a chunk that is only needed in part, just that range is read (range-read.ts).
  */
 
 import { backoffMs } from "../../base/backoff.ts";
-import type { BufferPool } from "../../base/buffer-pool.ts";
+import { type BufferPool, copyOf } from "../../base/buffer-pool.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import {
-  CHUNK_BYTES_DEFAULT,
-  CHUNKS_IN_FLIGHT,
-  RETRY_BASE_MS,
-  RETRY_MAX_MS,
-  TRANSFER_BUFFER_BYTES_MAX,
-  UNAVAILABLE_TIMEOUT_MS,
-} from "../../limits.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
 import type { CacheUse } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
 import type { Version } from "../../wire/messages.ts";
 import type { CallerCache } from "./chunk-cache.ts";
+import { DownloadWindow, type PlacedChunk } from "./download-window.ts";
 import { isWorthRanging, type RangePorts, readRange, reportBadCopy, saysItHasNone } from "./range-read.ts";
-import type { TransferLimits } from "./transfer-limits.ts";
 import { isZeros } from "./zeros.ts";
 
 /** A chunk read that is unanswered for this long, or four times the usual time if longer, is repeated at another replica. */
 const CHUNK_HEDGE_MS = 500;
 
 export interface DownloadPorts extends RangePorts {
-  readonly limits: TransferLimits;
   readonly chunkCache?: CallerCache | undefined;
 }
 
@@ -56,6 +49,8 @@ interface ChunkToGet extends NamedChunk, ChunkRead {
   readonly owner: Path;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
+  /** Identifies the download that may go on to read the next range of this chunk. */
+  readonly download?: object;
 }
 
 export interface DownloadOptions {
@@ -79,39 +74,24 @@ export async function* download(
   assert(version.extents.length > 0, "what is downloaded is in chunks");
   const start = range?.start ?? 0;
   const end = range?.end ?? version.sizeBytes - 1;
-  const largestBytes = Math.min(version.sizeBytes, Math.max(...version.extents.map((extent) => extent.chunkSizeBytes)));
-  const ahead = Math.max(1, Math.min(CHUNKS_IN_FLIGHT, Math.floor(TRANSFER_BUFFER_BYTES_MAX / largestBytes)));
-  const buffers = passing ? ports.limits.downloadBuffers : undefined;
-  const abort = new AbortController();
-  const wanted = chunksWithin(path, version, start, end);
-  const fetching: { readonly bytes: Promise<Uint8Array>; readonly isAhead: boolean }[] = [];
-  const { readAhead } = ports.limits;
+  const { downloads: memory, wholeChunks } = ports.limits;
+  const buffers = passing ? memory.buffers : undefined;
+  const window: DownloadWindow = new DownloadWindow({
+    memory,
+    buffers,
+    start,
+    end,
+    clock: ports.runtime.clock,
+    chunks: chunksFrom(version, start),
+    fetch: (chunk, start, end, signal) => {
+      const what = `chunk ${chunk.index} of ${path}`;
+      return getChunk(ports, { ...chunk, start, end, isIsolated: true, owner: path, what, download: window }, signal, buffers);
+    },
+  });
   try {
-    for (;;) {
-      while (fetching.length < ahead) {
-        const isAhead = fetching.length > 0;
-        if (isAhead && !readAhead.take()) break;
-        const { value: chunk } = wanted.next();
-        if (chunk === undefined) {
-          if (isAhead) readAhead.give();
-          break;
-        }
-        const bytes = getChunk(ports, chunk, abort.signal, buffers);
-        // A prefetch may fail while we wait for an earlier chunk. Its error is thrown when this chunk is awaited.
-        bytes.catch(() => {});
-        fetching.push({ bytes, isAhead });
-      }
-      const [next] = fetching;
-      if (next === undefined) return;
-      const bytes = await next.bytes;
-      fetching.shift();
-      if (next.isAhead) readAhead.give();
-      yield bytes;
-      buffers?.give(bytes);
-    }
+    yield* window.pieces();
   } finally {
-    if (fetching.length > 0) abort.abort(); // only if needed, because aborting creates an exception
-    for (const { isAhead } of fetching) if (isAhead) readAhead.give();
+    wholeChunks.forget(window);
   }
 }
 
@@ -124,19 +104,11 @@ export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, r
   return getChunk(ports, wanted, NEVER_ABORTED, undefined);
 }
 
-/** The chunks that hold bytes start … end of the version, in order. */
-function* chunksWithin(path: Path, version: Version, start: number, end: number): Generator<ChunkToGet, undefined> {
+/** The chunks of the version in order, beginning with the one that holds the byte at `start`. */
+function* chunksFrom(version: Version, start: number): Generator<PlacedChunk, undefined> {
   let [index, startByte] = [0, 0];
   for (const chunk of chunksOf(version)) {
-    if (startByte > end) return;
-    if (startByte + chunk.sizeBytes > start) {
-      const last = Math.min(chunk.sizeBytes - 1, end - startByte);
-      // A large chunk of zeros is generated in parts, which takes less memory.
-      const stepBytes = isZeros(chunk) ? CHUNK_BYTES_DEFAULT : chunk.sizeBytes;
-      const what = `chunk ${index} of ${path}`;
-      for (let at = Math.max(0, start - startByte); at <= last; at += stepBytes)
-        yield { ...chunk, start: at, end: Math.min(last, at + stepBytes - 1), isIsolated: true, owner: path, what };
-    }
+    if (startByte + chunk.sizeBytes > start) yield { ...chunk, index, startByte };
     index += 1;
     startByte += chunk.sizeBytes;
   }
@@ -149,14 +121,33 @@ async function getChunk(
   signal: AbortSignal,
   buffers: BufferPool | undefined,
 ): Promise<Uint8Array> {
-  const { owner, start, end, mayBorrow, isStreamed } = wanted;
+  const { owner, start, end, mayBorrow, isStreamed, download } = wanted;
   if (isZeros(wanted)) return buffers?.take(end + 1 - start).fill(0) ?? new Uint8Array(end + 1 - start);
   const fetch = (into: BufferPool | undefined) => fetchChunk(ports, wanted, signal, into);
   const isRanged = wanted.isIsolated && isWorthRanging(wanted);
   const fetchRange = isRanged ? (into: BufferPool | undefined) => readRange(ports, wanted, into) : undefined;
-  if (ports.chunkCache !== undefined)
-    return await ports.chunkCache.read(owner, wanted, { start, end, mayBorrow, isStreamed, buffers, signal, fetch, fetchRange });
-  return (fetchRange && (await fetchRange(buffers))) ?? (await fetch(buffers)).subarray(start, end + 1);
+  const { wholeChunks } = ports.limits;
+  // A download has taken memory only for its range. If the whole chunk has to be fetched, that needs more.
+  const isLimited = isRanged && download !== undefined;
+  if (ports.chunkCache !== undefined) {
+    const limited = isLimited ? (into: BufferPool) => wholeChunks.during(wanted.sizeBytes, () => fetch(into)) : fetch;
+    return await ports.chunkCache.read(owner, wanted, {
+      start,
+      end,
+      mayBorrow,
+      isStreamed,
+      buffers,
+      signal,
+      fetch: limited,
+      fetchRange,
+    });
+  }
+  const isKept = isLimited && wholeChunks.has(download, wanted.chunk);
+  const range = fetchRange === undefined || isKept ? undefined : await fetchRange(buffers);
+  if (range !== undefined) return range;
+  if (!isLimited) return (await fetch(buffers)).subarray(start, end + 1);
+  const copy = (whole: Uint8Array) => copyOf(whole.subarray(start, end + 1), buffers?.take.bind(buffers));
+  return await wholeChunks.get({ ...wanted, download, signal }, () => fetch(undefined), copy);
 }
 
 /** Fetches one valid copy from any replica. Unreachable replicas are retried until the client's retry timeout. */

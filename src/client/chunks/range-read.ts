@@ -1,23 +1,25 @@
 /**
- * Reads a range of a chunk without the rest of it. The blocks that contain the range arrive on the session, and each is verified
- * against the checksum that its DataNode has derived from the whole chunk (I10).
+ * Reads a range of a chunk without the rest of it. Each block that contains a part of the range is verified against the
+ * checksum that its DataNode has derived from the whole chunk (I10). The checksums arrive on the session. So do the blocks of a
+ * short range, while those of a long one arrive over HTTP.
  *
  * A replica without a copy sends its stripe, and the range is read from the data shards that contain it. If such a shard is
  * unavailable, the same range of k other shards is decoded.
  *
- * Each node is asked only once. If that is not enough, the caller downloads the whole chunk. That path has the retries and the
+ * If no node provides the range, the caller downloads the whole chunk. That path has the retries and the
  * error messages, and it works with DataNodes of earlier releases, which do not know this request.
  */
-import type { BufferPool } from "../../base/buffer-pool.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { type AllocateBytes, type BufferPool, copyOf } from "../../base/buffer-pool.ts";
+import { codeOf, hasCode, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
+import { retry } from "../../base/retry.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { decodeData } from "../../erasure/reed-solomon.ts";
-import { MIB } from "../../limits.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import { areIntact, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
+import { areIntact, BLOCK_BYTES_MAX, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
-import type { ReadBlocks, Stripe } from "../../wire/messages.ts";
+import type { Blocks, ReadBlocks, Stripe } from "../../wire/messages.ts";
 import { checksumOfShard, isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../wire/stripe.ts";
 import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
@@ -25,18 +27,22 @@ import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
+import type { TransferLimits } from "./transfer-limits.ts";
 
-/** A longer range of one chunk is read as the whole chunk. This limits the requests that one range has in flight. */
-const RANGE_BYTES_MAX = 4 * MIB;
 /** If a replica has not answered within this time, the next one is asked, too. */
 const HEDGE_MS = 250;
 /** How long all replicas together may take. */
 const REPLICAS_TIMEOUT_MS = 3_000;
 /** How long the holder of a shard may take, before another shard is used. */
 const SHARD_TIMEOUT_MS = 1_000;
+/** These times apply for each such amount of a chunk or shard, because a DataNode may have to read all of it first. */
+const TIMED_BYTES = 8 * MIB;
+/** Replicas that are only busy would be even busier with a large chunk, so they are asked for its range once more. */
+const LARGE_CHUNK_ATTEMPTS = 2;
 
 export interface RangePorts {
   readonly stores: ChunkStores;
+  readonly limits: TransferLimits;
   readonly peers: Peers;
   readonly router: Router;
   readonly holder: MapHolder;
@@ -58,66 +64,103 @@ export function isWorthRanging({ start, end, sizeBytes }: ChunkRange): boolean {
 
 /** The verified range, in one of `buffers` or in new memory. Returns undefined if the whole chunk has to be read instead. */
 export async function readRange(ports: RangePorts, wanted: ChunkRange, buffers?: BufferPool): Promise<Uint8Array | undefined> {
-  const order = ports.router.readOrder(replicasOf(await ports.holder.configurationOfChunk(wanted.chunk)));
-  const sizeBytes = wanted.end + 1 - wanted.start;
-  const target = buffers?.take(sizeBytes) ?? new Uint8Array(sizeBytes);
-  const reads: Promise<void>[] = [];
-  for (let at = 0; at < sizeBytes; at += RANGE_REQUEST_BYTES_MAX)
-    reads.push(readPiece(ports, wanted, order, wanted.start + at, target.subarray(at, at + RANGE_REQUEST_BYTES_MAX)));
+  const allocate = (sizeBytes: number): Uint8Array => buffers?.take(sizeBytes) ?? new Uint8Array(sizeBytes);
   try {
-    await Promise.all(reads);
+    const limit = wanted.sizeBytes > CHUNK_BYTES_DEFAULT ? LARGE_CHUNK_ATTEMPTS : 1;
+    const { node, answer } = await retry({ limit, on: hasCode("QUORUM_UNAVAILABLE") }, () =>
+      askReplicas(ports, wanted, allocate),
+    );
+    if (answer instanceof Uint8Array) return answer;
+    if (!isValidStripe(answer) || answer.sizeBytes !== wanted.sizeBytes || answer.checksum !== wanted.checksum)
+      throw new QdfsError("CORRUPT", "the stripe does not match the file's head");
+    // Only the whole chunk shows whether a writer's shards match the file's head (P58).
+    if (answer.unchecked) throw new QdfsError("WRONG_STATE", "the shards of the chunk are not checked yet");
+    const target = allocate(wanted.end + 1 - wanted.start);
+    await new StripeRanges(ports, wanted.chunk, answer, node).fill(wanted.start, target);
     return target;
   } catch (error) {
     if (codeOf(error) === undefined) throw error;
     ports.runtime.log.debug("a range could not be read without its chunk", { chunk: wanted.chunk, why: messageOf(error) });
-    return undefined; // `target` is not reused, because the other pieces may still write to it
+    return undefined; // the memory is not reused, because late answers may still write to it
   }
 }
 
-/** Fills `target` with the chunk's bytes from `start` on. */
-async function readPiece(
+/** The verified range or the stripe, from the first replica that sends one. */
+async function askReplicas(
   ports: RangePorts,
   wanted: ChunkRange,
-  order: readonly NodeNumber[],
-  start: number,
-  target: Uint8Array,
-): Promise<void> {
-  const asked = { name: wanted.chunk, checksum: wanted.checksum, start, sizeBytes: target.length };
-  const { node, answer } = await askWithHedging({
+  allocate: AllocateBytes,
+): Promise<{ readonly node: NodeNumber; readonly answer: Uint8Array | Stripe }> {
+  const { chunk, checksum, start, end, sizeBytes } = wanted;
+  const { router, holder, limits, runtime } = ports;
+  const replicas = router.readOrder(replicasOf(await holder.configurationOfChunk(chunk)));
+  const remembered = sizeBytes > CHUNK_BYTES_DEFAULT ? limits.rangeReplicas : undefined;
+  const usual = remembered?.get(chunk);
+  const order = replicas.toSorted((one, other) => Number(other === usual) - Number(one === usual));
+  if (order[0] !== undefined) remembered?.set(chunk, order[0]);
+  const asked = { name: chunk, checksum, start, sizeBytes: end + 1 - start };
+  const factor = Math.ceil(sizeBytes / TIMED_BYTES);
+  const answered = await askWithHedging({
     order,
-    hedge: HEDGE_MS,
-    budgetMs: REPLICAS_TIMEOUT_MS,
-    runtime: ports.runtime,
+    hedge: factor * HEDGE_MS,
+    // A sole replica that is too busy for a range would be no faster with the whole chunk.
+    budgetMs: Math.max(factor * REPLICAS_TIMEOUT_MS, order.length === 1 ? holder.retryTimeoutMs : 0),
+    runtime,
     what: "the ranged read",
-    ask: (replica, timeoutMs) =>
-      requestRange(ports, replica, asked, timeoutMs).catch((error: unknown) => {
-        reportBadCopy(ports, replica, wanted, error);
+    ask: (node, timeoutMs) =>
+      requestRange(ports, { node, timeoutMs, allocate }, asked).catch((error: unknown) => {
+        reportBadCopy(ports, node, wanted, error);
         throw error;
       }),
   });
-  if (answer instanceof Uint8Array) return target.set(answer);
-  if (!isValidStripe(answer) || answer.sizeBytes !== wanted.sizeBytes || answer.checksum !== wanted.checksum)
-    throw new QdfsError("CORRUPT", "the stripe does not match the file's head");
-  // Only the whole chunk shows whether a writer's shards match the file's head (P58).
-  if (answer.unchecked) throw new QdfsError("WRONG_STATE", "the shards of the chunk are not checked yet");
-  await new StripeRanges(ports, wanted.chunk, answer, node).fill(start, target);
+  remembered?.set(chunk, answered.node);
+  return answered;
+}
+
+interface RangeCall {
+  readonly node: NodeNumber;
+  readonly timeoutMs: number;
+  /** Provides the memory for the result. */
+  readonly allocate: AllocateBytes;
 }
 
 /** The verified range from one node, or the stripe that it has instead of a copy. @throws QdfsError CORRUPT; as Session.call */
-async function requestRange(
-  { peers }: RangePorts,
-  node: NodeNumber,
-  asked: ReadBlocks,
-  timeoutMs: number,
-): Promise<Uint8Array | Stripe> {
-  const { blocks } = await peers.call(node, { number: 0 }, { blocks: asked }, timeoutMs);
+async function requestRange(ports: RangePorts, call: RangeCall, asked: ReadBlocks): Promise<Uint8Array | Stripe> {
+  const { node, timeoutMs, allocate } = call;
+  const isLong = asked.sizeBytes > RANGE_REQUEST_BYTES_MAX;
+  let blocks: Blocks | null | undefined;
+  try {
+    ({ blocks } = await ports.peers.call(node, { number: 0 }, { blocks: asked }, timeoutMs));
+  } catch (error) {
+    if (isLong && codeOf(error) === "BAD_REQUEST") return await requestShortRanges(ports, call, asked);
+    throw error;
+  }
   if (blocks?.stripe) return blocks.stripe;
+  if (isLong && blocks?.blockBytes === BLOCK_BYTES_MAX) {
+    const start = asked.start - (asked.start % BLOCK_BYTES_MAX);
+    const end = Math.ceil((asked.start + asked.sizeBytes) / BLOCK_BYTES_MAX) * BLOCK_BYTES_MAX - 1;
+    const { blockBytes, checksums } = blocks;
+    blocks = { blockBytes, checksums, content: await ports.stores.getRange(node, asked.name, { start, end }, allocate) };
+  }
   if (blocks && areIntact(blocks)) {
     const from = asked.start % blocks.blockBytes;
     const bytes = blocks.content.subarray(from, from + asked.sizeBytes);
-    if (bytes.length === asked.sizeBytes) return bytes;
+    if (bytes.length === asked.sizeBytes) return isLong ? bytes : copyOf(bytes, allocate);
   }
   throw new QdfsError("CORRUPT", "the blocks are incomplete, or do not match their checksums");
+}
+
+/** Reads a long range from a DataNode of version 0.3, which serves only short ones. */
+async function requestShortRanges(ports: RangePorts, call: RangeCall, asked: ReadBlocks): Promise<Uint8Array | Stripe> {
+  const target = call.allocate(asked.sizeBytes);
+  const reads: Promise<Uint8Array | Stripe>[] = [];
+  for (let at = 0; at < target.length; at += RANGE_REQUEST_BYTES_MAX) {
+    const part = target.subarray(at, at + RANGE_REQUEST_BYTES_MAX);
+    reads.push(
+      requestRange(ports, { ...call, allocate: () => part }, { ...asked, start: asked.start + at, sizeBytes: part.length }),
+    );
+  }
+  return (await Promise.all(reads)).find((answer) => !(answer instanceof Uint8Array)) ?? target;
 }
 
 /** Reads ranges of an erasure-coded chunk from its shards. */
@@ -151,7 +194,11 @@ class StripeRanges {
   /** Fills `target` with a range of the data shard at `place`. The code works byte by byte, so a range can be decoded alone. */
   async #fillFrom(place: number, offset: number, target: Uint8Array): Promise<void> {
     const direct = await this.#read(place, offset, target.length);
-    if (direct !== undefined) return target.set(direct);
+    const { buffers } = this.#ports.limits.downloads;
+    if (direct !== undefined) {
+      target.set(direct);
+      return buffers.give(direct);
+    }
     const unasked = [...this.#stripe.holders.keys()].filter((other) => other !== place);
     const known = new Map<number, Uint8Array>();
     const readAnother = async (): Promise<void> => {
@@ -163,11 +210,12 @@ class StripeRanges {
     };
     await Promise.all(Array.from({ length: this.#stripe.k }, readAnother));
     decodeData(known, new Map([[place, target]]));
+    for (const bytes of known.values()) buffers.give(bytes);
   }
 
   /** A verified range of one shard, or undefined if its holder does not provide it. */
   async #read(place: number, start: number, sizeBytes: number): Promise<Uint8Array | undefined> {
-    const { holder, peers, stores } = this.#ports;
+    const { holder, peers, stores, limits } = this.#ports;
     const node = this.#stripe.holders[place] ?? NO_HOLDER;
     if (!holder.map.nodes.some(({ number }) => number === node)) {
       if (node !== NO_HOLDER) void holder.refresh(); // the node may have joined since we fetched the map
@@ -177,7 +225,9 @@ class StripeRanges {
     const name = shardName(this.#chunk, this.#stripe, place);
     try {
       const asked = { name, checksum: checksumOfShard(name), start, sizeBytes };
-      const answer = await requestRange(this.#ports, node, asked, SHARD_TIMEOUT_MS);
+      const timeoutMs = Math.ceil(shardBytesOf(this.#stripe) / TIMED_BYTES) * SHARD_TIMEOUT_MS;
+      const allocate: AllocateBytes = (bytes) => limits.downloads.buffers.take(bytes);
+      const answer = await requestRange(this.#ports, { node, timeoutMs, allocate }, asked);
       return answer instanceof Uint8Array ? answer : undefined;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;

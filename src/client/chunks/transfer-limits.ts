@@ -1,30 +1,47 @@
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
+import type { ChunkId, NodeNumber } from "../../base/ids.ts";
+import { budgeted, processMemoryBytes } from "../../base/memory-budget.ts";
 import { Semaphore } from "../../base/semaphore.ts";
-import { MIB } from "../../limits.ts";
-import type { Timers } from "../../ports.ts";
+import { CHUNK_MEMORY_WAIT_MS, MIB } from "../../limits.ts";
+import type { Runtime } from "../../ports.ts";
+import { DownloadMemory } from "./download-memory.ts";
 import { UploadMemory } from "./upload-memory.ts";
+import { WholeChunks } from "./whole-chunks.ts";
 
 /** How many full-size chunks a client sends concurrently, over all its uploads. */
 const CHUNKS_SENT_MAX = 4;
 /** A full-size chunk takes this many slots of the `sending` semaphore, and a shorter one proportionally fewer. */
 export const SLOTS_PER_CHUNK = 4;
-/** Chunks that a client fetches before they are needed, for all its downloads together. */
-const CHUNKS_AHEAD_MAX = 16;
-/** How much memory of finished downloads is pooled for reuse. */
-const DOWNLOAD_KEPT_BYTES_MAX = 32 * MIB;
+/** For how many large chunks the replica that serves their ranges is remembered. */
+const RANGE_REPLICAS_MAX = 4_096;
 const PARITY_KEPT_BYTES_MAX = 16 * MIB;
 
 /** The concurrency and memory limits that all transfers of a client share, including a gateway's transfers for its S3 users. */
 export class TransferLimits {
-  /** Limit how many chunks are being uploaded (`sending`) and prefetched (`readAhead`). */
+  /** Limits how many chunks are being uploaded. */
   readonly sending = new Semaphore(CHUNKS_SENT_MAX * SLOTS_PER_CHUNK);
-  readonly readAhead = new Semaphore(CHUNKS_AHEAD_MAX);
-  readonly downloadBuffers = new BufferPool(DOWNLOAD_KEPT_BYTES_MAX);
   /** Memory for the parity of chunks that are written as shards. `sending` limits how much of it is in use. */
-  readonly parityBuffers = new BufferPool(PARITY_KEPT_BYTES_MAX);
+  readonly parityBuffers = new BufferPool(budgeted("spareBuffers", PARITY_KEPT_BYTES_MAX));
   readonly memory: UploadMemory;
+  readonly downloads: DownloadMemory;
+  readonly wholeChunks: WholeChunks;
+  /** A replica reads a whole chunk before it serves the first range of it, so further ranges go to the same one. */
+  readonly rangeReplicas = new BoundedCache<ChunkId, NodeNumber>(RANGE_REPLICAS_MAX);
 
-  constructor(timers: Timers, uploadReserveBytes?: number) {
-    this.memory = new UploadMemory(timers, uploadReserveBytes);
+  /** `uploadWaitMs` limits how long an upload waits for memory. By default, it waits until the others have sent their chunks. */
+  constructor({ timers, clock }: Runtime, uploadWaitMs?: number) {
+    this.memory = new UploadMemory(timers, uploadWaitMs);
+    this.downloads = new DownloadMemory({ clock, timers });
+    this.wholeChunks = new WholeChunks(timers, this.downloads.bytesMax);
   }
+}
+
+let shared: TransferLimits | undefined;
+
+/** The limits for a new client. In a process with a memory budget, all clients share them: gateway, web console and mirror. */
+export function transferLimits(runtime: Runtime): TransferLimits {
+  if (processMemoryBytes() === undefined) return new TransferLimits(runtime);
+  shared ??= new TransferLimits(runtime, CHUNK_MEMORY_WAIT_MS);
+  return shared;
 }

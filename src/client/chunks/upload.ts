@@ -39,6 +39,8 @@ export interface UploadRequest {
   /** If false, content in chunks gets "" as its checksum. Each chunk has its own in any case. */
   readonly needsChecksum?: boolean;
   readonly sizeHintBytes: number;
+  /** The size of the file that the chunks must be large enough for, if the content is only a part of it. */
+  readonly fileHintBytes?: number;
   /** Ends the upload with INTERRUPTED, or with the signal's reason if that is a QdfsError. */
   readonly signal?: AbortSignal;
   /** Called with the number of bytes that are durable so far. */
@@ -76,7 +78,8 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
     const before = await request.beforeChunks();
     const sizeHintBytes = content instanceof Uint8Array ? content.length : request.sizeHintBytes;
     reader.unread(beginning.subarray(0, filled));
-    return await new Uploading(ports, request, chunkSizeFor(sizeHintBytes, chunkSizeBytes), before).run(reader, sizeHintBytes);
+    const chosenBytes = chunkSizeFor(request.fileHintBytes ?? sizeHintBytes, chunkSizeBytes);
+    return await new Uploading(ports, request, chosenBytes, before).run(reader, sizeHintBytes);
   } finally {
     await reader.close();
   }

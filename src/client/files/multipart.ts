@@ -101,7 +101,8 @@ export class MultipartUploads {
       content,
       isPart: true,
       needsChecksum: !hasEtag,
-      sizeHintBytes: hintOfPart(sizeHintBytes),
+      sizeHintBytes,
+      fileHintBytes: hintOfPart(sizeHintBytes),
       beforeChunks: async () => ({}),
     });
     const version = newVersion(uploaded, { headers: headers() }, this.#ports.runtime.clock.wallMs());

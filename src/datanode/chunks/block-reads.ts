@@ -5,44 +5,46 @@
  * checksums. Later reads take only their blocks from the disk. The lists are a cache in memory, so nothing new is stored, and a
  * list that was evicted is derived again.
  *
- * An encrypted chunk is authenticated as a whole. So it is read whole every time, and only the range is sent.
+ * A long range is answered with its checksums only. The reader fetches its blocks over HTTP.
  */
 import { checkChunk, checkShard } from "../../access/table.ts";
 import { BoundedCache } from "../../base/bounded-cache.ts";
+import { BufferPool } from "../../base/buffer-pool.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
-import { CHECKSUM_BYTES, checksumOf } from "../../base/checksum.ts";
+import { CHECKSUM_BYTES } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
-import { MIB } from "../../limits.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
 import type { BulkHandler, Caller, OpenedChunk } from "../../ports.ts";
-import { areIntact, blockBytesOf, blockChecksums, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
+import { areIntact, blockBytesOf, blockChecksums, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
 import type { Blocks, ReadBlocks } from "../../wire/messages.ts";
 import { isShardName } from "../../wire/stripe.ts";
+import { scanBytesOf, scanFile } from "./scan-file.ts";
 
 /** The memory for lists. A chunk of 4 MiB has a list of 2 KiB, so this covers the 56 to 110 GiB that were used last. */
 const LISTS_BYTES_MAX = 64 * MIB;
 /** The memory that a cached list takes for its key and its objects. */
 const LIST_OVERHEAD_BYTES = 256;
-/** The total size of the chunks that are read whole at the same time. Further reads wait. */
-const WHOLE_READS_BYTES_MAX = 16 * MIB;
-
-/** A chunk or shard that has been verified, and its block checksums. */
-interface Verified {
-  readonly bytes: Uint8Array;
-  readonly list: Uint8Array;
-}
+/** The memory for the pieces of chunks whose lists are being derived. Further chunks wait. */
+const SCANS_BYTES_MAX = 16 * MIB;
 
 export class BlockReads {
   readonly #stores: Pick<BulkHandler, "openChunk">;
-  readonly #files: Pick<ChunkFiles, "read">;
+  readonly #files: Pick<ChunkFiles, "readRange">;
   /** The lists by name and checksum, because a name can be used for other bytes after its chunk was deleted. */
   readonly #lists: BoundedCache<string, Uint8Array>;
   /** The whole reads in progress, by the same key. Concurrent requests for one chunk share a read. */
-  readonly #wholeReads = new Map<string, Promise<Verified>>();
-  readonly #memory = new Semaphore(WHOLE_READS_BYTES_MAX);
+  readonly #wholeReads = new Map<string, Promise<Uint8Array>>();
+  readonly #memory = new Semaphore(budgeted("backgroundWork", SCANS_BYTES_MAX));
+  readonly #buffers = new BufferPool(CHUNK_BYTES_DEFAULT);
 
-  constructor(stores: Pick<BulkHandler, "openChunk">, files: Pick<ChunkFiles, "read">, listsBytesMax = LISTS_BYTES_MAX) {
+  constructor(
+    stores: Pick<BulkHandler, "openChunk">,
+    files: Pick<ChunkFiles, "readRange">,
+    listsBytesMax = budgeted("blockChecksums", LISTS_BYTES_MAX),
+  ) {
     this.#stores = stores;
     this.#files = files;
     this.#lists = new BoundedCache(listsBytesMax, (list) => list.length + LIST_OVERHEAD_BYTES);
@@ -66,20 +68,19 @@ export class BlockReads {
       content,
       checksums: list.subarray(firstBlock * CHECKSUM_BYTES, endBlock * CHECKSUM_BYTES),
     });
-    const cached = this.#lists.get(key);
-    if (cached !== undefined && opened.blob instanceof Blob) {
-      const blocks = blocksOf(await readPart(opened.blob, from, to), cached);
-      if (areIntact(blocks)) return blocks;
-      this.#lists.delete(key); // reading the whole file shows whether the file or the list is at fault
-    }
-    const { bytes, list } = await this.#verified(key, name, opened);
-    return blocksOf(new Uint8Array(bytes.subarray(from, to)), list); // a copy, so that a waiting answer does not hold the chunk
+    const list = this.#lists.get(key) ?? (await this.#derived(key, name, opened));
+    if (sizeBytes > RANGE_REQUEST_BYTES_MAX) return blocksOf(NO_BYTES, list);
+    const blocks = blocksOf(new Uint8Array(to - from), list);
+    await this.#files.readRange(name, from, blocks.content);
+    if (areIntact(blocks)) return blocks;
+    this.#lists.delete(key); // in case the list is at fault, and not the file
+    throw damaged(name);
   }
 
   /** Checks the request and the caller's permissions. */
   async #open({ name, checksum, start, sizeBytes }: ReadBlocks, caller: Caller): Promise<OpenedChunk> {
-    if (sizeBytes < 1 || sizeBytes > RANGE_REQUEST_BYTES_MAX)
-      throw new QdfsError("BAD_REQUEST", `a range must have from 1 to ${RANGE_REQUEST_BYTES_MAX} bytes`);
+    if (sizeBytes < 1 || sizeBytes > RANGE_BYTES_MAX)
+      throw new QdfsError("BAD_REQUEST", `a range must have from 1 to ${RANGE_BYTES_MAX} bytes`);
     const opened = await this.#stores.openChunk(name);
     if (opened === undefined) throw new QdfsError("NOT_FOUND", `no chunk ${JSON.stringify(name.slice(0, 80))} here`);
     if (isShardName(name)) checkShard("read", caller);
@@ -89,7 +90,7 @@ export class BlockReads {
     return opened;
   }
 
-  #verified(key: string, name: string, opened: OpenedChunk): Promise<Verified> {
+  #derived(key: string, name: string, opened: OpenedChunk): Promise<Uint8Array> {
     let reading = this.#wholeReads.get(key);
     if (reading === undefined) {
       reading = this.#readWhole(key, name, opened).finally(() => this.#wholeReads.delete(key));
@@ -98,26 +99,27 @@ export class BlockReads {
     return reading;
   }
 
-  async #readWhole(key: string, name: string, { blob, checksum, sizeBytes }: OpenedChunk): Promise<Verified> {
-    await this.#memory.wait(sizeBytes);
+  /** Verifies the whole file, and returns the list of its block checksums. */
+  async #readWhole(key: string, name: string, { checksum, sizeBytes }: OpenedChunk): Promise<Uint8Array> {
+    await this.#memory.wait(scanBytesOf(sizeBytes));
+    const buffer = this.#buffers.take(scanBytesOf(sizeBytes));
     try {
-      const bytes = await this.#files.read(name);
-      if (bytes === undefined) throw new QdfsError("NOT_FOUND", `${name} was deleted in the meantime`);
-      if (checksumOf(bytes) !== checksum) throw new QdfsError("CORRUPT", `the bytes of ${name} do not match their checksum`);
-      const list = blockChecksums(bytes, blockBytesOf(sizeBytes));
-      if (blob instanceof Blob) this.#lists.set(key, list);
-      return { bytes, list };
+      const blockBytes = blockBytesOf(sizeBytes);
+      const list = new Uint8Array(Math.ceil(sizeBytes / blockBytes) * CHECKSUM_BYTES);
+      const found = await scanFile(sizeBytes, buffer, async (piece, start) => {
+        await this.#files.readRange(name, start, piece);
+        list.set(blockChecksums(piece, blockBytes), (start / blockBytes) * CHECKSUM_BYTES);
+      });
+      if (found !== checksum) throw damaged(name);
+      this.#lists.set(key, list);
+      return list;
     } finally {
-      this.#memory.give(sizeBytes);
+      this.#memory.give(buffer.length);
+      this.#buffers.give(buffer);
     }
   }
 }
 
-/** Returns no bytes if the file cannot be read. The read of the whole file that follows reports the reason with an error code. */
-async function readPart(blob: Blob, from: number, to: number): Promise<Uint8Array> {
-  try {
-    return new Uint8Array(await blob.slice(from, to).arrayBuffer());
-  } catch {
-    return NO_BYTES;
-  }
+function damaged(name: string): QdfsError {
+  return new QdfsError("CORRUPT", `the bytes of ${name} do not match their checksum`);
 }

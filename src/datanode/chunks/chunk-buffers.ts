@@ -5,7 +5,7 @@
 import { type AllocateBytes, BufferPool } from "../../base/buffer-pool.ts";
 import { budgeted } from "../../base/memory-budget.ts";
 import { Semaphore } from "../../base/semaphore.ts";
-import { MIB } from "../../limits.ts";
+import { CHUNK_BYTES_MAX, MIB } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
 
 /** The total size of the chunks that are encoded at a time: four of the default size. A larger chunk is encoded alone. */
@@ -16,6 +16,8 @@ const KEPT_BYTES_MAX = 2 * ENCODING_BYTES_MAX;
 const FREE_EVERY_MS = 10_000;
 
 export class ChunkBuffers {
+  /** Limits the total size of the chunks whose stripes are being made, checked or rebuilt. */
+  readonly stripeSteps = new Semaphore(budgeted("backgroundWork", CHUNK_BYTES_MAX));
   readonly #pool = new BufferPool(budgeted("backgroundWork", KEPT_BYTES_MAX));
   readonly #encoding = new Semaphore(budgeted("backgroundWork", ENCODING_BYTES_MAX));
   readonly #clock: Clock;

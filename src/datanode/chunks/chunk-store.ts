@@ -26,6 +26,7 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { BadCopies } from "./bad-copies.ts";
 import type { ChunkBuffers } from "./chunk-buffers.ts";
+import { scanBytesOf, scanFile } from "./scan-file.ts";
 import type { Holders } from "./shard-holders.ts";
 import type { StripeRecords } from "./stripe-records.ts";
 
@@ -167,7 +168,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     const recorded = stripeRecords.of(chunk);
     if (recorded?.hasCopy === false) {
       const { stripe } = recorded;
-      const open = async (): Promise<Blob> => new Blob([await holders.read(chunk, stripe)]);
+      const open = async ({ start, end } = { start: 0, end: row.sizeBytes - 1 }): Promise<Blob> =>
+        new Blob([(await holders.read(chunk, stripe)).subarray(start, end + 1)]);
       return { ...opened, stripe, blob: { size: row.sizeBytes, open } };
     }
     const blob = files.blob(chunk);
@@ -187,12 +189,27 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
    */
   async reportChunk(chunk: ChunkId): Promise<void> {
     const [row] = this.held(chunk);
-    if (row !== undefined && !this.isDoomed(row)) await this.readCopy(row);
+    if (row !== undefined && !this.isDoomed(row)) await this.#check(row, false);
   }
 
   /** Reads a copy, and quarantines it if it is damaged. The shards of an erasure-coded chunk are verified by their holders. */
   async verify(row: ChunkRow): Promise<void> {
-    if (!this.isDoomed(row)) await this.#parts.buffers.lend((allocate) => this.readCopy(row, allocate));
+    if (!this.isDoomed(row)) await this.#check(row, true);
+  }
+
+  /** A large chunk is verified in pieces. It is read whole only to confirm that it is damaged. */
+  #check(row: ChunkRow, isBackground: boolean): Promise<unknown> {
+    const { buffers, files } = this.#parts;
+    const { chunk, sizeBytes, checksum } = row;
+    return buffers.lend(async (allocate) => {
+      if (scanBytesOf(sizeBytes) < sizeBytes && files.blob(chunk)?.size === sizeBytes) {
+        const scan = scanFile(sizeBytes, allocate(scanBytesOf(sizeBytes)), (piece, start) =>
+          files.readRange(chunk, start, piece, isBackground),
+        );
+        if ((await scan.catch((error: unknown) => codeOf(error) ?? Promise.reject(error))) === checksum) return;
+      }
+      await this.readCopy(row, isBackground ? allocate : undefined);
+    });
   }
 
   /** Reads and verifies the local copy, and quarantines it if it is damaged. Undefined if there is no usable copy. */

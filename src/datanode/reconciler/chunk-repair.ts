@@ -10,8 +10,11 @@ import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
+import { budgeted } from "../../base/memory-budget.ts";
+import { Semaphore } from "../../base/semaphore.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
 import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
 import type { BulkClient, Runtime } from "../../ports.ts";
 import { ownedIn, roleForChunk } from "../../register/holdings.ts";
 import type { ChunkAt } from "../../wire/messages.ts";
@@ -31,6 +34,8 @@ import type { Stripes } from "../stripes/stripes.ts";
 
 /** The number of chunks that a DataNode repairs at a time. It is low, so that repairs leave room for clients. */
 const CHUNK_REPAIRS_IN_FLIGHT = 2;
+/** The total size of the missing chunks that are fetched at a time. A larger chunk is fetched alone. */
+const FETCHED_BYTES_MAX = 256 * MIB;
 
 export interface ChunkRepairParts {
   readonly repairSpace: RepairSpace;
@@ -55,6 +60,7 @@ export class ChunkRepair {
   readonly #queue: WorkQueue<ChunkId>;
   /** The fetches in progress. A repeated request waits for the running fetch, and starts its own only if that finds no copy. */
   readonly #taking = new Map<ChunkId, Promise<Taken>>();
+  readonly #memory = new Semaphore(budgeted("receivedChunks", FETCHED_BYTES_MAX));
 
   constructor(parts: ChunkRepairParts) {
     this.#parts = parts;
@@ -173,11 +179,16 @@ export class ChunkRepair {
     }
   }
 
-  async #take(wanted: ChunkAt): Promise<Taken> {
-    const { chunks, repairSpace } = this.#parts;
+  async #take(wanted: ChunkAt & Partial<ChunkRow>): Promise<Taken> {
+    const { chunks } = this.#parts;
     await chunks.stays(wanted);
     if (chunks.rowOf(wanted) !== undefined || (await chunks.shareOne(wanted))) return "held";
     if (!chunks.bad.has(wanted.chunk) && (await this.#parts.stripes.steps.takeOver(wanted))) return { sizeBytes: 0 };
+    return await this.#memory.run(() => this.#copy(wanted), wanted.sizeBytes ?? CHUNK_BYTES_DEFAULT);
+  }
+
+  async #copy(wanted: ChunkAt): Promise<Taken> {
+    const { chunks, repairSpace } = this.#parts;
     repairSpace.requireAny();
     const bytes = await this.#fetch(wanted);
     if (bytes === "unknown") return "unavailable";

@@ -59,6 +59,11 @@ export class StripeSteps {
 
   /** Takes the next step with a chunk, if there is one that need not wait. @throws QdfsError if it has failed */
   async take(chunk: ChunkId): Promise<void> {
+    const { buffers, chunks } = this.#parts;
+    await buffers.stripeSteps.run(() => this.#take(chunk), chunks.held(chunk)[0]?.sizeBytes);
+  }
+
+  async #take(chunk: ChunkId): Promise<void> {
     const { buffers, chunks, maps, stripeRecords } = this.#parts;
     await stripeRecords.attempt(chunk, async (attempt) => {
       const [row] = chunks.held(chunk);

@@ -14,6 +14,7 @@ import { payloadOf } from "../payload.ts";
 import { gathered } from "../piece-reader.ts";
 import { formAnswer, parsePostForm } from "../post-form.ts";
 import { parseRequest, type S3Request, withHeadersOfUrl } from "../request.ts";
+import type { Reservation } from "../request-memory.ts";
 import { asS3Error, errorXml, S3Error } from "../s3-error.ts";
 import { verifySignatureNow } from "../signature.ts";
 import { currentTraceparent } from "../tracing.ts";
@@ -30,6 +31,7 @@ import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts
 import { USER_RECHECK_MS } from "./known-users.ts";
 import { type ListenerNews, Listeners } from "./listeners.ts";
 import { mayAssumeRole } from "./managing.ts";
+import { memoryNeedOf, reserving } from "./memory-needs.ts";
 import { operationOf } from "./operations.ts";
 import { type ClusterAccess, Owners } from "./owners.ts";
 import { isPageRead, servePage } from "./pages.ts";
@@ -90,6 +92,8 @@ export interface Incoming {
   readonly rawHeaders: readonly string[];
   /** A client may hold back the body until the gateway requests the first piece. */
   readonly body: AsyncIterable<Uint8Array>;
+  /** The memory of this request. The server releases it when the response has ended. */
+  readonly memory?: Reservation | undefined;
 }
 
 export type Answer = S3Response & Required<Pick<S3Response, "status" | "headers">>;
@@ -143,7 +147,7 @@ export class Gateway {
   }
 
   /** Handles one request. Never rejects: failures become error responses. */
-  async answer({ method, target, rawHeaders, body, ...peer }: Incoming): Promise<Answer> {
+  async answer({ method, target, rawHeaders, body, memory, ...peer }: Incoming): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = (thrown: unknown) => this.#refusal(thrown, method, target, requestId);
     let answer: S3Response;
@@ -157,9 +161,10 @@ export class Gateway {
       // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.nobody.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
-      answer = await (isSts ? this.#answerSts(request, body, peer, requestId) : this.#carryOut(request, body, peer)).catch(
-        refuse,
-      );
+      answer = await (isSts
+        ? this.#answerSts(request, body, peer, requestId)
+        : this.#carryOut(request, body, peer, memory)
+      ).catch(refuse);
       // The client's next request may reach another gateway, which must not answer it from its cache.
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
     } catch (error) {
@@ -194,7 +199,12 @@ export class Gateway {
     if (more !== undefined) log.warn("a request failed", { ...request, why: message, ...more });
   }
 
-  async #carryOut(request: S3Request, source: AsyncIterable<Uint8Array>, peer: Omit<Origin, "isSecure">): Promise<S3Response> {
+  async #carryOut(
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    peer: Omit<Origin, "isSecure">,
+    memory: Reservation | undefined,
+  ): Promise<S3Response> {
     const { runtime, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
     const { callers } = this;
     const owners = this.#owners;
@@ -216,6 +226,7 @@ export class Gateway {
       callers,
       listeners: this.#listeners,
       identifyAgain,
+      memory,
       runtime,
       random: runtime.random,
       origin: endpointOf(request, isSecure),
@@ -321,6 +332,7 @@ type Identified = Pick<Call, "signer" | "nowMs">;
 type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthorizer" | "document" | "by"> & {
   /** Looks the key or session of the request up again. */
   identifyAgain(): Promise<Identified>;
+  readonly memory: Reservation | undefined;
 };
 
 /** Operations whose body is parsed before authorization, because policy conditions can refer to its content. */
@@ -342,7 +354,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const { name, handler, headers, xml, isCached, showsEncryption } = operation;
   let reading: Promise<XmlNode> | undefined;
   const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
-    const sent = await readXml(received.payload(), ifEmpty);
+    const sent = await readXml(reserving(received.payload(), received.memory), ifEmpty);
     // A user may have been removed or disabled while it held back the body.
     if (signer?.caller.kind === "user") await received.identifyAgain();
     if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
@@ -363,6 +375,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
   const currentAuthorizer = async () =>
     new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });
+  await received.memory?.add(memoryNeedOf(name, request));
   const answer = await handler({
     ...received,
     ...store,

@@ -131,7 +131,7 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   const range = copiedRange(call, sizeBytes);
   const sizeHintBytes = range === undefined ? sizeBytes : range.end - range.start + 1;
   await requireRoom(call, sizeHintBytes);
-  const { body } = range === undefined ? found : found.withRange(range);
+  const { passingBody: body } = range === undefined ? found : found.withRange(range);
   return await inUpload(call, async (upload) => {
     const md5 = createHash("md5");
     const algorithm = await algorithmOfUpload(call, upload);

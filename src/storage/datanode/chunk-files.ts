@@ -17,17 +17,19 @@ import { type AllocateBytes, copyOf } from "../../base/buffer-pool.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { freeBytes } from "../../base/free-bytes.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
 import type { ChunkBody, SealedBlob, StagedChunk } from "../../ports.ts";
 import { hasZerosIndex } from "../../wire/extents.ts";
 import { isShardName } from "../../wire/stripe.ts";
-import { readDirectly } from "../files/direct-read.ts";
+import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
+import { SealedRanges } from "../files/sealed-ranges.ts";
 import { SEAL_BYTES, type Sealing, type SealingKey } from "../files/sealing-key.ts";
 
 const CHUNK_ID = /^[0-9a-f]{16}-(0|[1-9]\d{0,8})$/;
@@ -61,6 +63,7 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #staging: string | undefined;
   readonly #quarantine: string;
   readonly #key: SealingKey | undefined;
+  readonly #sealedRanges: SealedRanges | undefined;
   readonly #directories = new DirectorySync();
   #serial = 0;
   /** The modification time of the staged file that caused the last search for leftovers. */
@@ -82,6 +85,7 @@ export class DiskChunkFiles implements ChunkFiles {
   private constructor(dataDir: string, key: SealingKey | undefined, diskId: string | undefined) {
     this.#dataDir = dataDir;
     this.#key = key;
+    this.#sealedRanges = key && new SealedRanges(key);
     this.#chunks = join(dataDir, "chunks");
     this.#incoming = join(this.#chunks, "incoming");
     this.#quarantine = join(dataDir, "quarantine");
@@ -146,6 +150,24 @@ export class DiskChunkFiles implements ChunkFiles {
     return await this.#reading(chunk, (path) => readSealed(path, key, nameOf(chunk), (bytes) => copyOf(bytes, allocate)));
   }
 
+  async readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground = false): Promise<void> {
+    const isRead = await this.#reading(chunk, async (path) => {
+      if (this.#sealedRanges === undefined) return await readFileRange(path, start, target, isBackground);
+      await this.#sealedRanges.read(path, nameOf(chunk), start, target);
+      return true;
+    });
+    if (isRead === undefined) throw new QdfsError("NOT_FOUND", `chunk ${chunk} has no file`);
+    if (!isRead) throw new QdfsError("CORRUPT", `the file of chunk ${chunk} is too short`);
+  }
+
+  async #blobOfRange(chunk: ChunkId, start: number, end: number): Promise<Blob> {
+    const bytes = new Uint8Array(end + 1 - start);
+    await this.readRange(chunk, start, bytes);
+    const blob = new Blob([bytes]);
+    freeBytes(bytes);
+    return blob;
+  }
+
   /** Runs `read` on the chunk's file. Returns undefined if the file does not exist. */
   async #reading<T>(chunk: ChunkId, read: (path: string) => Promise<T>): Promise<T | undefined> {
     const path = this.#pathOf(chunk);
@@ -164,7 +186,8 @@ export class DiskChunkFiles implements ChunkFiles {
     if (key === undefined) return existsSync(path) ? Bun.file(path) : undefined;
     const size = statSync(path, { throwIfNoEntry: false })?.size;
     if (size === undefined) return undefined;
-    const open = async (): Promise<Blob> => {
+    const open: SealedBlob["open"] = async (range) => {
+      if (range !== undefined) return await this.#blobOfRange(chunk, range.start, range.end);
       const blob = await this.#reading(chunk, () => readSealed(path, key, nameOf(chunk), (bytes) => new Blob([bytes])));
       if (blob === undefined) throw new QdfsError("NOT_FOUND", `chunk ${chunk} was deleted in the meantime`);
       return blob;

@@ -6,18 +6,14 @@
  * to an encrypted data directory, or to that of another DataNode.
  */
 import { randomUUID } from "node:crypto";
-import { closeSync, existsSync, open, read } from "node:fs";
+import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
-import type { ChunkId } from "../../base/ids.ts";
 import type { LocalChunkFiles, Log, StagedFile } from "../../ports.ts";
+import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { chunkPath, stagingDirectory } from "./chunk-files.ts";
-
-const openInPool = promisify(open);
-const readInPool = promisify(read);
 
 /** Undefined unless `dataDir` belongs to the DataNode with this disk ID, and is not encrypted. */
 export function localChunkFiles(dataDir: string, diskId: string, log: Log): LocalChunkFiles | undefined {
@@ -31,7 +27,8 @@ export function localChunkFiles(dataDir: string, diskId: string, log: Log): Loca
   };
   return {
     stage: (bytes) => stage(staging, bytes).catch(failed),
-    read: async (chunk, target) => (await readInto(dataDir, chunk, target).catch(failed)) ?? false,
+    read: async (chunk, target, start = 0) =>
+      (await readFileRange(chunkPath(dataDir, chunk), start, target).catch(failed)) ?? false,
   };
 }
 
@@ -55,18 +52,4 @@ async function stage(staging: string, bytes: Uint8Array): Promise<StagedFile> {
     throw error;
   }
   return { name, release };
-}
-
-async function readInto(dataDir: string, chunk: ChunkId, target: Uint8Array): Promise<boolean> {
-  const file = await openInPool(chunkPath(dataDir, chunk), "r");
-  try {
-    for (let at = 0; at < target.length; ) {
-      const { bytesRead } = await readInPool(file, target, at, target.length - at, at);
-      if (bytesRead === 0) return false;
-      at += bytesRead;
-    }
-    return true;
-  } finally {
-    closeSync(file);
-  }
 }

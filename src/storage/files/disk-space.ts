@@ -1,6 +1,6 @@
 /** How much room the disk of a directory has. */
 import { randomBytes } from "node:crypto";
-import { rmSync, statfsSync, writeFileSync } from "node:fs";
+import { rmSync, type StatsFs, statfsSync, writeFileSync } from "node:fs";
 import { isOutOfSpace } from "./file-failure.ts";
 
 export interface DiskSpace {
@@ -13,8 +13,11 @@ export interface DiskSpace {
 const PROBE_BYTES = 2 ** 20;
 
 export function diskSpace(path: string): DiskSpace {
+  return spaceIn(statfsSync(path));
+}
+
+export function spaceIn(stats: StatsFs & { readonly frsize?: number }): DiskSpace {
   // Blocks are counted in frsize. bsize is the best size of a transfer: 256 times as much on virtiofs and some NFS mounts.
-  const stats: ReturnType<typeof statfsSync> & { readonly frsize?: number } = statfsSync(path);
   const blockBytes = Number(stats.frsize || stats.bsize);
   return { sizeBytes: Number(stats.blocks) * blockBytes, freeBytes: Number(stats.bavail) * blockBytes };
 }

@@ -2,13 +2,15 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { CHUNK_BYTES_DEFAULT } from "../../limits.ts";
 import type { NewFile } from "./new-file.ts";
 import { SEAL_BYTES, type Sealing, type SealingKey } from "./sealing-key.ts";
 
 /** Chunks of the usual size are encrypted and decrypted in one step. A larger step would keep this thread busy for too long. */
 const PART_BYTES = CHUNK_BYTES_DEFAULT;
-const buffers = new BufferPool(4 * PART_BYTES);
+const KEPT_BYTES_MAX = 4 * PART_BYTES;
+const buffers = new BufferPool(KEPT_BYTES_MAX);
 
 /** Encrypts a piece and appends it. */
 export async function appendSealed(file: NewFile, sealing: Sealing, piece: Uint8Array): Promise<void> {
@@ -51,6 +53,7 @@ export async function readSealed<T>(
       return take(buffer);
     } finally {
       buffers.give(buffer);
+      buffers.shrinkTo(budgeted("unsentChunks", KEPT_BYTES_MAX));
     }
   } finally {
     await file.close();
@@ -58,7 +61,7 @@ export async function readSealed<T>(
 }
 
 /** Fills the buffer with what begins at `start`. False: the file is too short. */
-async function isRead(file: FileHandle, buffer: Uint8Array, start: number): Promise<boolean> {
+export async function isRead(file: FileHandle, buffer: Uint8Array, start: number): Promise<boolean> {
   for (let filled = 0; filled < buffer.length; ) {
     const { bytesRead } = await file.read(buffer, filled, buffer.length - filled, start + filled);
     if (bytesRead === 0) return false;
@@ -67,6 +70,6 @@ async function isRead(file: FileHandle, buffer: Uint8Array, start: number): Prom
   return true;
 }
 
-function damaged(path: string): QdfsError {
+export function damaged(path: string): QdfsError {
   return new QdfsError("CORRUPT", `${path} is damaged: it cannot be decrypted`, { path });
 }

@@ -10,6 +10,7 @@ import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:cr
 
 const CIPHER = "aes-256-gcm";
 export const KEY_BYTES = 32;
+const AES_BLOCK_BYTES = 16;
 const TAG_BYTES = 16;
 const SALT_BYTES = 16;
 /** The number of bytes that encryption adds: the authentication tag and the salt. */
@@ -56,6 +57,18 @@ export class SealingKey {
   opening(name: string, end: Uint8Array): Opening {
     return new Opening(this.derived(name, end.subarray(TAG_BYTES)), end.subarray(0, TAG_BYTES));
   }
+
+  /**
+   * Returns a function that decrypts consecutive pieces from the offset `start` on. The caller must have authenticated them. GCM
+   * encrypts in counter mode, and the counter of its first block is the nonce followed by the number 2.
+   */
+  decryptingFrom(name: string, end: Uint8Array, start: number): (piece: Uint8Array, into: Uint8Array) => void {
+    const counter = Buffer.concat([NONCE], AES_BLOCK_BYTES);
+    counter.writeUInt32BE(2 + Math.floor(start / AES_BLOCK_BYTES), NONCE.length);
+    const decipher = createDecipheriv("aes-256-ctr", this.derived(name, end.subarray(TAG_BYTES)), counter);
+    decipher.update(new Uint8Array(start % AES_BLOCK_BYTES));
+    return (piece, into) => transform(decipher, piece, into);
+  }
 }
 
 /** The cipher works on parts of this size, because larger parts do not fit into the CPU cache. */
@@ -65,7 +78,7 @@ const PART_BYTES = 2 ** 18;
  * Writes the result into given memory. A cipher returns new memory each time. The system would have to clear it, which costs more
  * than the encryption. So it is freed at once, and the next part reuses it.
  */
-function transform(cipher: { update(part: Uint8Array): Buffer }, bytes: Uint8Array, into: Uint8Array): void {
+export function transform(cipher: { update(part: Uint8Array): Buffer }, bytes: Uint8Array, into: Uint8Array): void {
   for (let start = 0; start < bytes.length; start += PART_BYTES) {
     const part = cipher.update(bytes.subarray(start, start + PART_BYTES));
     into.set(part, start);

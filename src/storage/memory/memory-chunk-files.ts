@@ -52,6 +52,13 @@ export class MemoryChunkFiles implements ChunkFiles {
     return held && allocate ? copyOf(held, allocate) : held;
   }
 
+  async readRange(chunk: ChunkId, start: number, target: Uint8Array): Promise<void> {
+    const held = this.#chunks.get(checkChunkId(chunk));
+    if (held === undefined) throw new QdfsError("NOT_FOUND", `chunk ${chunk} has no file`);
+    if (start + target.length > held.length) throw new QdfsError("CORRUPT", `the file of chunk ${chunk} is too short`);
+    target.set(held.subarray(start, start + target.length));
+  }
+
   blob(chunk: ChunkId): Blob | undefined {
     const held = this.#chunks.get(checkChunkId(chunk));
     return held && new Blob([held]);

@@ -16,6 +16,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
+    TMPDIR: "where a gateway keeps the [unfinished chunks of slow uploads](../operations/memory.md#requests)",
     TERM: "`dumb` turns off progress bars and full screens",
   },
   S3: {

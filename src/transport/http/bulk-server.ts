@@ -15,6 +15,7 @@ import { receivedPieces } from "./bodies.ts";
 import {
   ACCEPT_FILE_HEADER,
   ACCEPT_STRIPE_HEADER,
+  type ByteRange,
   CHECKSUM_HEADER,
   FILE_STATUS,
   LOCAL_BYTES_MIN,
@@ -119,8 +120,9 @@ async function open(chunk: ChunkId, handler: BulkHandler, caller: Caller): Promi
 }
 
 /** Decrypts a chunk if it is encrypted. An unencrypted one is sent straight from its file. @throws QdfsError CORRUPT */
-async function readable(blob: Blob | SealedBlob): Promise<Blob> {
-  return blob instanceof Blob ? blob : await blob.open();
+async function readable(blob: Blob | SealedBlob, range?: ByteRange): Promise<Blob> {
+  if (!(blob instanceof Blob)) return await blob.open(range);
+  return range === undefined ? blob : blob.slice(range.start, range.end + 1);
 }
 
 async function get(
@@ -141,17 +143,14 @@ async function get(
     const bounds = { "content-range": `bytes */${sizeBytes}` };
     return Response.json({ code: "BAD_REQUEST", message: `the chunk has ${sizeBytes} bytes` }, { status: 416, headers: bounds });
   }
-  if (!(stored instanceof Blob)) await unsent.room(sizeBytes, request.signal);
-  const blob = await readable(stored);
-  const isHead = request.method === "HEAD";
-  if (range === undefined) {
-    if (!isHead) traffic.sentBytes += sizeBytes;
-    if (request.headers.has(ACCEPT_FILE_HEADER) && stored instanceof Blob && sizeBytes >= LOCAL_BYTES_MIN)
-      return new Response(String(sizeBytes), { status: FILE_STATUS });
-    return new Response(blob, { headers });
-  }
-  const { start, end } = range;
-  if (!isHead) traffic.sentBytes += end + 1 - start;
-  const partial = { ...headers, "content-range": `bytes ${start}-${end}/${sizeBytes}` };
-  return new Response(blob.slice(start, end + 1), { status: 206, headers: partial });
+  const sentBytes = range === undefined ? sizeBytes : range.end + 1 - range.start;
+  if (range !== undefined && !acceptsStripe) handler.noteClientBytes?.(sentBytes); // DataNodes read no ranges
+  if (!(stored instanceof Blob)) await unsent.room(stripe === undefined ? sentBytes : sizeBytes, request.signal);
+  const blob = await readable(stored, range);
+  if (request.method !== "HEAD") traffic.sentBytes += sentBytes;
+  if (request.headers.has(ACCEPT_FILE_HEADER) && stored instanceof Blob && sentBytes >= LOCAL_BYTES_MIN)
+    return new Response(range === undefined ? String(sizeBytes) : `${sentBytes} ${range.start}`, { status: FILE_STATUS });
+  if (range === undefined) return new Response(blob, { headers });
+  const partial = { ...headers, "content-range": `bytes ${range.start}-${range.end}/${sizeBytes}` };
+  return new Response(blob, { status: 206, headers: partial });
 }

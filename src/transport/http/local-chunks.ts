@@ -81,10 +81,10 @@ async function get(
 ): Promise<HttpReply> {
   const reply = await send({ ...request, headers: `${request.headers}${ACCEPT_FILE_HEADER}: 1\r\n` });
   if (reply.status !== FILE_STATUS) return reply;
-  const size = Buffer.from(reply.body).toString();
-  if (/^\d{1,15}$/.test(size)) {
+  const [, size, start = "0"] = /^(\d{1,15})(?: (\d{1,15}))?$/.exec(Buffer.from(reply.body).toString()) ?? [];
+  if (size !== undefined) {
     const body = allocate(200, Number(size));
-    if (await unlessAborted(files.read(chunk, body), signal)) return { status: 200, body };
+    if (await unlessAborted(files.read(chunk, body, Number(start)), signal)) return { status: 200, body };
   }
   return await send(request);
 }

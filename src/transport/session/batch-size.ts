@@ -43,7 +43,8 @@ function sizeBytes(value: unknown): number {
 /** Expected maximum size of the answer to a request. The server reserves this before it starts. */
 export function reservedBytes(request: Request): number {
   if (request.read?.want === Want.CONTENT || request.fetch) return INLINE_BYTES_MAX;
-  if (request.blocks) return Math.min(request.blocks.sizeBytes, RANGE_REQUEST_BYTES_MAX) + 2 * BLOCK_BYTES_MAX;
+  if (request.blocks)
+    return (request.blocks.sizeBytes > RANGE_REQUEST_BYTES_MAX ? 0 : request.blocks.sizeBytes) + 2 * BLOCK_BYTES_MAX;
   if (request.changes || request.scan || request.compare) return BATCH_BYTES_MAX;
   return 1024;
 }

@@ -138,6 +138,7 @@ export function filesOf(disk: Disk, proc: SimProcess): ChunkFiles {
     write: (chunk, body, checksum, sizeBytesMax, indexed) =>
       alive(() => files.write(chunk, body, checksum, sizeBytesMax, indexed)),
     read: (chunk, allocate) => alive(() => files.read(chunk, allocate)),
+    readRange: (chunk, start, target) => alive(() => files.readRange(chunk, start, target)),
     blob: (chunk) => files.blob(chunk),
     quarantine: (chunk) => alive(() => files.quarantine(chunk)),
     quarantined: () => files.quarantined(),

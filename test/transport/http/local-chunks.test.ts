@@ -49,8 +49,8 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
     const real = localChunkFiles(directory, DISK, runtime.log);
     if (real === undefined) return undefined;
     const { stage, read } = { ...real, ...change(real) };
-    const noted = async (chunk: string, target: Uint8Array) => {
-      seen.reads.push(await read(chunk, target));
+    const noted = async (chunk: string, target: Uint8Array, start?: number) => {
+      seen.reads.push(await read(chunk, target, start));
       return seen.reads.at(-1) === true;
     };
     return { stage, read: noted };
@@ -71,14 +71,14 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
   };
 }
 
-test("after the first receipt, bytes go through files in both directions, except for ranges", async () => {
+test("after the first receipt, bytes go through files in both directions, also for ranges", async () => {
   using node = await started();
   expect(await node.put(1)).toEqual({ chunk: idOf(1), diskId: DISK, sizeBytes: BYTES.length, checksum: SUM });
   expect(BYTES.equals(readFileSync(chunkPath(node.directory, idOf(1))))).toBe(true);
   expect(await node.isWhole(1)).toBe(true);
   const range = await node.client.getChunk(node.http, idOf(1), { range: { start: 1, end: 299_000 } });
   expect(BYTES.subarray(1, 299_001).equals(range)).toBe(true);
-  expect(node.seen).toMatchObject({ puts: ["socket", "file"], reads: [true] });
+  expect(node.seen).toMatchObject({ puts: ["socket", "file"], reads: [true, true] });
   expect(readdirSync(node.staging)).toEqual([]);
 });
 

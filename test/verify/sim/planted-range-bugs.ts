@@ -10,7 +10,7 @@ export const RANGE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/chunks/block-reads.ts",
-        find: "if (checksumOf(bytes) !== checksum)",
+        find: "if (found !== checksum)",
         replace: "if (bytes.length < 0)",
       },
     ],

@@ -1,0 +1,246 @@
+/**
+ * Decides how much of one download is in memory. The download is fetched in *spans*: whole chunks, or ranges of a chunk. Its
+ * *window* limits the total size of the span that the reader is taking and those that are fetched ahead. The window shrinks when
+ * the memory of a slow reader is reclaimed (download-memory.ts), and grows again while the reader is fast.
+ *
+ * A download may always hold one piece of DOWNLOAD_PIECE_BYTES outside the shared memory, so it can always continue.
+ */
+import type { BufferPool } from "../../base/buffer-pool.ts";
+import { assert } from "../../base/errors.ts";
+import { CHUNKS_IN_FLIGHT, DOWNLOAD_PIECE_BYTES, KIB, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
+import type { Clock } from "../../ports.ts";
+import { BLOCK_BYTES_MAX, RANGE_BYTES_MAX } from "../../wire/blocks.ts";
+import type { NamedChunk } from "../../wire/extents.ts";
+import { type DownloadMemory, SLOW_READER_MS } from "./download-memory.ts";
+
+/** The window doubles after a span that the reader has taken within this time. */
+const FAST_READER_MS = SLOW_READER_MS / 4;
+const SHRINK_FACTOR = 16;
+/** A download up to this size is fetched at once, and has priority. */
+const SMALL_DOWNLOAD_BYTES = MIB;
+/** While the memory is contended, a larger download begins with this window. */
+const FIRST_WINDOW_BYTES = 256 * KIB;
+
+/** A chunk, and its place in the content. */
+export interface PlacedChunk extends NamedChunk {
+  readonly index: number;
+  readonly startByte: number;
+}
+
+export interface DownloadWindowParts {
+  readonly memory: DownloadMemory;
+  readonly clock: Clock;
+  /** The wanted bytes of the content are start … end, inclusive. */
+  readonly start: number;
+  readonly end: number;
+  /** The chunks that hold these bytes, in order. */
+  readonly chunks: Iterator<PlacedChunk, undefined>;
+  /** The pool that `fetch` takes its memory from. Without one, the reader may keep the pieces. */
+  readonly buffers: BufferPool | undefined;
+  /** Fetches and verifies bytes start … end of a chunk. */
+  fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array>;
+}
+
+interface Span {
+  readonly fetched: Promise<void>;
+  /** Set from the end of the fetch until the span is released. */
+  bytes?: Uint8Array | undefined;
+  /** What the span has taken of the shared memory. */
+  takenBytes: number;
+}
+
+export class DownloadWindow {
+  readonly #parts: DownloadWindowParts;
+  /** The chunks between #sentTo and #plannedTo. */
+  #chunks: PlacedChunk[] = [];
+  /** The spans that can be dropped, in order. */
+  readonly #spans: Span[] = [];
+  #abort = new AbortController();
+  #windowBytes: number;
+  readonly #isSmall: boolean;
+  /** Set when the window shrinks, until it has its full size again. */
+  #isSlow = false;
+  /** The first byte that the reader has not been given, and the first one that is in no span. */
+  #sentTo: number;
+  #plannedTo: number;
+
+  constructor(parts: DownloadWindowParts) {
+    this.#parts = parts;
+    this.#sentTo = parts.start;
+    this.#plannedTo = parts.start;
+    this.#isSmall = parts.end - parts.start < SMALL_DOWNLOAD_BYTES;
+    this.#windowBytes = parts.memory.isContended && !this.#isSmall ? FIRST_WINDOW_BYTES : TRANSFER_BUFFER_BYTES_MAX;
+  }
+
+  /** The wanted bytes, in order. @throws what `fetch` throws */
+  async *pieces(): AsyncGenerator<Uint8Array, undefined> {
+    const { memory, clock, buffers, end } = this.#parts;
+    try {
+      while (this.#sentTo <= end) {
+        const span = await this.#nextSpan();
+        const windowBytes = this.#windowBytes;
+        const beganMs = clock.monotonicMs();
+        memory.beginWait(this);
+        if (buffers === undefined) this.#giveMemory(span); // the bytes now belong to the reader
+        const isFast = windowBytes >= RANGE_BYTES_MAX;
+        const isLent = span.takenBytes === 0 || (isFast && memory.lend(span.takenBytes, this.#isSmall));
+        yield* isLent ? this.#lent(span) : this.#copied(span);
+        memory.endWait(this);
+        if (windowBytes === this.#windowBytes) this.#adapt(clock.monotonicMs() - beganMs);
+      }
+    } finally {
+      memory.endWait(this);
+      this.#dropSpans();
+    }
+  }
+
+  reclaim(): void {
+    this.#shrink();
+    this.#dropSpans();
+  }
+
+  #shrink(): void {
+    this.#isSlow = true;
+    this.#windowBytes = Math.max(DOWNLOAD_PIECE_BYTES, this.#windowBytes / SHRINK_FACTOR);
+  }
+
+  /** `tookMs` is the time that the reader has spent on the last span. */
+  #adapt(tookMs: number): void {
+    if (tookMs < FAST_READER_MS) this.#windowBytes = Math.min(TRANSFER_BUFFER_BYTES_MAX, 2 * this.#windowBytes);
+    else if (tookMs >= SLOW_READER_MS && this.#parts.memory.isContended) this.#shrink();
+    if (this.#windowBytes === TRANSFER_BUFFER_BYTES_MAX) this.#isSlow = false;
+  }
+
+  /** Fills the window, and waits for its first span. */
+  async #nextSpan(): Promise<Span> {
+    const { memory, end } = this.#parts;
+    const kind = this.#isSmall ? "small" : "other";
+    const endTurn = memory.isContended && this.#spans.length === 0 ? await memory.turn(this.#isSlow ? "slow" : kind) : undefined;
+    try {
+      while (this.#plannedTo <= end && this.#spans.length < CHUNKS_IN_FLIGHT) if (!this.#fetchNext()) break;
+      const [span] = this.#spans;
+      assert(span !== undefined, "a download can always fetch one span");
+      await span.fetched;
+      return span;
+    } finally {
+      endTurn?.();
+    }
+  }
+
+  /** Gives the reader the whole span. If the reader stops here, the buffer is not reused, because a write may still read it. */
+  async *#lent(span: Span): AsyncGenerator<Uint8Array, undefined> {
+    const { bytes, takenBytes } = span;
+    assert(bytes !== undefined, "a span is lent after its fetch");
+    this.#spans.shift();
+    this.#sentTo += bytes.length;
+    try {
+      yield bytes;
+      this.#release(span);
+    } finally {
+      this.#parts.memory.endLoan(takenBytes);
+      this.#giveMemory(span);
+    }
+  }
+
+  /** Gives the reader small copies, so that the span can be dropped at any time. */
+  async *#copied(span: Span): AsyncGenerator<Uint8Array, undefined> {
+    const { buffers } = this.#parts.memory;
+    const piece = buffers.take(DOWNLOAD_PIECE_BYTES);
+    for (let at = 0; span.bytes !== undefined; ) {
+      const sizeBytes = Math.min(piece.length, span.bytes.length - at);
+      piece.set(span.bytes.subarray(at, at + sizeBytes));
+      at += sizeBytes;
+      this.#sentTo += sizeBytes;
+      if (at === span.bytes.length) {
+        this.#spans.shift();
+        this.#release(span);
+      }
+      yield piece.subarray(0, sizeBytes);
+    }
+    buffers.give(piece);
+  }
+
+  /** Starts to fetch the next span. Returns false if that would be a prefetch for which there is no room. */
+  #fetchNext(): boolean {
+    const { memory, end } = this.#parts;
+    const chunk = this.#nextChunk();
+    const start = this.#plannedTo - chunk.startByte;
+    const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo);
+    const isPrefetch = this.#spans.length > 0;
+    const use = isPrefetch ? "prefetch" : "needed";
+    for (let bytesMax = this.#windowBytes; ; bytesMax /= 2) {
+      const { sizeBytes, memoryBytes } = spanOf(chunk.sizeBytes, start, restBytes, bytesMax);
+      if (isPrefetch && this.#plannedTo - this.#sentTo + sizeBytes > this.#windowBytes) return false;
+      const takenBytes = isPrefetch || memoryBytes > DOWNLOAD_PIECE_BYTES ? memoryBytes : 0;
+      if (takenBytes === 0 || memory.take(takenBytes, this.#isSmall ? "small" : use)) {
+        this.#fetch(chunk, start, sizeBytes, takenBytes);
+        this.#windowBytes = bytesMax;
+        return true;
+      }
+      if (isPrefetch) return false;
+    }
+  }
+
+  #fetch(chunk: PlacedChunk, start: number, sizeBytes: number, takenBytes: number): void {
+    const fetched = this.#parts.fetch(chunk, start, start + sizeBytes - 1, this.#abort.signal).then((bytes) => {
+      span.bytes = bytes;
+    });
+    fetched.catch(() => {}); // the error of a prefetch is thrown when the reader reaches its span
+    const span: Span = { fetched, takenBytes };
+    this.#spans.push(span);
+    this.#plannedTo += sizeBytes;
+  }
+
+  /** The chunk that holds the byte at #plannedTo. */
+  #nextChunk(): PlacedChunk {
+    this.#chunks = this.#chunks.filter(({ startByte, sizeBytes }) => startByte + sizeBytes > this.#sentTo);
+    const known = this.#chunks.find(({ startByte, sizeBytes }) => startByte + sizeBytes > this.#plannedTo);
+    if (known !== undefined) return known;
+    const { value: chunk } = this.#parts.chunks.next();
+    assert(chunk !== undefined, "the chunks of a download cover its range");
+    this.#chunks.push(chunk);
+    return chunk;
+  }
+
+  #dropSpans(): void {
+    this.#plannedTo = this.#sentTo;
+    if (this.#spans.some(({ bytes }) => bytes === undefined)) {
+      this.#abort.abort(); // only if needed, because aborting creates an exception
+      this.#abort = new AbortController();
+    }
+    for (const span of this.#spans.splice(0)) {
+      const release = (): void => this.#release(span);
+      if (span.bytes === undefined) span.fetched.then(release, release);
+      else release();
+    }
+  }
+
+  #release(span: Span): void {
+    if (span.bytes !== undefined) this.#parts.buffers?.give(span.bytes);
+    span.bytes = undefined;
+    this.#giveMemory(span);
+  }
+
+  #giveMemory(span: Span): void {
+    this.#parts.memory.give(span.takenBytes);
+    span.takenBytes = 0;
+  }
+}
+
+/**
+ * The size of the span at `start` of a chunk, of which `restBytes` are still wanted, and the memory that it needs. Most of a chunk
+ * is fetched as the whole chunk, which takes less CPU time. Any other span is short enough to be fetched as a range.
+ */
+function spanOf(
+  chunkBytes: number,
+  start: number,
+  restBytes: number,
+  bytesMax: number,
+): { readonly sizeBytes: number; readonly memoryBytes: number } {
+  const isMost = chunkBytes - restBytes < Math.min(chunkBytes, RANGE_BYTES_MAX) / 2;
+  if (isMost && chunkBytes <= bytesMax) return { sizeBytes: restBytes, memoryBytes: chunkBytes };
+  const rangeBytesMax = Math.min(bytesMax, RANGE_BYTES_MAX, Math.floor(chunkBytes / 2));
+  // A span that is followed by another one ends with a block, so that no block is fetched twice.
+  const sizeBytes = restBytes <= rangeBytesMax ? restBytes : rangeBytesMax - ((start + rangeBytesMax) % BLOCK_BYTES_MAX);
+  return { sizeBytes, memoryBytes: sizeBytes };
+}
