@@ -51,7 +51,7 @@ export async function drive(inFlight: number, durationMs: number, operation: () 
 }
 
 /** NaN if there are no values. */
-function percentile(values: readonly number[], share: number): number {
+export function percentile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.ceil(share * values.length) - 1] ?? Number.NaN;
 }
 

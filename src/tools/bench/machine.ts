@@ -1,5 +1,5 @@
 /** Describes the machine and measures the servers' resource usage. Some figures are only available on Linux. */
-import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
 import { runCommand } from "../run-command.ts";
@@ -43,6 +43,18 @@ function measureFlushMs(path: string): number {
 function sumOf(pids: readonly number[], file: string, field: string): number {
   const pattern = new RegExp(`^${field}:\\s+(\\d+)`, "m");
   return pids.reduce((sum, pid) => sum + Number(pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1]), 0);
+}
+
+/** A process, its children, their children, and so on. */
+export function withDescendants(pid: number): readonly number[] {
+  const parentOf = (name: string): number => {
+    try {
+      return sumOf([Number(name)], "status", "PPid");
+    } catch {
+      return 0; // it has ended, or is no process
+    }
+  };
+  return [pid, ...readdirSync("/proc").flatMap((name) => (parentOf(name) === pid ? withDescendants(Number(name)) : []))];
 }
 
 /** The processes' memory, excluding mapped files such as executables and databases, which the kernel can evict. */

@@ -12,6 +12,7 @@ import { type LargeObjects, type LargeSettings, measureLargeObjects } from "./la
 import { largeObjectBlocks } from "./large-objects-page.ts";
 import { describeMachine } from "./machine.ts";
 import { type Competitor, measureCommands, measureStores, type Settings } from "./measure.ts";
+import { BUDGET, type MemoryLoad, type MemorySettings, measureMemory, memoryBlocks } from "./memory-load.ts";
 import { type MirrorLag, measureMirrorLag, mirrorLagBlocks } from "./mirror-lag.ts";
 import { type MountSettings, type MountTimes, measureMounts } from "./mounts.ts";
 import { mountBlocks } from "./mounts-page.ts";
@@ -22,8 +23,8 @@ import { executableOf, versionOf } from "./programs.ts";
 import type { Setup, Store } from "./store.ts";
 import { etcd } from "./stores/etcd.ts";
 import { garage, garageWithFsync } from "./stores/garage.ts";
-import { minio } from "./stores/minio.ts";
-import { qdfsThroughS3, qdfsWithLibrary, startCoded, startServers } from "./stores/qdfs.ts";
+import { minio, startMinio } from "./stores/minio.ts";
+import { qdfsThroughS3, qdfsWithLibrary, startCoded, startOneServer, startServers } from "./stores/qdfs.ts";
 import { seaweedfs, WEED } from "./stores/seaweedfs.ts";
 import { measureTakeOvers, type TakeOvers } from "./take-overs.ts";
 import { takeOverBlocks } from "./take-overs-page.ts";
@@ -69,6 +70,9 @@ const [MIRROR_FULL_MS, MIRROR_QUICK_MS] = [30_000, 2_000];
 const CONSOLE_FULL: ConsoleSettings = { objects: 100_000, uploadBytes: 5 * 1024 * MIB };
 const CONSOLE_QUICK: ConsoleSettings = { objects: 2_000, uploadBytes: 64 * MIB };
 
+const MEMORY_FULL: MemorySettings = { downloads: 1_000, uploads: 200, durationMs: 20_000 };
+const MEMORY_QUICK: MemorySettings = { downloads: 50, uploads: 12, durationMs: 2_000 };
+
 const SAVED = "build/bench.json";
 const TAKE_OVERS = 30;
 const USAGE = `npm run bench -- [--quick] [--only NAME,…] [--take-overs K] [--again]
@@ -78,6 +82,7 @@ Writes docs/reference/performance.md and the figures in README.md. It needs Linu
   --only large   measure only large objects and erasure coding; prints that part, and without --quick keeps it for --again
   --only mounts  measure only mounts, likewise. That needs /dev/fuse, fusermount3, git, rsync and sqlite3
   --only parquet measure only a DuckDB query over a Parquet file, likewise
+  --only memory  measure only the memory under slow clients, likewise
   --only mirror  measure only the lag of a mirror, likewise
   --only console measure only the web console, likewise. That needs Chromium
   --only take-overs
@@ -91,6 +96,7 @@ const PARTS = new Map([
   ["large", printLargeObjects],
   ["mounts", printMounts],
   ["parquet", printParquet],
+  ["memory", printMemoryLoad],
   ["mirror", printMirrorLag],
   ["console", printConsole],
 ]);
@@ -125,9 +131,18 @@ async function main(): Promise<void> {
     const parquet = await parquetWith(PARQUET_FULL);
     const mirrorLag = await mirrorLagWith(MIRROR_FULL_MS);
     const webConsole = await consoleWith(CONSOLE_FULL);
+    const memoryLoad = await memoryLoadWith(MEMORY_FULL);
     writeFileSync(
       join(ROOT, SAVED),
-      JSON.stringify({ ...(await measure(STORES, FULL, count)), largeObjects, mounts, parquet, mirrorLag, webConsole }),
+      JSON.stringify({
+        ...(await measure(STORES, FULL, count)),
+        largeObjects,
+        mounts,
+        parquet,
+        mirrorLag,
+        webConsole,
+        memoryLoad,
+      }),
     );
   }
   const run: Run = JSON.parse(readFileSync(join(ROOT, SAVED), "utf8"));
@@ -172,6 +187,26 @@ async function printConsole(isQuick: boolean): Promise<void> {
   const webConsole = await consoleWith(isQuick ? CONSOLE_QUICK : CONSOLE_FULL);
   process.stdout.write(joinBlocks(consoleBlocks(webConsole)));
   if (!isQuick) keep({ webConsole });
+}
+
+async function printMemoryLoad(isQuick: boolean): Promise<void> {
+  const memoryLoad = await memoryLoadWith(isQuick ? MEMORY_QUICK : MEMORY_FULL);
+  process.stdout.write(joinBlocks(memoryBlocks(memoryLoad)));
+  if (!isQuick) keep({ memoryLoad });
+}
+
+function memoryLoadWith(settings: MemorySettings): Promise<MemoryLoad> {
+  return inScratch(async ({ cleanup, setupOf }) => {
+    const stores = [];
+    for (const { name, program } of [qdfsThroughS3, minio]) {
+      say(`slow clients of ${name}`);
+      await using own = cleanup.use(new AsyncDisposableStack());
+      const setup = setupOf(name, program ? await executableOf(program, say) : BINARY, own);
+      const cluster = await (program ? startMinio(setup, 1) : startOneServer(setup, ["--memory", BUDGET]));
+      stores.push({ name, ...(await measureMemory(cluster, settings)) });
+    }
+    return { settings, stores };
+  });
 }
 
 function consoleWith(settings: ConsoleSettings): Promise<ConsoleFigures> {

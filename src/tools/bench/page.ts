@@ -7,6 +7,7 @@ import { largeObjectBlocks } from "./large-objects-page.ts";
 import { AGAIN_MS, FAULTS, type Fault, median } from "./load.ts";
 import type { Machine } from "./machine.ts";
 import { type CommandTime, findLoad, type LoadResult, type Settings, type StoreResult, type WorkloadKind } from "./measure.ts";
+import { type MemoryLoad, memoryBlocks } from "./memory-load.ts";
 import { type MirrorLag, mirrorLagBlocks } from "./mirror-lag.ts";
 import type { MountTimes } from "./mounts.ts";
 import { mountBlocks } from "./mounts-page.ts";
@@ -23,6 +24,7 @@ export interface Run {
   readonly stores: readonly StoreResult[];
   readonly commands: readonly CommandTime[];
   readonly largeObjects?: LargeObjects | undefined;
+  readonly memoryLoad?: MemoryLoad | undefined;
   readonly mirrorLag?: MirrorLag | undefined;
   readonly webConsole?: ConsoleFigures | undefined;
   readonly parquet?: ParquetQuery | undefined;
@@ -160,6 +162,7 @@ export function formatPage(run: Run): string {
       linearizable. etcd is not designed for large values, so it is not measured with them.`),
     figuresTable(run, "own"),
     ...(run.largeObjects ? largeObjectBlocks(run.largeObjects) : []),
+    ...(run.memoryLoad ? memoryBlocks(run.memoryLoad) : []),
     ...(run.mirrorLag ? mirrorLagBlocks(run.mirrorLag) : []),
     ...(run.webConsole ? consoleBlocks(run.webConsole) : []),
     ...(run.parquet ? parquetBlocks(run.parquet) : []),

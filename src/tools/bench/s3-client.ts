@@ -44,6 +44,12 @@ export async function openS3(address: string): Promise<S3Client> {
   };
 }
 
+/** A presigned URL. `target` is a key in the bucket, and may have a query. */
+export function signedUrl(host: string, method: string, target: string): string {
+  const request = { service: "s3", region: ACCESS.region, method, host, path: `/${BUCKET}/${target}`, signQuery: true };
+  return `http://${host}${sign(request, CREDENTIALS).path}`;
+}
+
 /** The runtime's client cannot create buckets. */
 async function createBucket(host: string): Promise<void> {
   const { headers } = sign({ service: "s3", region: ACCESS.region, method: "PUT", host, path: `/${BUCKET}` }, CREDENTIALS);

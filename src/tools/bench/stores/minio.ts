@@ -20,13 +20,13 @@ export const minio: Store<S3Client> = {
   copies: "2 data and 2 parity parts",
   flushed: "at least 3 parts",
   program: { name: "minio", condaPackage: "minio-server", versionArgs: ["--version"], versionPattern: /(RELEASE\.[\d-]+)/ },
-  start,
+  start: startMinio,
 };
 
 /** One server, because in a container MinIO refuses a cluster on the loopback address. */
-async function start(setup: Setup): Promise<Cluster<S3Client>> {
+export async function startMinio(setup: Setup, driveCount = 4): Promise<Cluster<S3Client>> {
   const address = await freeAddress();
-  const drives = [1, 2, 3, 4].map((number) => join(setup.dataDir, `drive-${number}`));
+  const drives = Array.from({ length: driveCount }, (_, index) => join(setup.dataDir, `drive-${index + 1}`));
   const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], VARIABLES);
   return { client: await openS3(address), pids: () => [server.pid] };
 }

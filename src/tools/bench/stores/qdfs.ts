@@ -2,7 +2,8 @@ import { join } from "node:path";
 import { connect, type Client as Library } from "../../../client/connect.ts";
 import { freePort } from "../../free-port.ts";
 import { LocalCluster } from "../../local-cluster.ts";
-import { Daemon } from "../daemon.ts";
+import { Daemon, freeAddress } from "../daemon.ts";
+import { withDescendants } from "../machine.ts";
 import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
 import { type Client, type Cluster, eventually, type Setup, type StorageNode, type Store } from "../store.ts";
 
@@ -20,6 +21,14 @@ async function withGateway(setup: Setup, servers: LocalCluster): Promise<Cluster
   const keys = { QDFS_S3_ACCESS_KEY: ACCESS.accessKey, QDFS_S3_SECRET_KEY: ACCESS.secretKey };
   const gateway = new Daemon(setup, "gateway", ["s3", "--port", String(port)], { ...servers.env, ...keys });
   return clusterOf(servers, await openS3(`127.0.0.1:${port}`), [gateway.pid]);
+}
+
+/** `qdfs server` with one directory. */
+export async function startOneServer(setup: Setup, flags: readonly string[]): Promise<Cluster<S3Client>> {
+  const [address, page] = [await freeAddress(), await freeAddress()];
+  const args = ["server", "data", "--address", address, "--console-address", page, "--port", "0", ...flags];
+  const server = new Daemon(setup, "server", args, { MINIO_ROOT_USER: ACCESS.accessKey, MINIO_ROOT_PASSWORD: ACCESS.secretKey });
+  return { client: await openS3(address), pids: () => withDescendants(server.pid) };
 }
 
 export interface CodedCluster extends Cluster<S3Client> {
