@@ -37,7 +37,7 @@ export async function createKey(asked: ConsoleRequest, name: string, role: strin
   if (role !== "reader" && role !== "writer") throw new QdfsError("BAD_REQUEST", "an S3 key is for a reader or a writer");
   const [bucket, ttl] = [query.get("bucket"), query.get("ttl")];
   const prefixes = [bucket ? `/${validateBucket(bucket)}` : "/"];
-  const untilMs = ttl ? asked.client.timeMs() + parseDuration(ttl) : 0;
+  const untilMs = ttl ? runtime.clock.wallMs() + parseDuration(ttl) : 0;
   await managedKeys(asked);
   const { accessKey, secretKey } = await atField("name", createS3Key(asked.client, runtime, { name, role, prefixes, untilMs }));
   return { name, accessKey, secretKey };

@@ -92,6 +92,11 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     void this.#parts.housekeeping.catchUp().then(() => this.repairs.antiEntropy.begin());
   }
 
+  /** The cluster time (P59). */
+  timeMs(): number {
+    return this.#parts.runtime.clock.wallMs();
+  }
+
   /** The greeting that this node sends at the start of every session. */
   greeting(): Hello {
     return this.#parts.greeting();

@@ -9,6 +9,7 @@ import { VERSION } from "../base/version.ts";
 import { FORMAT_LEVEL } from "../cluster/format-level.ts";
 import { firstSets } from "../cluster/snapshot.ts";
 import { STORE_LEVEL } from "../cluster/store-level.ts";
+import { withClusterTime } from "../cluster/time/running-time.ts";
 import type { NodeStore } from "../datanode-ports.ts";
 import { DATANODE_RESERVE_BYTES, DRAIN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
@@ -118,7 +119,10 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const keys = await keysOf(runtime, token, dataDir, store.diskState.map);
     const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
     undo.push(() => audit?.close());
-    const trust = new Trust(runtime, keys, audit);
+    // Tokens expire by the cluster time, as soon as this server has one.
+    let timeMs = (): number => runtime.clock.wallMs();
+    const serving = withClusterTime(runtime, () => timeMs());
+    const trust = new Trust(serving, keys, audit);
     const { gate, credentials } = trust;
     const doubted = store.diskState.map && !trust.knowIfSigned(store.diskState.map) ? store.diskState.map : undefined;
 
@@ -128,10 +132,10 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     const metrics = () => late.served().metrics();
     const ownCluster = () => dataDir.identity.clusterId;
     const served = { ...services, bulk: late.bulk, metrics, clusterId: ownCluster, isServing: () => late.isServing, page, gate };
-    const http = startHttpServer(runtime, { host, port: httpPort, ...served });
+    const http = startHttpServer(serving, { host, port: httpPort, ...served });
     undo.push(() => http.stop());
     const redirect = options.advertiseHttp ?? portOf(http.address);
-    const grpc = new GrpcServer(runtime, { host, port: options.port, ...services, http: redirect, gate });
+    const grpc = new GrpcServer(serving, { host, port: options.port, ...services, http: redirect, gate });
     const grpcAddress = await grpc.start();
     undo.push(() => grpc.stop());
 
@@ -186,6 +190,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     await node.enter();
     dataDir.saveFingerprint();
     const stopReserve = keepReserve(runtime.timers, dataDir.path, DATANODE_RESERVE_BYTES);
+    timeMs = () => node.timeMs();
     late.serve(node);
     node.start();
     return {

@@ -12,6 +12,7 @@ import { VERSION } from "../base/version.ts";
 import type { QuorumSpec } from "../cluster/quorum-spec.ts";
 import type { Retention } from "../cluster/retention.ts";
 import { memberWith, parseSuperNodeName, SUPERNODES_MAX } from "../cluster/supernodes.ts";
+import { withClusterTime } from "../cluster/time/running-time.ts";
 import { DRAIN_MS, SUPERNODE_RESERVE_BYTES } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
@@ -139,14 +140,17 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     undo.push(() => audit?.close());
     const anchor = anchorOf(options, name, audit);
     undo.push(() => anchor?.cancel());
-    const gate = keys && new Gatekeeper(keys, runtime.clock, audit);
+    // Tokens expire by the cluster time, as soon as this server has one.
+    let timeMs = (): number => runtime.clock.wallMs();
+    const serving = withClusterTime(runtime, () => timeMs());
+    const gate = keys && new Gatekeeper(keys, serving.clock, audit);
     const credentials = keys && serverCredentials(keys, () => gate?.isMixed ?? false, former);
     const know = (access: Access): void => {
       gate?.know(access);
       credentials?.know(access);
     };
     if (before !== undefined) know(before);
-    const lastSeen = gate && new LastSeenAccounts(runtime, gate, lastSeenFile(dataDir.path));
+    const lastSeen = gate && new LastSeenAccounts(serving, gate, lastSeenFile(dataDir.path));
     undo.push(() => lastSeen?.save());
     const gatewayPorts = gate && new GatewayPorts(runtime.clock);
     const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts, launch: options.launch });
@@ -155,10 +159,10 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     const ownCluster = () => dataDir.identity.clusterId;
     let isServing = false;
     const served = { control: front.calls, clusterId: ownCluster, isServing: () => isServing, metrics, page, gate };
-    const http = startHttpServer(runtime, { host, port: httpPort, ...served });
+    const http = startHttpServer(serving, { host, port: httpPort, ...served });
     undo.push(() => http.stop());
     const redirect = options.advertiseHttp ?? portOf(http.address);
-    const grpc = new GrpcServer(runtime, { host, port: options.port, control: front.calls, http: redirect, gate });
+    const grpc = new GrpcServer(serving, { host, port: options.port, control: front.calls, http: redirect, gate });
     grpc.setServing(false);
     const address = await grpc.start();
     undo.push(() => grpc.stop());
@@ -247,6 +251,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     dataDir.joinCluster(clusterId, 0);
     dataDir.saveFingerprint();
     const stopReserve = keepReserve(runtime.timers, dataDir.path, SUPERNODE_RESERVE_BYTES);
+    timeMs = () => superNode.timeMs();
     front.serve(superNode);
     gate?.onUnknown(() => superNode.catchUp());
     isServing = true;

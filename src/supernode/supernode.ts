@@ -131,6 +131,11 @@ export class SuperNode implements SuperNodeCalls {
     return superNodeName(this.#parts.peers.number);
   }
 
+  /** The cluster time (P59). */
+  timeMs(): number {
+    return this.#given.runtime.clock.wallMs();
+  }
+
   get leads(): boolean {
     return this.#leader !== undefined;
   }

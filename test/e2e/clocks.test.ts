@@ -69,7 +69,8 @@ async function createLockedBucket(machine: TestMachine): Promise<void> {
 async function checkLocks(machine: TestMachine): Promise<void> {
   for (let number = 0; number < 10; number += 1) {
     const path = `/locked/${crypto.randomUUID()}`;
-    expect((await request(machine, "PUT", path, {}, "x")).status).toBe(200);
+    const put = await request(machine, "PUT", path, {}, "x");
+    expect(put.status, await put.text()).toBe(200);
     const { headers } = await request(machine, "HEAD", path);
     const inDays = (name: string): number => (Date.parse(headers.get(name) ?? "") - Date.now()) / DAY_MS;
     expect(inDays("last-modified")).toBeCloseTo(0);
@@ -102,6 +103,7 @@ test.if(WITH_MACHINES && compiler !== null)(
     await node3.stop();
     clock.set(60 - Date.now() / 1_000);
     await node3.start(network.list(3)).ready;
+    await untilSettled(node1, 3); // the gateway can be ready before its DataNode, the only one that has a cluster time
     await checkLocks(node3);
   },
 );
@@ -114,7 +116,11 @@ test.if(WITH_MACHINES && compiler !== null)(
     await using network = await TestNetwork.create(1);
     const [machine] = network.machines;
     Object.assign(machine.variables, clock.env);
-    const start = () => machine.start([`${network.mount}/data1`]).ready;
+    const start = async (): Promise<void> => {
+      delete machine.variables.QDFS_SUPERNODE;
+      const { supernode } = await machine.start([`${network.mount}/data1`, "--secure"]).ready;
+      machine.variables.QDFS_SUPERNODE = String(supernode);
+    };
     await start();
     await createLockedBucket(machine);
     await machine.stop();
@@ -129,6 +135,9 @@ test.if(WITH_MACHINES && compiler !== null)(
     await machine.stop();
     await start();
     await checkLocks(machine);
+    await machine.ok(["put", "-", "/file"], { stdin: "x" });
+    const [{ token }] = await machine.rows(["token", "create", "--role", "reader", "--ttl", "1h"]);
+    await machine.ok(["cat", "/file"], { env: { QDFS_SUPERNODE: token } });
     const [{ fix }] = await clockFindings(machine);
     await machine.ok(fix[1].split(" ").slice(1, 3));
     expect(await clockFindings(machine)).toEqual([]);

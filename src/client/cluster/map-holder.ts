@@ -30,6 +30,8 @@ import type { MapCache } from "./map-cache.ts";
 export const MAP_MAX_AGE_MS = 5_000;
 /** A cluster time older than this is fetched again before it is used. */
 const TIME_MAX_AGE_MS = 60_000;
+/** How long a client that does not know the cluster time waits for a DataNode to send it. */
+const FIRST_TIME_MS = 2_000;
 /** Half-life of a load hint. The client's own measurements gradually replace it. */
 const LOAD_HINT_HALF_LIFE_MS = 3_000;
 /** How long a client tries to reach a cluster before it reports CLUSTER_UNREACHABLE. Chosen to keep the wait under 5 s. */
@@ -68,6 +70,8 @@ export class MapHolder {
   firstHeard: string | undefined;
   /** The cluster time, which arrives with every map. */
   readonly time: ReportedTime;
+  #firstTimeRequest: Promise<void> | undefined;
+  #timeRequestedAtMs = Number.NEGATIVE_INFINITY;
   readonly #retryTimeoutMs: number;
   readonly #soleReplicaTimeoutMs: number;
 
@@ -186,13 +190,31 @@ export class MapHolder {
    */
   async freshTimeMs(): Promise<number> {
     const { clock, timers } = this.#runtime;
+    if (!this.time.isKnown) {
+      const asking = this.#askDataNodesForTime();
+      this.#firstTimeRequest ??= asking;
+      await this.#firstTimeRequest; // later requests run in the background, because older versions never send a time
+      return this.time.nowMs();
+    }
     const ageMs = clock.monotonicMs() - this.#fetchedAtMs;
     if (ageMs <= MAP_MAX_AGE_MS) return this.time.nowMs();
     const ended = new EventQueue<boolean>(timers);
     void this.refresh().then((isAnswered) => ended.push(isAnswered));
-    const isClockRight = this.time.isKnown && Math.abs(this.time.nowMs() - clock.wallMs()) <= CLOCK_AGREEMENT_MS;
+    const isClockRight = Math.abs(this.time.nowMs() - clock.wallMs()) <= CLOCK_AGREEMENT_MS;
     if (ageMs > TIME_MAX_AGE_MS || !isClockRight) await ended.next(PROBE_MS);
     return this.time.nowMs();
+  }
+
+  /** A SuperNode that has just started, or that runs an older version, sends its map without the cluster time. */
+  async #askDataNodesForTime(): Promise<void> {
+    const { clock, timers } = this.#runtime;
+    if (clock.monotonicMs() - this.#timeRequestedAtMs < MAP_MAX_AGE_MS) return;
+    this.#timeRequestedAtMs = clock.monotonicMs();
+    const events = new EventQueue<Reply>(timers);
+    const addresses = this.map.nodes.map(({ grpc }) => grpc);
+    for (let pending = this.#getMaps(addresses, events); pending > 0 && !this.time.isKnown; pending -= 1) {
+      if ((await events.next(FIRST_TIME_MS)) === undefined) return;
+    }
   }
 
   /**

@@ -45,13 +45,6 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     recipe: "wrong-clocks",
     seed: 1,
   },
-  {
-    name: "stored-time-ignored",
-    wrong: "a DataNode that starts ignores the time on its disk (P59)",
-    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "if (isPossibleTime(writtenAtMs))", replace: "if (false)" }],
-    recipe: "wrong-clocks",
-    seed: 1,
-  },
 ];
 
 export const CLOCK_PART_BUGS: readonly PartBug[] = [
@@ -83,6 +76,12 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
         replace: "this.#trackedMs()",
       },
     ],
+    test: "test/cluster/cluster-time.test.ts",
+  },
+  {
+    name: "stored-time-ignored",
+    wrong: "a DataNode that starts ignores the time on its disk (P59)",
+    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "if (isPossibleTime(writtenAtMs))", replace: "if (false)" }],
     test: "test/cluster/cluster-time.test.ts",
   },
 ];
