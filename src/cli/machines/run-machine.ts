@@ -90,8 +90,11 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const front = new MachineFront({ wanted: { ...wanted, s3 }, list, own, runtime, output, mayChangeRootKey });
   await front.standBy();
   command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
-  await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log);
-  for (const { path, root } of disks.directories) if (root !== path) requireFinishedMove(path, flags.ignoreMinio);
+  await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log).finally(() => {
+    // An unfinished copy also looks like a drive of MinIO, and this error has the better advice.
+    for (const { path, root, failure } of disks.directories)
+      if (root !== path || failure?.details.isMinio) requireFinishedMove(path, flags.ignoreMinio);
+  });
   const isNew = disks.directories.every(({ record }) => record === undefined);
   for (const notice of secretFileNotices(flags.clusterSecretFile, isNew)) say(notice);
   const machine: Machine = new Machine({
