@@ -68,13 +68,13 @@ export class MultipartUploads {
   }
 
   /**
-   * Begins an upload. `attributes` are those of the future file. The ID starts with the time, because S3 lists the uploads of a
-   * key oldest first, and continues a listing after an ID.
+   * Begins an upload. `attributes` are those of the future file. The ID starts with the cluster time, because S3 lists the
+   * uploads of a key oldest first, and continues a listing after an ID.
    */
   async begin(path: Path, attributes: ObjectAttributes, by: string): Promise<MultipartUpload> {
-    const { clock, random } = this.#ports.runtime;
+    const { holder, runtime } = this.#ports;
     return await retry<MultipartUpload>({ limit: RACE_ATTEMPTS_MAX, on: lostRace }, async () => {
-      const id = `${Math.floor(clock.wallMs()).toString(16).padStart(11, "0")}${random.hex(6)}`.slice(0, 16);
+      const id = `${Math.floor(holder.time.nowMs()).toString(16).padStart(11, "0")}${runtime.random.hex(6)}`.slice(0, 16);
       await this.#store(multipartName(path, id), NO_BYTES, { ...attributes, by, ifAbsent: true });
       return { path, id };
     });
