@@ -15,12 +15,14 @@ import { S3Keys } from "../buckets/s3-keys.ts";
 import { ensureUsersAccount } from "../buckets/users/account.ts";
 import type { Client } from "../client/client.ts";
 import { isChartAccount, isOpen, ROOT_ACCOUNT } from "../cluster/accounts.ts";
+import { hasFeature } from "../cluster/features.ts";
 import type { Runtime } from "../ports.ts";
 import { openKeys } from "./gateway/open-keys.ts";
 
 const LISTING_WAIT_MS = 30_000;
+const WRITER_RIGHTS = { role: "writer", prefixes: ["/"], untilMs: 0 } as const;
 /** With `signatureV2`, gateways know the secret. They need it for the encrypted bodies of `mc admin`. */
-const ROOT_RIGHTS = { role: "writer", prefixes: ["/"], untilMs: 0, policies: true, signatureV2: true } as const;
+const ROOT_RIGHTS = { ...WRITER_RIGHTS, policies: true, signatureV2: true } as const;
 
 export interface WantedBucket {
   readonly name: string;
@@ -43,7 +45,7 @@ export interface ProvisionOptions {
   readonly rootKey?: AccessKey | undefined;
   /** The root key in force, if the caller can read its secret. The same key is then not stored again. */
   readonly storedKey?: AccessKey | undefined;
-  /** Tells the operator about policies that have got a new author. */
+  /** Tells the operator about policies that have got a new author, and about rights that the key lacks. */
   readonly notice?: ((text: string) => void) | undefined;
 }
 
@@ -62,12 +64,20 @@ export async function provision(
     });
   if (rootKey === undefined) return;
   const isSecure = !isOpen(await admin.client.refreshMap());
+  const isLimited = isSecure && (await keepsOldRights(admin, rootKey));
+  if (isLimited) notice?.("the key cannot store policies or manage users at store level 0. A new access key raises the level");
   // A gateway cannot create this account, and the root key must be able to add the first user through a gateway.
-  if (isSecure) await ensureUsersAccount(admin.client, admin.runtime);
+  if (isSecure && !isLimited) await ensureUsersAccount(admin.client, admin.runtime);
   if (storedKey !== undefined && isSameKey(storedKey, rootKey)) return;
-  const inherited = await (isSecure ? storeRootAccount(admin, rootKey) : storeOpenKey(admin, rootKey));
+  const inherited = await (isSecure ? storeRootAccount(admin, rootKey, isLimited) : storeOpenKey(admin, rootKey));
   if (inherited.length > 0)
     notice?.(`the new access key takes over the bucket policies of ${andList(inherited)}; they stay in force`);
+}
+
+/** Whether an older Helm chart created the key, and more rights would raise the store level, which an upgrade must not do. */
+async function keepsOldRights({ client, runtime }: Administrator, { accessKey }: AccessKey): Promise<boolean> {
+  if (hasFeature(await client.refreshMap(), "keyRights")) return false;
+  return (await new S3Keys(client, runtime).list()).some((key) => isChartAccount(key.name) && key.accessKey === accessKey);
 }
 
 /** A new bucket needs a complete listing, which a cluster may lack just after its start. */
@@ -99,7 +109,11 @@ async function storeOpenKey({ client, runtime }: Administrator, key: AccessKey):
 }
 
 /** Like `storeOpenKey`, in a secure cluster. An existing account keeps its name, because bucket policies may refer to it. */
-async function storeRootAccount({ client, runtime, actAs }: Administrator, key: AccessKey): Promise<readonly string[]> {
+async function storeRootAccount(
+  { client, runtime, actAs }: Administrator,
+  key: AccessKey,
+  isLimited: boolean,
+): Promise<readonly string[]> {
   const { accessKey } = key;
   const keys = new S3Keys(client, runtime);
   const all = await keys.list();
@@ -116,7 +130,7 @@ async function storeRootAccount({ client, runtime, actAs }: Administrator, key: 
         handOverPolicies(asRoot, runtime, (author) => isAuthor(author, former, true), { name, accessKey }),
       )
     : [];
-  await keys.put({ ...ROOT_RIGHTS, name }, key);
+  await keys.put({ ...(isLimited ? WRITER_RIGHTS : ROOT_RIGHTS), name }, key);
   for (const other of ofChart) if (other.name !== name) await client.removeAccount(other.name);
   return inherited;
 }
