@@ -23,8 +23,8 @@ export type ProcessCounts = Readonly<Partial<Record<MemoryRole, number>>>;
 /** The part of a process's share, less its `fixedBytes`, that each use may take. They are never all full at once. */
 const FRACTIONS = {
   // Gateways
-  requests: 0.6,
-  downloads: 0.16,
+  requests: 0.66,
+  downloads: 0.2,
   uploads: 0.12,
   smallUploads: 0.03,
   spareBuffers: 0.03,

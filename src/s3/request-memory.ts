@@ -1,6 +1,7 @@
 /**
- * Admission control for S3 and the web console. A request reserves the memory that it needs besides the shared buffers for chunks,
- * and keeps it until its response has ended. If none is free, it waits for a bounded time in a bounded queue, and is then refused.
+ * Admission control for S3 and the web console. A request reserves the memory that it needs besides the shared buffers for
+ * chunks, and keeps it until its response has ended. If none is free, it waits for a bounded time in a bounded queue, and is then
+ * refused.
  */
 import { QdfsError } from "../base/errors.ts";
 import { metric } from "../base/exposition.ts";

@@ -15,6 +15,7 @@ import { connect } from "../client/connect.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { localChunkFiles } from "../storage/datanode/local-chunk-files.ts";
+import { systemCode } from "../storage/files/file-failure.ts";
 import { diskSpills, temporaryDirectories } from "../storage/files/spill-file.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
 import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
@@ -190,8 +191,9 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       }
       const noteProof = () => response.statusCode < 400 && guard.proved(remoteAddress, remotePort);
       respond(gateway, meter, runtime, request, response, begin).then(noteProof, (error: unknown) => {
-        // A destroyed response means that the client has disconnected.
-        if (!response.destroyed) runtime.log.warn("an answer was not sent completely", { error });
+        // A destroyed response or stream means that the client has disconnected.
+        const hasLeft = response.destroyed || systemCode(error) === "ERR_STREAM_DESTROYED";
+        if (!hasLeft) runtime.log.warn("an answer was not sent completely", { error });
         // The status has been sent, so only a broken connection can report the failure. If it has not, response.destroy() would
         // send status 200.
         request.socket.destroy();

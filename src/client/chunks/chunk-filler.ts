@@ -1,9 +1,9 @@
 /**
  * Gathers the content of one upload into chunks, in the memory that all uploads share (upload-memory.ts).
  *
- * A chunk usually gets its whole buffer at once. If it fills slowly while memory is short, it moves to a spill, which in a gateway
- * is a temporary file. It then needs a buffer only while it is sent, so slow senders do not keep the others waiting. If the spill
- * has no room, the chunk waits for a buffer like any other.
+ * A chunk usually gets its whole buffer at once. If it fills slowly while memory is short, it moves to a spill, which in a
+ * gateway is a temporary file. It then needs a buffer only while it is sent, so slow senders do not keep the others waiting. If
+ * the spill has no room, the chunk waits for a buffer like any other.
  */
 import type { Cancel, Spill, Timers } from "../../ports.ts";
 import type { ContentReader } from "./content-reader.ts";

@@ -1,7 +1,6 @@
 /**
- * The memory for fetched bytes, which all downloads of a client share. When it runs short, the bytes
- * that slow readers have not taken are dropped, and are fetched again later. If that is not enough, downloads fetch less at a time
- * (download-window.ts).
+ * The memory for fetched bytes, which all downloads of a client share. When it runs short, the bytes that slow readers have not
+ * taken are dropped, and are fetched again later. If that is not enough, downloads fetch less at a time (download-window.ts).
  */
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { QdfsError } from "../../base/errors.ts";
@@ -15,15 +14,16 @@ export const SLOW_READER_MS = 500;
 /** The memory counts as contended for this long after it was short. */
 const CONTENDED_MS = 5_000;
 /**
- * While the memory is contended, this many slow and this many other downloads fetch at a time. Without a limit, their requests
+ * While the memory is contended, this many downloads of each kind fetch at a time. Without a limit, their requests
  * would fill the sessions to the DataNodes, and the requests of other clients would time out behind them.
  */
 const TURNS = 16;
 /**
- * How full the memory may become, by what it is taken for. Prefetches leave room for the spans that readers need now, and those
- * leave room for small downloads.
+ * The kinds of downloads, and how full each may make the memory, so that slow ones leave room for fast ones. The speed of a new
+ * download is `unknown` at first, because socket buffers take its first megabytes at once. A prefetch counts as `slow`.
  */
-const FULLNESS_MAX = { prefetch: 5 / 8, needed: 7 / 8, small: 1 } as const;
+const FULLNESS_MAX = { slow: 5 / 8, unknown: 11 / 16, fast: 15 / 16, small: 1 } as const;
+export type DownloadKind = keyof typeof FULLNESS_MAX;
 /** How much memory of finished downloads is pooled for reuse. */
 const KEPT_BYTES_MAX = 32 * MIB;
 
@@ -37,7 +37,12 @@ export class DownloadMemory {
   readonly bytesMax: number;
   readonly #clock: Clock;
   readonly #timers: Timers;
-  readonly #turns = { slow: new Semaphore(TURNS), other: new Semaphore(TURNS), small: new Semaphore(2 * TURNS) };
+  readonly #turns = {
+    slow: new Semaphore(TURNS),
+    unknown: new Semaphore(TURNS),
+    fast: new Semaphore(TURNS),
+    small: new Semaphore(2 * TURNS),
+  };
   /** The downloads that are waiting for their readers, and since when. The oldest comes first. */
   readonly #waiting = new Map<Reclaimable, number>();
   #usedBytes = 0;
@@ -63,15 +68,15 @@ export class DownloadMemory {
   }
 
   /** Waits until a download of this kind may fetch. Returns the function that ends its turn. @throws QdfsError OVERLOADED */
-  async turn(kind: "slow" | "other" | "small"): Promise<() => void> {
+  async turn(kind: DownloadKind): Promise<() => void> {
     const turns = this.#turns[kind];
     if (await turns.request(1, this.#timers, CHUNK_MEMORY_WAIT_MS).granted) return () => turns.give();
     throw new QdfsError("OVERLOADED", "too many downloads are waiting for their next bytes");
   }
 
   /** Returns false if there is no room. */
-  take(sizeBytes: number, use: keyof typeof FULLNESS_MAX): boolean {
-    const usedBytesMax = this.bytesMax * FULLNESS_MAX[use] - sizeBytes;
+  take(sizeBytes: number, kind: DownloadKind): boolean {
+    const usedBytesMax = this.bytesMax * FULLNESS_MAX[kind] - sizeBytes;
     if (usedBytesMax < 0) return false;
     const nowMs = this.#clock.monotonicMs();
     for (const [download, sinceMs] of this.#waiting) {
@@ -81,7 +86,7 @@ export class DownloadMemory {
       download.reclaim();
     }
     if (this.#usedBytes > usedBytesMax) {
-      if (use !== "prefetch") this.#shortAtMs = nowMs;
+      if (kind !== "slow") this.#shortAtMs = nowMs;
       return false;
     }
     this.buffers.shrinkTo(this.bytesMax - this.#usedBytes);

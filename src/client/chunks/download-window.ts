@@ -11,14 +11,14 @@ import { CHUNKS_IN_FLIGHT, DOWNLOAD_PIECE_BYTES, KIB, MIB, TRANSFER_BUFFER_BYTES
 import type { Clock } from "../../ports.ts";
 import { BLOCK_BYTES_MAX, RANGE_BYTES_MAX } from "../../wire/blocks.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
-import { type DownloadMemory, SLOW_READER_MS } from "./download-memory.ts";
+import { type DownloadKind, type DownloadMemory, SLOW_READER_MS } from "./download-memory.ts";
 
 /** The window doubles after a span that the reader has taken within this time. */
 const FAST_READER_MS = SLOW_READER_MS / 4;
 const SHRINK_FACTOR = 16;
 /** A download up to this size is fetched at once, and has priority. */
 const SMALL_DOWNLOAD_BYTES = MIB;
-/** While the memory is contended, a larger download begins with this window. */
+/** While the memory is contended, a download of unknown speed begins with this window. */
 const FIRST_WINDOW_BYTES = 256 * KIB;
 
 /** A chunk, and its place in the content. */
@@ -58,18 +58,21 @@ export class DownloadWindow {
   #abort = new AbortController();
   #windowBytes: number;
   readonly #isSmall: boolean;
-  /** Set when the window shrinks, until it has its full size again. */
-  #isSlow = false;
+  #wasSlow = false;
+  /** Where the reader was when it began, or when it was last found to be slow. */
+  #fastFrom: number;
   /** The first byte that the reader has not been given, and the first one that is in no span. */
   #sentTo: number;
   #plannedTo: number;
 
   constructor(parts: DownloadWindowParts) {
     this.#parts = parts;
+    this.#fastFrom = parts.start;
     this.#sentTo = parts.start;
     this.#plannedTo = parts.start;
     this.#isSmall = parts.end - parts.start < SMALL_DOWNLOAD_BYTES;
-    this.#windowBytes = parts.memory.isContended && !this.#isSmall ? FIRST_WINDOW_BYTES : TRANSFER_BUFFER_BYTES_MAX;
+    const firstBytes = this.#kind === "fast" ? SMALL_DOWNLOAD_BYTES : FIRST_WINDOW_BYTES;
+    this.#windowBytes = parts.memory.isContended && !this.#isSmall ? firstBytes : TRANSFER_BUFFER_BYTES_MAX;
   }
 
   /** The wanted bytes, in order. @throws what `fetch` throws */
@@ -100,22 +103,32 @@ export class DownloadWindow {
   }
 
   #shrink(): void {
-    this.#isSlow = true;
+    this.#wasSlow = true;
+    this.#fastFrom = this.#sentTo;
     this.#windowBytes = Math.max(DOWNLOAD_PIECE_BYTES, this.#windowBytes / SHRINK_FACTOR);
   }
 
   /** `tookMs` is the time that the reader has spent on the last span. */
   #adapt(tookMs: number): void {
-    if (tookMs < FAST_READER_MS) this.#windowBytes = Math.min(TRANSFER_BUFFER_BYTES_MAX, 2 * this.#windowBytes);
+    // A slow reader takes its bytes in bursts, whenever its socket buffer has room. One burst must not widen its window.
+    const isProven = !this.#wasSlow || this.#sentTo - this.#fastFrom >= 4 * this.#windowBytes;
+    if (tookMs < FAST_READER_MS && isProven) this.#windowBytes = Math.min(TRANSFER_BUFFER_BYTES_MAX, 2 * this.#windowBytes);
     else if (tookMs >= SLOW_READER_MS && this.#parts.memory.isContended) this.#shrink();
-    if (this.#windowBytes === TRANSFER_BUFFER_BYTES_MAX) this.#isSlow = false;
+  }
+
+  /** A short download, such as one range of an SDK's, counts as fast until it proves slow. */
+  get #kind(): DownloadKind {
+    const { start, end } = this.#parts;
+    if (this.#sentTo - this.#fastFrom >= RANGE_BYTES_MAX) return "fast";
+    if (this.#wasSlow) return "slow";
+    if (this.#isSmall) return "small";
+    return end - start < TRANSFER_BUFFER_BYTES_MAX ? "fast" : "unknown";
   }
 
   /** Fills the window, and waits for its first span. */
   async #nextSpan(): Promise<Span> {
     const { memory, end } = this.#parts;
-    const kind = this.#isSmall ? "small" : "other";
-    const endTurn = memory.isContended && this.#spans.length === 0 ? await memory.turn(this.#isSlow ? "slow" : kind) : undefined;
+    const endTurn = memory.isContended && this.#spans.length === 0 ? await memory.turn(this.#kind) : undefined;
     try {
       while (this.#plannedTo <= end && this.#spans.length < CHUNKS_IN_FLIGHT) if (!this.#fetchNext()) break;
       const [span] = this.#spans;
@@ -167,12 +180,11 @@ export class DownloadWindow {
     const start = this.#plannedTo - chunk.startByte;
     const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo);
     const isPrefetch = this.#spans.length > 0;
-    const use = isPrefetch ? "prefetch" : "needed";
     for (let bytesMax = this.#windowBytes; ; bytesMax /= 2) {
       const { sizeBytes, memoryBytes } = spanOf(chunk.sizeBytes, start, restBytes, bytesMax);
       if (isPrefetch && this.#plannedTo - this.#sentTo + sizeBytes > this.#windowBytes) return false;
       const takenBytes = isPrefetch || memoryBytes > DOWNLOAD_PIECE_BYTES ? memoryBytes : 0;
-      if (takenBytes === 0 || memory.take(takenBytes, this.#isSmall ? "small" : use)) {
+      if (takenBytes === 0 || memory.take(takenBytes, isPrefetch ? "slow" : this.#kind)) {
         this.#fetch(chunk, start, sizeBytes, takenBytes);
         this.#windowBytes = bytesMax;
         return true;
@@ -228,8 +240,8 @@ export class DownloadWindow {
 }
 
 /**
- * The size of the span at `start` of a chunk, of which `restBytes` are still wanted, and the memory that it needs. Most of a chunk
- * is fetched as the whole chunk, which takes less CPU time. Any other span is short enough to be fetched as a range.
+ * The size of the span at `start` of a chunk, of which `restBytes` are still wanted, and the memory that it needs. Most of a
+ * chunk is fetched as the whole chunk, which takes less CPU time. Any other span is short enough to be fetched as a range.
  */
 function spanOf(
   chunkBytes: number,

@@ -1,6 +1,6 @@
 /**
- * Chunks that were fetched whole because a range of them could not be read alone (range-read.ts). Their total size is limited, and
- * further fetches wait. A chunk stays for the next ranges of the same download, until another one needs its memory.
+ * Chunks that were fetched whole because a range of them could not be read alone (range-read.ts). Their total size is limited,
+ * and further fetches wait. A chunk stays for the next ranges of the same download, until another one needs its memory.
  */
 import { QdfsError } from "../../base/errors.ts";
 import { freeBytes } from "../../base/free-bytes.ts";

@@ -1,4 +1,6 @@
-/** Computes the checksum of a chunk's or shard's file in pieces, so that a large one needs no more memory than an ordinary one. */
+/**
+ * Computes the checksum of a chunk's or shard's file in pieces, so that a large one needs no more memory than an ordinary one.
+ */
 import { checksumOf, streamingChecksum } from "../../base/checksum.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
 

@@ -1,9 +1,9 @@
 /**
  * Reads ranges of files that are encrypted and authenticated as a whole (sealing-key.ts), in little memory.
  *
- * The first read streams through the file and authenticates it. On the way, it computes a GMAC of each encrypted block. Later reads
- * check their blocks against these tags, and decrypt only them. The tags and their key never leave this process's memory, so
- * somebody who can write to the disk cannot forge a block, although all tags have the same nonce.
+ * The first read streams through the file and authenticates it. On the way, it computes a GMAC of each encrypted block. Later
+ * reads check their blocks against these tags, and decrypt only them. The tags and their key never leave this process's memory,
+ * so somebody who can write to the disk cannot forge a block, although all tags have the same nonce.
  */
 import { createCipheriv, randomBytes, timingSafeEqual } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";

@@ -74,7 +74,7 @@ export async function measureMemory({ client, pids }: Cluster<S3Client>, setting
     if (index < uploads) slow.upload(`${upload}&partNumber=${index + 1}`, partBytes, startBytes);
     await Bun.sleep(ARRIVAL_MS);
   }
-  await Bun.sleep(durationMs / 4); // until the socket buffers are full
+  await Bun.sleep(durationMs / 2); // until the socket buffers are full
   const [loaded, rangesMibPerSec] = await Promise.all([
     probe(client, durationMs, onFailure),
     readRanges(client, content, durationMs, onFailure),
