@@ -764,6 +764,8 @@ export interface ReadBlocks {
   readonly checksum: string;
   readonly start: number;
   readonly sizeBytes: number;
+  /** no content for a shorter range either. Ignored before version 0.4.0 */
+  readonly checksumsOnly?: boolean;
 }
 
 export interface Blocks {

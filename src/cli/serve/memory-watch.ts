@@ -4,28 +4,31 @@ import { KIB, MIB } from "../../limits.ts";
 
 const CHECK_MS = 100;
 /** Garbage is collected once the process uses this part of its budget. */
-const THRESHOLD = 0.6;
-/** Another collection is only worthwhile after the process has grown by this much. */
-const GROWTH_BYTES = 4 * MIB;
-/** The pause after a collection, as a multiple of its CPU time. */
-const PAUSE_FACTOR = 10;
+const THRESHOLD = 0.7;
+/** Another collection is only worthwhile after the process has grown by this part of its budget. */
+const GROWTH = 0.06;
+/** The pause after a collection, as a multiple of its CPU time. It is shorter for a process close to its budget. */
+const PAUSE_FACTOR = 20;
+const URGENT = { threshold: 0.85, pauseFactor: 2 };
 /** A process is assumed to grow no faster than this, so one that is far below its budget is rarely checked. */
 const GROWTH_BYTES_PER_MS = MIB;
 
 /** Runs until the process ends, and does not keep it alive. It has an effect only on Linux. */
 export function collectGarbageNear(budgetBytes: number): void {
   let lowestBytes = 0;
+  let last = { endedMs: 0, tookMs: 0 };
   const check = (): void => {
     const usedBytes = anonymousBytes();
     const roomBytes = THRESHOLD * budgetBytes - usedBytes;
-    const before = process.cpuUsage();
+    const pauseMs = last.tookMs * (usedBytes > URGENT.threshold * budgetBytes ? URGENT.pauseFactor : PAUSE_FACTOR);
     lowestBytes = Math.min(lowestBytes, usedBytes);
-    if (roomBytes < 0 && usedBytes >= lowestBytes + GROWTH_BYTES) {
+    if (roomBytes < 0 && usedBytes >= lowestBytes + GROWTH * budgetBytes && performance.now() >= last.endedMs + pauseMs) {
+      const before = process.cpuUsage();
       Bun.gc(true);
+      last = { endedMs: performance.now(), tookMs: process.cpuUsage(before).user / 1_000 };
       lowestBytes = anonymousBytes();
     }
-    const pauseMs = PAUSE_FACTOR * (process.cpuUsage(before).user / 1_000);
-    setTimeout(check, Math.max(CHECK_MS, pauseMs, Math.min(60_000, roomBytes / GROWTH_BYTES_PER_MS))).unref();
+    setTimeout(check, Math.max(CHECK_MS, Math.min(60_000, roomBytes / GROWTH_BYTES_PER_MS))).unref();
   };
   if (process.platform === "linux") check();
 }

@@ -136,7 +136,7 @@ export class ChunkFiller {
     if (!(await spill.append(buffer.subarray(0, this.#filledBytes)))) return spill.close();
     this.#spill = spill;
     this.#buffer = undefined;
-    memory.give(buffer, true);
+    memory.giveSpilled(buffer);
   }
 
   /** Moves the chunk out of its spill, or out of a buffer that is too small because the size hint was wrong. */

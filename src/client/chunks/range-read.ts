@@ -17,7 +17,7 @@ import { replicasOf } from "../../cluster/map.ts";
 import { decodeData } from "../../erasure/reed-solomon.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
-import { areIntact, BLOCK_BYTES_MAX, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
+import { areIntact, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
 import type { NamedChunk } from "../../wire/extents.ts";
 import type { Blocks, ReadBlocks, Stripe } from "../../wire/messages.ts";
 import { checksumOfShard, isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../wire/stripe.ts";
@@ -37,6 +37,8 @@ const REPLICAS_TIMEOUT_MS = 3_000;
 const SHARD_TIMEOUT_MS = 1_000;
 /** These times apply for each such amount of a chunk or shard, because a DataNode may have to read all of it first. */
 const TIMED_BYTES = 8 * MIB;
+/** While memory is short, even ranges of this size use HTTP. That takes another round trip, but leaves no garbage. */
+const CONTENDED_HTTP_BYTES_MIN = MIB / 8;
 /** Replicas that are only busy would be even busier with a large chunk, so they are asked for its range once more. */
 const LARGE_CHUNK_ATTEMPTS = 2;
 
@@ -128,24 +130,26 @@ interface RangeCall {
 async function requestRange(ports: RangePorts, call: RangeCall, asked: ReadBlocks): Promise<Uint8Array | Stripe> {
   const { node, timeoutMs, allocate } = call;
   const isLong = asked.sizeBytes > RANGE_REQUEST_BYTES_MAX;
+  const checksumsOnly = asked.sizeBytes >= CONTENDED_HTTP_BYTES_MIN && ports.limits.downloads.isContended;
   let blocks: Blocks | null | undefined;
   try {
-    ({ blocks } = await ports.peers.call(node, { number: 0 }, { blocks: asked }, timeoutMs));
+    ({ blocks } = await ports.peers.call(node, { number: 0 }, { blocks: { ...asked, checksumsOnly } }, timeoutMs));
   } catch (error) {
     if (isLong && codeOf(error) === "BAD_REQUEST") return await requestShortRanges(ports, call, asked);
     throw error;
   }
   if (blocks?.stripe) return blocks.stripe;
-  if (isLong && blocks?.blockBytes === BLOCK_BYTES_MAX) {
-    const start = asked.start - (asked.start % BLOCK_BYTES_MAX);
-    const end = Math.ceil((asked.start + asked.sizeBytes) / BLOCK_BYTES_MAX) * BLOCK_BYTES_MAX - 1;
+  const isOverHttp = (isLong || checksumsOnly) && blocks?.content.length === 0 && blocks.blockBytes > 0;
+  if (blocks && isOverHttp) {
     const { blockBytes, checksums } = blocks;
+    const start = asked.start - (asked.start % blockBytes);
+    const end = Math.ceil((asked.start + asked.sizeBytes) / blockBytes) * blockBytes - 1;
     blocks = { blockBytes, checksums, content: await ports.stores.getRange(node, asked.name, { start, end }, allocate) };
   }
   if (blocks && areIntact(blocks)) {
     const from = asked.start % blocks.blockBytes;
     const bytes = blocks.content.subarray(from, from + asked.sizeBytes);
-    if (bytes.length === asked.sizeBytes) return isLong ? bytes : copyOf(bytes, allocate);
+    if (bytes.length === asked.sizeBytes) return isOverHttp ? bytes : copyOf(bytes, allocate);
   }
   throw new QdfsError("CORRUPT", "the blocks are incomplete, or do not match their checksums");
 }
@@ -153,14 +157,19 @@ async function requestRange(ports: RangePorts, call: RangeCall, asked: ReadBlock
 /** Reads a long range from a DataNode of version 0.3, which serves only short ones. */
 async function requestShortRanges(ports: RangePorts, call: RangeCall, asked: ReadBlocks): Promise<Uint8Array | Stripe> {
   const target = call.allocate(asked.sizeBytes);
-  const reads: Promise<Uint8Array | Stripe>[] = [];
-  for (let at = 0; at < target.length; at += RANGE_REQUEST_BYTES_MAX) {
-    const part = target.subarray(at, at + RANGE_REQUEST_BYTES_MAX);
-    reads.push(
-      requestRange(ports, { ...call, allocate: () => part }, { ...asked, start: asked.start + at, sizeBytes: part.length }),
-    );
-  }
-  return (await Promise.all(reads)).find((answer) => !(answer instanceof Uint8Array)) ?? target;
+  const { buffers } = ports.limits.downloads;
+  const allocate: AllocateBytes = (sizeBytes) => buffers.take(sizeBytes);
+  const read = async (_: unknown, index: number): Promise<Stripe | undefined> => {
+    const at = index * RANGE_REQUEST_BYTES_MAX;
+    const sizeBytes = Math.min(RANGE_REQUEST_BYTES_MAX, target.length - at);
+    const answer = await requestRange(ports, { ...call, allocate }, { ...asked, start: asked.start + at, sizeBytes });
+    if (!(answer instanceof Uint8Array)) return answer;
+    target.set(answer, at);
+    buffers.give(answer);
+    return undefined;
+  };
+  const stripes = await Promise.all(Array.from({ length: Math.ceil(target.length / RANGE_REQUEST_BYTES_MAX) }, read));
+  return stripes.find((stripe) => stripe !== undefined) ?? target;
 }
 
 /** Reads ranges of an erasure-coded chunk from its shards. */

@@ -8,6 +8,7 @@
 
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { freeBytes } from "../../base/free-bytes.ts";
 import { budgeted } from "../../base/memory-budget.ts";
 import { Semaphore, type SlotRequest } from "../../base/semaphore.ts";
 import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, MIB, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../limits.ts";
@@ -102,6 +103,13 @@ export class UploadMemory {
   /** A slow upload holds a buffer of this size. Those that queue behind it may be slow too, so they stop waiting, and spill. */
   noteSlow(sizeBytes: number): void {
     for (const request of this.#poolOf(sizeBytes).optionalWaits) request.cancel();
+  }
+
+  /** Releases the buffer of a chunk that has spilled. A large one is freed, because slow uploads need one only rarely. */
+  giveSpilled(buffer: Uint8Array): void {
+    const isLarge = this.#poolOf(buffer.length) === this.#large;
+    this.give(buffer, !isLarge);
+    if (isLarge) freeBytes(new Uint8Array(buffer.buffer));
   }
 
   async openSpill(): Promise<Spill> {

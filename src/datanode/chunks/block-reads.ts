@@ -69,7 +69,7 @@ export class BlockReads {
       checksums: list.subarray(firstBlock * CHECKSUM_BYTES, endBlock * CHECKSUM_BYTES),
     });
     const list = this.#lists.get(key) ?? (await this.#derived(key, name, opened));
-    if (sizeBytes > RANGE_REQUEST_BYTES_MAX) return blocksOf(NO_BYTES, list);
+    if (asked.checksumsOnly || sizeBytes > RANGE_REQUEST_BYTES_MAX) return blocksOf(NO_BYTES, list);
     const blocks = blocksOf(new Uint8Array(to - from), list);
     await this.#files.readRange(name, from, blocks.content);
     if (areIntact(blocks)) return blocks;

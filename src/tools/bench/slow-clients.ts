@@ -3,10 +3,13 @@ import { randomBytes } from "node:crypto";
 import { connect, type Socket } from "node:net";
 import { parseAddress } from "../../base/units.ts";
 import { KIB } from "../../limits.ts";
+import { limitSocketBuffer } from "../../transport/descriptors.ts";
 import { signedUrl } from "./s3-client.ts";
 
 export const DOWNLOAD_BYTES_PER_SEC: number = 16 * KIB;
 export const UPLOAD_BYTES_PER_SEC: number = 64 * KIB;
+/** On loopback, the kernel would take megabytes for a client at once, which a slow network does not. */
+const RECEIVED_BYTES_MAX = 64 * KIB;
 
 export class SlowClients implements Disposable {
   /** Transfers that the server has refused or broken off. */
@@ -56,7 +59,7 @@ export class SlowClients implements Disposable {
   /** Sends the head of a request, and then calls `step` every second. A connection that closes before `end` has failed. */
   #begin(method: string, target: string, sizeBytes: number, step: (socket: Socket, end: () => void) => void): void {
     const { pathname, search } = new URL(signedUrl(this.#address, method, target));
-    const socket = connect(parseAddress(this.#address));
+    const socket = connect(parseAddress(this.#address), () => limitSocketBuffer(socket, "received", RECEIVED_BYTES_MAX));
     const timer = setInterval(() => step(socket, end), 1_000);
     const end = (): void => {
       this.#ends.delete(end);

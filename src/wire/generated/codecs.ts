@@ -1451,7 +1451,7 @@ function writeRecheck(w: DirectWriter, m: Message): void {
   if (m.copies != null) for (const value of m.copies) w.uint32(26).string(value);
 }
 function readReadBlocks(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", checksum: "", start: 0, sizeBytes: 0 };
+  const m: Message = { name: "", checksum: "", start: 0, sizeBytes: 0, checksumsOnly: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1459,6 +1459,7 @@ function readReadBlocks(r: StrictReader, outer: number): Message {
       case 18: m.checksum = r.string(); break;
       case 24: m.start = r.uint32(); break;
       case 32: m.sizeBytes = r.uint32(); break;
+      case 40: m.checksumsOnly = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1470,6 +1471,7 @@ function writeReadBlocks(w: DirectWriter, m: Message): void {
   if (m.checksum != null) w.uint32(18).string(m.checksum);
   if (m.start != null) w.uint32(24).uint32(m.start);
   if (m.sizeBytes != null) w.uint32(32).uint32(m.sizeBytes);
+  if (m.checksumsOnly != null) w.uint32(40).bool(m.checksumsOnly);
 }
 function readBlocks(r: StrictReader, outer: number): Message {
   const m: Message = { blockBytes: 0, content: NO_BYTES, checksums: NO_BYTES, stripe: null };
