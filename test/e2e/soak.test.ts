@@ -55,7 +55,9 @@ async function soak(directory: string): Promise<void> {
     const objects = [];
     for (let slot = 0; slot < KEYS_PER_WRITER; slot += 1) objects.push(await put(`${writer}/first-${slot}`, slot));
     const beganMs = performance.now();
-    for (let [step, dueMs] = [0, beganMs]; dueMs < beganMs + SECONDS * 1_000; step += 1) {
+    // A machine that cannot keep the pace goes on until it has written more than the disk holds.
+    const isOver = (): boolean => performance.now() >= beganMs + SECONDS * 1_000 && seen.writtenBytes > DISK_BYTES;
+    for (let [step, dueMs] = [0, beganMs]; !isOver(); step += 1) {
       // The first keys are overwritten so often that retention drops their versions.
       const slot = randomInt(step % 3 === 0 ? 2 : KEYS_PER_WRITER);
       const deletes = step % 3 === 1;
@@ -70,7 +72,7 @@ async function soak(directory: string): Promise<void> {
   await Promise.all(Array.from({ length: WRITERS }, (_, writer) => work(writer)));
   const { trashReachMs } = (await server.json("status")).garbage;
   process.stderr.write(`soak: ${JSON.stringify({ ...seen, trashReachMs })}\n`);
-  expect(seen.writtenBytes).toBeGreaterThan(DISK_BYTES);
+  expect(trashReachMs).toBeGreaterThan(0);
   expect((await s3.listObjectsV2({ Bucket })).KeyCount).toBe(WRITERS * KEYS_PER_WRITER);
   expect(seen.peakMib).toBeLessThan(MEMORY_MIB);
 }

@@ -89,7 +89,7 @@ class LowDisks {
     await client.put("/plain/shared", this.#content);
     await client.copy("/plain/shared", "/plain/current");
     await client.remove("/plain/shared");
-    this.#exempt.set("/plain/shared", "that frees nothing").set("/plain/current", "it is a current version");
+    this.#exempt.set("/plain/current", "it is a current version").set("/plain/shared", "that frees nothing");
   }
 
   /** The webhook has accepted all changes of the first file, refuses the second, and has not been sent the third. */
