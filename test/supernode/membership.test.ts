@@ -268,11 +268,27 @@ describe("admission", () => {
     const cluster = await ScriptedCluster.of(3);
     const node = cluster.addNode("127.0.0.1:7101");
     await cluster.join(node);
-    const moved = { ...joinRequest(node), grpc: "node1:7101", clusterId: cluster.superNode.map.clusterId, alone: true };
+    node.run = "a";
+    const runs = [{ id: "a", from: 0 }];
+    const moved = { ...joinRequest(node), grpc: "node1:7101", clusterId: cluster.superNode.map.clusterId, alone: true, runs };
     for (const copy of [{ alone: false }, { grpc: "node1:7102" }])
       expect(await refusal(cluster.until(cluster.superNode.join({ ...moved, ...copy })))).toContain("is already running");
     await cluster.until(cluster.superNode.join(moved));
     expect(cluster.superNode.map.nodes[3]?.grpc).toBe("node1:7101");
+  });
+
+  test("a renumbered DataNode may answer at its old address, but the original of a cloned virtual machine may not", async () => {
+    const cluster = await ScriptedCluster.of(3);
+    const node = cluster.node(2);
+    const { clusterId } = cluster.superNode.map;
+    const moved = { ...joinRequest(node), grpc: "other:2", clusterId, alone: true, runs: [{ id: "b", from: 0 }] };
+    for (const run of ["a", undefined]) {
+      node.run = run;
+      expect(await refusal(cluster.until(cluster.superNode.join(moved)))).toContain("is already running");
+    }
+    node.run = "b";
+    await cluster.until(cluster.superNode.join(moved));
+    expect(cluster.superNode.map.nodes[1]?.grpc).toBe("other:2");
   });
 
   test("a wiped disk at a member's address joins as a new node, and is not taken for the old one", async () => {

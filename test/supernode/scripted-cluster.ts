@@ -96,6 +96,8 @@ export class ScriptedNode {
   /** Received requests, by kind. */
   readonly taken: Record<string, number> = {};
   sequence = 0;
+  /** The ID of its incarnation. */
+  run: string | undefined;
   /** The highest format level of its program. */
   format = FORMAT_LEVEL;
   /** Further fields of its heartbeats. */
@@ -159,7 +161,9 @@ export class ScriptedNode {
       head: heads && entry.ballot.node === this.number ? entry.head : NO_BYTES,
     }));
     const through = rows.length > limit ? (changes.at(-1)?.sequence ?? after) : this.sequence;
-    return { changes: { changes, diskId: this.diskId, current: this.sequence, through, generation: this.generation } };
+    return {
+      changes: { changes, diskId: this.diskId, current: this.sequence, through, generation: this.generation, run: this.run },
+    };
   }
 }
 

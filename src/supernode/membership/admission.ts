@@ -74,8 +74,11 @@ export class Admission {
    */
   async #examine(map: ClusterMap, { request, number, member }: Applicant): Promise<"passed" | "tentative"> {
     const joinChecks = this.#joinChecks;
-    const isElsewhere = member !== undefined && member.grpc !== request.grpc && !isRenamed(member, request);
-    if (isElsewhere && (await joinChecks.isRunning(member))) throw twin(member, request);
+    const isElsewhere = member !== undefined && member.grpc !== request.grpc;
+    if (isElsewhere && (await joinChecks.isRunning(member))) {
+      const isItself = isRenamed(member, request) && (await joinChecks.answersAs(member, request.runs.at(-1)));
+      if (!isItself) throw twin(member, request);
+    }
     if (member !== undefined && !isUntouched(map, member)) {
       const haveAllAnswered = await joinChecks.checkWithPeers(map, member, request.runs);
       if (!haveAllAnswered && mayPutOff(this.#maps.map, number, request)) return "tentative";
@@ -133,7 +136,7 @@ function mayPutOff({ nodes }: ClusterMap, number: NodeNumber, request: JoinReque
 
 /**
  * Whether the DataNode keeps its port, but advertises another host. If it listens on all addresses, it may answer at its old
- * one itself, which must not count as a copy. `alone` proves that its old process has ended.
+ * one itself, which must not count as a copy. But the clone of a running virtual machine is `alone`, too.
  */
 function isRenamed({ grpc: before }: Node, { grpc, alone }: JoinRequest): boolean {
   return alone === true && parseAddress(before).port === parseAddress(grpc).port;

@@ -4,7 +4,7 @@
  */
 import { isSigned } from "../../access/keys.ts";
 import { countIn } from "../../access/signed-count.ts";
-import { codeOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { accountsIn, isOpen } from "../../cluster/accounts.ts";
 import { formatDiskRefusal, heardOf, validateLineage } from "../../cluster/lineage.ts";
@@ -61,6 +61,14 @@ export class JoinChecks {
   /** Whether the member answers at its address. */
   async isRunning({ grpc, diskId }: Node): Promise<boolean> {
     return (await this.#ask(grpc))?.diskId === diskId;
+  }
+
+  /** Whether the process at the member's address is this incarnation. @throws QdfsError CLUSTER_WAITING: it does not answer */
+  async answersAs({ grpc }: Node, incarnation: Run | undefined): Promise<boolean> {
+    const request = { changes: { after: 0, limit: 1, waitMs: 0, heads: false } };
+    const answer = await this.#dialer.session(grpc).call(0, request, PROBE_MS).catch(ignoreFailure);
+    if (!answer?.changes) throw new QdfsError("CLUSTER_WAITING", `the DataNode at the old address ${grpc} is not identified yet`);
+    return incarnation !== undefined && answer.changes.run === incarnation.id;
   }
 
   /**
