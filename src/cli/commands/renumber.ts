@@ -48,7 +48,8 @@ export class RenumberCommand extends QdfsCommand {
       output.notice(`no answer from ${andList(silent)}. Run this command again for machines that start later`);
     const plan = andList(formatRenames(waiting)) || "no machine waits with a new address";
     const row = { dryRun, machines: waiting, silent };
-    const renames = { ...record.renames, ...waiting };
+    const { withLaterRenames } = await import("../../supervisor/machines/renames.ts");
+    const renames = withLaterRenames(record.renames ?? {}, waiting);
     if (dryRun || Object.keys(renames).length === 0) {
       output.row({ ...row, state: dryRun ? "planned" : "unchanged" }, plan);
       return Exit.DONE;

@@ -29,6 +29,12 @@ export function mergeRenames(list: MachineList, ...sources: readonly (Renames | 
   return Object.fromEntries(all.filter(([from, to]) => !isListed(list, from) && isListed(list, to)));
 }
 
+/** Adds new renames to the earlier ones. One of those is obsolete if its machine moves again, or its old name is taken again. */
+export function withLaterRenames(earlier: Renames, later: Renames): Renames {
+  const valid = Object.entries(earlier).filter(([from, to]) => !Object.hasOwn(later, to) && !Object.values(later).includes(from));
+  return { ...Object.fromEntries(valid), ...later };
+}
+
 export function renamesIn(answers: Answers, clusterId: string): readonly Renames[] {
   return reportsIn(answers).flatMap((report) => (report.clusterId === clusterId ? [report.renames ?? {}] : []));
 }
