@@ -296,7 +296,7 @@ export const PART_BUGS: readonly PartBug[] = [
     edits: [
       {
         file: "src/supernode/recovery/recovery.ts",
-        find: "this.#follows(newest, number)).length < followNeed(set)",
+        find: "this.#follows(newest, number)).length < this.#need(set)",
         replace: "this.#follows(newest, number)).length < 1",
       },
     ],
