@@ -55,7 +55,7 @@ export class S3Keys {
    */
   async create(wanted: WantedKey, pair = drawKey(this.#runtime.random)): Promise<NewKey> {
     if (!(await this.canLimit())) return await this.#createOpen(wanted, pair);
-    requireUnusedName(await this.#client.accounts(), wanted.name, this.#runtime.clock.wallMs());
+    requireUnusedName(await this.#client.accounts(), wanted.name, this.#client.timeMs());
     return await this.put(wanted, pair);
   }
 

@@ -87,7 +87,7 @@ export class KeySignIn {
     };
     return new SignedInUser({
       authority: this.#authority,
-      clock: this.#runtime.clock,
+      clock: this.#authority.clock,
       arrival,
       caller: user,
       gateway: { endpoint, region, accessKey, secretKey: secret, expiresAtMs: user.serviceAccount?.expiresAtMs },

@@ -57,7 +57,11 @@ function jumpFindings(clocks: readonly ServerClock[]): readonly DoctorFinding[] 
   if (report === undefined) return [];
   const shown = `${new Date(report.systemMs).toISOString().slice(0, 19)}Z`;
   const jump = `the clock of ${machineList(jumped)} shows ${shown}, ${formatOffset(report.systemMs - report.trackedMs)} the elapsed time`;
-  const what = `${jump}: expiry and object locks ignore this jump until the clock is set or confirmed`;
+  const aging =
+    report.jumpMs > 0
+      ? ". If it is confirmed, versions written since the jump expire, and lose their default retention, that much earlier"
+      : "";
+  const what = `${jump}: expiry and object locks ignore this jump until the clock is set or confirmed${aging}`;
   const confirm = `${shellCommand`qdfs confirm-clock ${shown}`}   # only if this time is right: what has expired by then is deleted`;
   return [finding("clock-jump", "warning", what, { fix: [`${setClock(jumped)}, if it is wrong`, confirm] })];
 }

@@ -1,5 +1,5 @@
 /** S3 keys and links to files, as a real gateway judges them. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { ACCESS_KEYS } from "../../src/base/register-name.ts";
 import { type AccessKey, readOpenKeys } from "../../src/buckets/open-keys.ts";
 import { S3Keys } from "../../src/buckets/s3-keys.ts";
@@ -17,9 +17,9 @@ const DAY_MS = 24 * 3_600_000;
 const ALL = { role: "writer", prefixes: ["/"], untilMs: 0 } as const;
 
 const linkOf = async (s3: ServedS3, more: Partial<WantedLink>, agoMs = 0) => {
-  const clock = { ...runtime.clock, wallMs: () => Date.now() - agoMs };
+  using _time = spyOn(s3.client, "freshTimeMs").mockResolvedValue(Date.now() - agoMs);
   const wanted = { path: "/photos/a", endpoint: s3.gateway.endpoint, region: "us-east-1", lifetimeMs: DAY_MS, key: undefined };
-  return (await shareLink(s3.client, { ...runtime, clock }, { ...wanted, ...more })).url;
+  return (await shareLink(s3.client, runtime, { ...wanted, ...more })).url;
 };
 
 /** A gateway reads the keys once a second. */

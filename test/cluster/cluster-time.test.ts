@@ -31,7 +31,7 @@ class Machine {
   /** Checks against other clocks that are wrong by these amounts. Returns the errors of both times, rounded to minutes. */
   check(othersMs: readonly number[] = [], more: Partial<Readings> = {}): { now: number; passed: number } {
     const clocksMs = othersMs.map((skewMs) => this.trueMs + skewMs);
-    this.time.check({ machineCount: this.#machineCount, clocksMs, peers: [], mayBegin: true, ...more });
+    this.time.check({ machineCount: this.#machineCount, clocksMs, peers: [], mayBegin: true, haveAllAnswered: true, ...more });
     const errorOf = (timeMs: number) => Math.round((timeMs - this.trueMs) / MINUTE_MS) * MINUTE_MS + 0;
     return { now: errorOf(this.time.nowMs()), passed: errorOf(this.time.passedMs()) };
   }
@@ -98,7 +98,7 @@ describe.each([1, 2])("%d machine(s)", (count) => {
       machine.trueMs += 100 * DAY_MS;
       expect(check(machine)).toEqual(RIGHT);
       machine.reboot(MINUTE_MS);
-      expect(check(machine)).toEqual({ now: -MINUTE_MS, passed: -MINUTE_MS });
+      expect(check(machine)).toEqual({ now: 0, passed: -MINUTE_MS });
       expect(machine.time.report().state).toBe(ClockState.JUMPED);
       machine.skewMs = 0;
       expect(check(machine)).toEqual(RIGHT);
@@ -167,6 +167,20 @@ test("one of two machines does not believe its own clock after a boot", () => {
   const machine = new Machine(2);
   machine.reboot(0, 30 * DAY_MS);
   expect([machine.check().passed, machine.check([0]).passed]).toEqual([0, 0]);
+});
+
+test.each([2, 3])("after a year off, one unset clock of %d does not make new versions a year old", (count) => {
+  const machine = new Machine(count);
+  machine.reboot(YEAR_MS);
+  expect(machine.check([-machine.trueMs]).now).toBe(0);
+});
+
+test("after weeks off, a dead disk delays expiry only briefly", () => {
+  const machine = new Machine();
+  machine.reboot(21 * DAY_MS);
+  expect(machine.check([], { haveAllAnswered: false })).toEqual({ now: 0, passed: -21 * DAY_MS });
+  machine.trueMs += MINUTE_MS;
+  expect(machine.check([], { haveAllAnswered: false })).toEqual(RIGHT);
 });
 
 test("a new disk does not accept a jump that the other disks of its machine refuse", () => {

@@ -2,8 +2,12 @@
 import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { bucketName } from "../../src/base/register-name.ts";
+import { shareLink } from "../../src/buckets/share-link.ts";
+import { addUser } from "../../src/buckets/users/changes.ts";
+import { UserRegister } from "../../src/buckets/users/register.ts";
 import { DAY_MS } from "../../src/cluster/lifecycle.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
+import { withClusterTime } from "../../src/cluster/time/running-time.ts";
 import { clockFindings } from "../../src/doctor/clocks.ts";
 import { CLOCK_CHECK_MS } from "../../src/limits.ts";
 import { LONG } from "../long.ts";
@@ -94,6 +98,7 @@ test("a single machine ignores a jump, also after a restart, until the doctor's 
   expect(behindMs / DAY_MS).toBeCloseTo(30);
 
   const [jump] = await findings();
+  expect(JSON.stringify(jump)).toContain("versions written since the jump expire");
   const shownMs = Date.parse(/^qdfs confirm-clock (\S+)/.exec(jump.fix[1])?.[1] ?? "");
   expect(await cluster.until(codeFrom(client.confirmClock(shownMs - 30 * DAY_MS)))).toBe("WRONG_STATE");
   cluster.crash(3);
@@ -105,6 +110,36 @@ test("a single machine ignores a jump, also after a restart, until the doctor's 
   cluster.restart(3);
   settle();
   expect([await discards(), alarms(3), await findings()]).toEqual([["discarded"], [], []]);
+});
+
+test.each([
+  [1, 2, 3],
+  [3, 1, 2],
+])("a disk that has missed a jump does not take it for downtime (start order %d, %d, %d)", async (...order) => {
+  const { cluster, settle, discards } = await withLockedFiles("one", "one", "one");
+  cluster.crash(3);
+  cluster.runtime.wallSkewMs = 30 * DAY_MS;
+  settle();
+  for (const node of [1, 2]) cluster.crash(node);
+  for (const node of order) cluster.restart(node);
+  settle();
+  expect(await discards()).toEqual(["NOT_ALLOWED"]);
+});
+
+test("links and users are dated by the cluster time, whatever the caller's clock shows", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, isOpen: true });
+  const client = await cluster.client();
+  const { clock } = cluster.runtime;
+  const runtime = withClusterTime(cluster.runtime, () => clock.wallMs() + YEAR_MS);
+  await cluster.until(client.put("/b/a", BYTES));
+  const signer = { key: { accessKey: "anna", secretKey: "annas-secret" }, ofUser: { expiresAtMs: 0 } };
+  const wanted = { path: "/b/a", endpoint: "http://127.0.0.1:9000", region: "us-east-1", lifetimeMs: DAY_MS, ...signer };
+  const link = await cluster.until(shareLink(client, runtime, wanted));
+  const register = new UserRegister(client, runtime, undefined);
+  const { after } = await cluster.until(register.change(addUser("anna", "annas-secret"), { isS3Key: () => false }));
+  const daysFromNow = (timeMs = 0): number => Math.round(Math.abs(timeMs - clock.wallMs()) / DAY_MS);
+  expect([daysFromNow(link.untilMs), daysFromNow(after.users.get("anna")?.createdAtMs)]).toEqual([1, 0]);
 });
 
 test.if(LONG)("a clock that is a year ahead removes no object, old version, deleted file or upload", async () => {

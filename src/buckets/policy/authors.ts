@@ -54,7 +54,7 @@ export async function lapsedPolicies(client: Client, runtime: Ports): Promise<re
   try {
     const granting = (await allPolicies(client, runtime)).filter(([, one]) => one.statements.length > one.denies.length);
     if (granting.length === 0) return [];
-    const nowMs = runtime.clock.wallMs();
+    const nowMs = client.timeMs();
     const s3Keys = new S3Keys(client, runtime);
     const [isSecure, all] = await Promise.all([s3Keys.canLimit(), s3Keys.list()]);
     const keys = all

@@ -104,7 +104,7 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   }
 
   async import(file: Uint8Array, { partial, dryRun, rootUser }: Api.UserImportOptions = {}): Promise<Api.UserImportResult> {
-    const source = parseExportFile(file, rootUser, this.#runtime.clock.wallMs());
+    const source = parseExportFile(file, rootUser, this.#client.timeMs());
     const plan = (before: Users, context: changes.ChangeContext) => {
       const { users, added, leftOut } = mergeUsers(before, source.users, context);
       const result = { added, leftOut: [...source.leftOut, ...leftOut] };
@@ -219,7 +219,7 @@ export class UserAdministration implements Omit<Api.UserManagement, "can"> {
   async #context(): Promise<changes.ChangeContext> {
     const keys = await new S3Keys(this.#client, this.#runtime).list();
     const names = new Set([USERS_ACCOUNT, ...keys.flatMap(({ name, accessKey }) => [name, accessKey])]);
-    return { nowMs: this.#runtime.clock.wallMs(), random: this.#runtime.random, isS3Key: (name) => names.has(name) };
+    return { nowMs: this.#client.timeMs(), random: this.#runtime.random, isS3Key: (name) => names.has(name) };
   }
 }
 

@@ -69,8 +69,8 @@ export class UserRegister {
    * @throws UsersError; QdfsError WRONG_STATE: a server must be upgraded first; and as a put
    */
   async change(change: Change, { isS3Key, by }: ChangeOptions): Promise<{ readonly before: Users; readonly after: Users }> {
-    const { clock, random, timers } = this.#runtime;
-    const apply = (users: Users): Users => change(users, { nowMs: clock.wallMs(), random, isS3Key });
+    const { random, timers } = this.#runtime;
+    const apply = (users: Users): Users => change(users, { nowMs: this.#client.timeMs(), random, isS3Key });
     // A change that is refused, or that changes nothing, must not raise the store level.
     if (!(await this.#mayExist()) && apply(NO_USERS) === NO_USERS) return { before: NO_USERS, after: NO_USERS };
     await this.#client.requireFeature("users", "a cluster can have users");
@@ -96,7 +96,7 @@ export class UserRegister {
    * @throws QdfsError VERSION_DIFFERS: the register has changed since
    */
   async replace(version: FileVersion | undefined, users: Users, by?: string): Promise<void> {
-    const value = asCurrent({ ...users, serial: Math.floor(this.#runtime.clock.wallMs()) });
+    const value = asCurrent({ ...users, serial: Math.floor(this.#client.timeMs()) });
     await this.#stored.replace(version && { version, value }, value, by);
     await sleep(this.#runtime.timers, USERS_KNOWN_MS);
   }

@@ -18,6 +18,10 @@ export class ConfirmClockCommand extends ClientCommand {
       end object locks. \`qdfs doctor\` reports such a jump. If the clock is wrong, set it. If it is right, confirm it with this
       command. Everything that has expired by the confirmed time is then deleted.
 
+      Versions that were written since the jump keep their dates, so they then count as older by the size of the jump. Lifecycle
+      rules expire them early, and their default retention ends early. If that matters, first disable the rules, and extend the
+      retention.
+
       DATE is today's date, with or without the time. A server whose clock is more than a day from it refuses.
     `,
     examples: [["The server was off for half a year", "$0 confirm-clock 2027-06-30"]],

@@ -46,7 +46,7 @@ class TokenCreateCommand extends CreateAccountCommand {
       return Exit.DONE;
     }
     const { account, token } = await this.withClient(async (client) => {
-      if (this.name !== undefined) requireUnusedName(await client.accounts(), this.name, Date.now());
+      if (this.name !== undefined) requireUnusedName(await client.accounts(), this.name, client.timeMs());
       return await newToken(client, this.addresses(), wanted);
     });
     output.row({ ...accountRow(account), token }, useOf(account, token));

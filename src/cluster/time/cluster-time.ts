@@ -23,6 +23,8 @@ const UNCHECKED_MS_MAX = 3 * CLOCK_CHECK_MS;
 const DRIFT_SHARE = 0.001;
 /** For this long after a start, NTP may still take back a wrong time with which the machine has booted. */
 const BOOT_MS = 3_600_000;
+/** How long the DataNodes that start together may take to answer each other. */
+const PEERS_START_MS = 60_000;
 
 /** What a DataNode's disk remembers. */
 export interface StoredTime {
@@ -41,6 +43,7 @@ export interface Readings {
   readonly peers: readonly Pick<ClockReport, "trackedMs" | "verified" | "jumpMs">[];
   /** Whether a new disk may begin with its system clock, because no older DataNode could tell it the time. */
   readonly mayBegin: boolean;
+  readonly haveAllAnswered: boolean;
 }
 
 export class ClusterTime {
@@ -66,7 +69,7 @@ export class ClusterTime {
     this.#startedMs = this.elapsedMs();
     this.#checkedMs = this.#startedMs;
     if (isPossibleTime(writtenAtMs)) this.#resume(writtenAtMs, clockJumpMs);
-    this.#estimate = runningFrom(this.#guessMs([clock.wallMs()], undefined), this.elapsedMs);
+    this.#estimate = runningFrom(this.#guessMs([clock.wallMs()], false), this.elapsedMs);
   }
 
   /** The time to store with new versions, and to show. */
@@ -97,14 +100,15 @@ export class ClusterTime {
     const hasVote = machineCount >= VOTING_MACHINES_MIN;
     if (!this.#isVerified) this.#learnFrom(readings.peers);
     const agreedMs = agreedTimeMs(clocksMs, machineCount);
-    const isWaiting = !hasVote && this.#tracked === undefined && !readings.mayBegin;
+    const isWaiting = !hasVote && this.#awaitsPeers(readings, agreedMs);
+    const hasMajority = clocksMs.length >= majorityOf(machineCount);
 
-    if (isWaiting || clocksMs.length < majorityOf(machineCount)) this.#state = ClockState.UNCHECKED;
+    if (isWaiting || !hasMajority) this.#state = ClockState.UNCHECKED;
     else if (agreedMs === undefined) this.#state = ClockState.DISAGREED;
     else if (hasVote || this.#isPlausible(agreedMs)) this.#accept(agreedMs);
     else this.#refuse(agreedMs);
 
-    if (!this.#isVerified) this.#estimate = runningFrom(this.#guessMs(clocksMs, agreedMs), this.elapsedMs);
+    if (!this.#isVerified) this.#estimate = runningFrom(this.#guessMs(clocksMs, hasMajority), this.elapsedMs);
     const reachedMs = hasVote ? agreedMs : Math.min(...clocksMs);
     if (reachedMs !== undefined) this.#passedLimitMs = Math.max(0, reachedMs + UNCHECKED_MS_MAX);
     this.#checkedMs = this.elapsedMs();
@@ -132,12 +136,21 @@ export class ClusterTime {
     this.#leadMs = jumpMs > 0 ? Math.min(CLOCK_OFF_MS_MAX, jumpMs - CLOCK_AGREEMENT_MS) : CLOCK_OFF_MS_MAX;
   }
 
-  /** DataNodes that kept running know how long this one was off. A new disk also learns what the others have stored. */
+  /** What looks like downtime to this disk may be a jump that the other disks have refused while this one was down or full. */
+  #awaitsPeers({ mayBegin, haveAllAnswered }: Readings, agreedMs = 0): boolean {
+    if (this.#tracked === undefined) return !mayBegin;
+    if (this.#isVerified || haveAllAnswered || this.elapsedMs() - this.#startedMs >= PEERS_START_MS) return false;
+    return this.#isPlausible(agreedMs) && agreedMs - this.#tracked() > CLOCK_JUMP_MS_MAX;
+  }
+
+  /** DataNodes that kept running know how long this one was off. The others know a jump that it has missed, or a first time. */
   #learnFrom(peers: Readings["peers"]): void {
     const knowing = peers.filter(({ trackedMs }) => isPossibleTime(trackedMs));
     const verifiedMs = knowing.filter(({ verified }) => verified).map(({ trackedMs }) => trackedMs);
     const [first] = knowing;
+    const missed = knowing.find(({ jumpMs, trackedMs }) => jumpMs > 0 && trackedMs > this.#trackedMs() - PEERS_START_MS);
     if (verifiedMs.length > 0) this.#verify(middleOf(verifiedMs));
+    else if (this.#jumpMs === 0 && missed !== undefined) this.#resume(missed.trackedMs, missed.jumpMs);
     else if (this.#tracked === undefined && first !== undefined) this.#resume(first.trackedMs, first.jumpMs);
   }
 
@@ -190,10 +203,12 @@ export class ClusterTime {
    * The time for new versions while it is unknown how long the machine was off. The latest time that may be true is the safe one:
    * a version with an earlier time would expire early once the time is known.
    */
-  #guessMs(clocksMs: readonly number[], agreedMs: number | undefined): number {
+  #guessMs(clocksMs: readonly number[], hasMajority: boolean): number {
     const plausibleMs = clocksMs.filter((timeMs) => this.#isPlausible(timeMs));
     if (plausibleMs.length > 0) return Math.max(...plausibleMs);
     if (this.#tracked === undefined) return this.#clock.wallMs();
-    return Math.max(this.#tracked(), this.#jumpMs === 0 ? (agreedMs ?? 0) : 0);
+    // A clock that has jumped still shows how long the machine was off.
+    const withoutJumpMs = hasMajority ? clocksMs.filter(isPossibleTime).map((timeMs) => timeMs - this.#jumpMs) : [];
+    return Math.max(this.#tracked(), ...withoutJumpMs);
   }
 }

@@ -90,6 +90,7 @@ export class ClockCheck {
       clocksMs: [...byMachine.values()].map((some) => middleOf(some.map(({ systemMs, atMs }) => systemMs + sinceMs(atMs)))),
       peers: readings.flatMap(({ report, atMs }) => (report ? [{ ...report, trackedMs: report.trackedMs + sinceMs(atMs) }] : [])),
       mayBegin: asked.every(({ number }, at) => number > maps.self || answers[at] !== undefined),
+      haveAllAnswered: readings.length === asked.length,
     });
     this.#setAlarms(machineCount);
     this.#storeIfDue();

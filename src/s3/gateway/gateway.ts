@@ -76,6 +76,8 @@ export interface GatewayAuthority {
   readonly callers: Callers;
   readonly owners: Owners;
   readonly arrivalOf: Gateway["arrivalOf"];
+  /** Shows the cluster time (P59). */
+  readonly clock: Runtime["clock"];
   /** Makes all gateways on the port forget the settings and policies of buckets that they have cached. */
   readonly settingsChanged: () => Promise<void>;
 }
@@ -127,6 +129,7 @@ export class Gateway {
     return {
       callers: this.callers,
       owners: this.#owners,
+      clock: this.#parts.runtime.clock,
       arrivalOf: (request, peer) => this.arrivalOf(request, peer),
       settingsChanged: async () => {
         this.#owners.forgetSettings();

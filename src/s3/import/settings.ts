@@ -238,8 +238,9 @@ export class SettingsImport {
     const { client, caller } = policyAuthor;
     const policies = new Policies(client, runtime, new Buckets(client, runtime));
     if ((await policies.of(bucket)) !== undefined) return;
-    // Only the users that exist by now can be those that the policy names.
-    await policies.replace(bucket, { ...importablePolicy(text, bucket), text, newestUserMs: runtime.clock.wallMs() }, caller);
+    // Only the users that exist by now can be those that the policy names. Those from a MinIO volume have our clock's time.
+    const newestUserMs = Math.max(client.timeMs(), runtime.clock.wallMs());
+    await policies.replace(bucket, { ...importablePolicy(text, bucket), text, newestUserMs }, caller);
   }
 
   async #copyRules(): Promise<void> {

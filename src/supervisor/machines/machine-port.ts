@@ -125,7 +125,10 @@ function silenceOf(code = ""): Silence {
   return /ETIMEDOUT|UNREACH/.test(code) ? "unreachable" : "silent";
 }
 
-/** The nonce is the time of the request, so that a recorded request cannot be used later. */
+/**
+ * The nonce is the time of the request, so that a recorded request cannot be used later. Both sides run on this machine, so its
+ * clock may be wrong.
+ */
 async function answerRepair(asked: Request, machineKey: string, repair: MachinePortOptions["repair"]): Promise<Response> {
   const [nonce, body] = [asked.headers.get(NONCE) ?? "", await asked.text().catch(() => "")];
   const isRecent = Math.abs(Date.now() - Number(nonce)) < REPAIR_MS;
