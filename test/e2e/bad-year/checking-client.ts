@@ -10,8 +10,8 @@ const REQUEST_MS = 60_000;
 /** As many attempts as the AWS SDKs make by default. */
 const ATTEMPTS = 3;
 const LOCKED_OBJECTS = 18;
-/** Large enough for shards, and small enough to fill the disks evenly. */
-const LARGE_BYTES = MIB;
+/** Large enough for direct shards, and small enough to fill the disks evenly. */
+const LARGE_BYTES = 2 * MIB;
 const EXPIRY = `<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>
   <Expiration><Days>90</Days></Expiration></Rule></LifecycleConfiguration>`;
 const PUBLIC_READ = JSON.stringify({
