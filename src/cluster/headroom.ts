@@ -5,6 +5,8 @@ import { FREE_BYTES_MIN } from "../limits.ts";
 export const MOVE_HEADROOM = 0.1;
 /** A DataNode takes no data from other DataNodes below this share. It is lower, so that a move that has begun can finish. */
 export const REPAIR_HEADROOM = 0.05;
+/** The same for new shards of whole copies. It is lower still, because they free space once the copies are dropped. */
+export const ENCODING_HEADROOM = REPAIR_HEADROOM / 2;
 
 export interface DiskUsage {
   readonly usedBytes: number;

@@ -720,6 +720,8 @@ export interface Vouch {
    * the space that it keeps for clients.
    */
   readonly repairBytes?: number;
+  /** The shards will replace whole copies, so they may take half of that space. */
+  readonly encoding?: boolean;
 }
 
 export interface Vouched {

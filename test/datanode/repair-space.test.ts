@@ -90,6 +90,18 @@ test("with 4+2, the shards of a dead disk are rebuilt only outside the headroom"
   await expectToFinish(1);
 });
 
+test("encoding leaves room for clients while it keeps the copies, and finishes as it drops them", async () => {
+  await start(6);
+  await put("/f", 120 * CHUNK_BYTES);
+  cluster.runtime.advance(1_000);
+  leaveRoom(1, 15 * CHUNK_BYTES);
+  await cluster.until(client.setStorage({ k: 4, m: 2, dropCopiesAfterMs: 20_000 }));
+  cluster.runtime.advance(15_000);
+  expect(writableBytes(1)).toBeWithin(CHUNK_BYTES, 3 * CHUNK_BYTES);
+  cluster.runtime.advance(120_000);
+  expect((await cluster.until(client.status())).storage.waitingBytes).toBe(0);
+});
+
 test("a client cannot reserve the space for a repair", async () => {
   await start(3);
   const request = { vouch: { shards: [], verify: false, repairBytes: 1 } };

@@ -11,7 +11,7 @@ import { isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
 import { readStripe } from "../../erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { BulkClient, ChunkRequest, Runtime } from "../../ports.ts";
-import { NodeState, type Recheck, Standing, type Stripe } from "../../wire/messages.ts";
+import { NodeState, type Recheck, Standing, type Stripe, type Vouch } from "../../wire/messages.ts";
 import { checksumOfShard, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -30,6 +30,9 @@ export interface HoldersParts {
 
 /** A holder's answer to whether it has a shard. "silent" means that it did not answer. */
 export type Vouched = "held" | "missing" | "silent";
+
+/** The disk space that a holder must have for a shard that will be sent to it. */
+export type ShardSpace = Pick<Vouch, "repairBytes" | "encoding">;
 
 export class Holders {
   readonly #parts: HoldersParts;
@@ -66,17 +69,17 @@ export class Holders {
 
   /**
    * Asks a holder whether it has each of these shards (P40). With `verify`, the holder reads and checks them first.
-   * @throws QdfsError STORAGE_FULL if the holder cannot spare `repairBytes` for each shard that it lacks
+   * @throws QdfsError STORAGE_FULL if the holder cannot spare `space` for each shard that it lacks
    */
-  async vouch(node: NodeNumber, shards: readonly ShardName[], verify = false, repairBytes = 0): Promise<readonly Vouched[]> {
+  async vouch(node: NodeNumber, shards: readonly ShardName[], verify = false, space?: ShardSpace): Promise<readonly Vouched[]> {
     if (!this.exists(node)) return shards.map(() => "missing");
     try {
-      const { vouched } = await this.#parts.peers.call(node, 0, { vouch: { shards, verify, repairBytes } }, CONTROL_CALL_MS);
+      const { vouched } = await this.#parts.peers.call(node, 0, { vouch: { shards, verify, ...space } }, CONTROL_CALL_MS);
       const missing = new Set(vouched?.missing);
       if (vouched) return shards.map((_, index) => (missing.has(index) ? "missing" : "held"));
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
-      if (codeOf(error) === "STORAGE_FULL" && repairBytes > 0)
+      if (codeOf(error) === "STORAGE_FULL" && space !== undefined)
         throw new QdfsError("STORAGE_FULL", `${nodeName(node)} has no room for more shards`);
     }
     return shards.map(() => "silent");

@@ -3,11 +3,13 @@
  * they store bytes that this node has never had. Replacing a damaged copy needs no permission.
  */
 import { QdfsError } from "../../base/errors.ts";
-import { formatHeadroom, REPAIR_HEADROOM, spareBytes } from "../../cluster/headroom.ts";
+import { ENCODING_HEADROOM, formatHeadroom, REPAIR_HEADROOM, spareBytes } from "../../cluster/headroom.ts";
 import type { ChunkFiles, NodeStore } from "../../datanode-ports.ts";
 import type { Alarms } from "./alarms.ts";
 
 const WAITING = `missing copies or shards are not stored here for now: ${formatHeadroom(REPAIR_HEADROOM)}`;
+
+type WriteKind = "file" | "inline" | "encoding";
 
 export interface RepairSpaceParts {
   readonly store: Pick<NodeStore, "usage" | "reusableBytes">;
@@ -39,14 +41,13 @@ export class RepairSpace {
   }
 
   /**
-   * Reserves the space for a write that follows soon. Inline bytes may also use the free pages of the database.
+   * Reserves the space for a write that follows soon.
    * @throws QdfsError STORAGE_FULL, and raises the alarm
    */
-  reserve(sizeBytes: number, kind: "file" | "inline"): void {
+  reserve(sizeBytes: number, kind: WriteKind): void {
     if (sizeBytes === 0) return;
     this.#spareBytes ??= this.#measure();
-    const fits = sizeBytes <= this.#spareBytes;
-    if (fits || (kind === "inline" && sizeBytes <= this.#spareBytes + this.#parts.store.reusableBytes())) {
+    if (sizeBytes <= this.#spareBytes || sizeBytes <= this.#spareBytes + this.#extraBytes(kind)) {
       this.#spareBytes -= sizeBytes;
       return;
     }
@@ -56,7 +57,7 @@ export class RepairSpace {
   }
 
   /** Runs a write if it fits. @throws QdfsError STORAGE_FULL */
-  async use<T>(sizeBytes: number, kind: "file" | "inline", write: () => Promise<T>): Promise<T> {
+  async use<T>(sizeBytes: number, kind: WriteKind, write: () => Promise<T>): Promise<T> {
     this.reserve(sizeBytes, kind);
     this.#writingBytes += sizeBytes;
     try {
@@ -75,8 +76,14 @@ export class RepairSpace {
     return true;
   }
 
-  #measure(): number {
+  /** Inline bytes may also use the free pages of the database, and encoding may use part of the headroom. */
+  #extraBytes(kind: WriteKind): number {
+    if (kind === "inline") return this.#parts.store.reusableBytes();
+    return kind === "encoding" ? this.#measure(ENCODING_HEADROOM) - this.#measure() : 0;
+  }
+
+  #measure(headroom = REPAIR_HEADROOM): number {
     const { files, store } = this.#parts;
-    return spareBytes({ usedBytes: store.usage().bytes, freeBytes: files.freeBytes() }, REPAIR_HEADROOM) - this.#writingBytes;
+    return spareBytes({ usedBytes: store.usage().bytes, freeBytes: files.freeBytes() }, headroom) - this.#writingBytes;
   }
 }

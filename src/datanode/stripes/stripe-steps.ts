@@ -17,10 +17,18 @@ import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
 import { partsOfId } from "../../wire/extents.ts";
 import type { ChunkAt, Stripe } from "../../wire/messages.ts";
-import { checksumOfShard, isValidStripe, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
+import {
+  checksumOfShard,
+  isValidStripe,
+  isWritersStripe,
+  NO_HOLDER,
+  type ShardName,
+  shardBytesOf,
+  shardName,
+} from "../../wire/stripe.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
-import type { Holders, Vouched } from "../chunks/shard-holders.ts";
+import type { Holders, ShardSpace, Vouched } from "../chunks/shard-holders.ts";
 import type { Attempt, StripeRecords } from "../chunks/stripe-records.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -97,6 +105,8 @@ export class StripeSteps {
       wanted,
       [...shards.keys()],
       async (place) => shards[place],
+      // Copies that are dropped at once free more than their shards take, so then no space has to be kept.
+      code.dropCopiesAfterMs > 0 ? { repairBytes: shardBytesOf(stripe), encoding: true } : undefined,
     );
     if (vouching.size < shards.length) throw failure;
     await this.#record(attempt, { ...stripe, holders: wanted }, true);
@@ -164,8 +174,8 @@ export class StripeSteps {
       this.rebuiltBytes += rebuilt?.length ?? 0;
       return rebuilt;
     };
-    const size = Math.ceil(stripe.sizeBytes / stripe.k);
-    const { vouching, failure, hasWrongShard } = await this.#ensureShardsStored(chunk, stripe, wanted, places, shardOf, size);
+    const space = { repairBytes: shardBytesOf(stripe) };
+    const { vouching, failure, hasWrongShard } = await this.#ensureShardsStored(chunk, stripe, wanted, places, shardOf, space);
     if (hasWrongShard) {
       await this.#restoreCopy(attempt, row, recorded);
       throw failure;
@@ -180,8 +190,7 @@ export class StripeSteps {
   /**
    * Asks the nodes whether they have the shards at these positions of the stripe, and sends the missing ones. Returns the
    * positions whose shards are confirmed, and the last error. The caller must throw that error in the end, so that the buffer
-   * of a failed send is not reused. A rebuild or move gives the size of a shard as `repairBytes`, so that holders keep their
-   * headroom. Encoding may use the headroom, because it ends by freeing space.
+   * of a failed send is not reused. With `space`, holders refuse shards that would take the room that they keep for clients.
    *
    * A writer can store other bytes under the names of its own shards, so these are read back and compared (P58).
    */
@@ -191,7 +200,7 @@ export class StripeSteps {
     nodes: readonly NodeNumber[],
     places: readonly number[],
     shardOf: (place: number) => Promise<Uint8Array | undefined>,
-    repairBytes = 0,
+    space: ShardSpace | undefined,
   ): Promise<{ readonly vouching: ReadonlySet<number>; readonly failure: unknown; readonly hasWrongShard: boolean }> {
     const { holders } = this.#parts;
     const vouching = new Set<number>();
@@ -211,7 +220,7 @@ export class StripeSteps {
     const supply = async (place: number): Promise<void> => {
       const [node, shard] = [nodes[place] ?? NO_HOLDER, shardName(chunk, stripe, place)];
       try {
-        const [answer] = await holders.vouch(node, [shard], false, repairBytes);
+        const [answer] = await holders.vouch(node, [shard], false, space);
         const needsBytes = answer === "missing" || (answer === "held" && isWritersStripe(stripe));
         const bytes = needsBytes && holders.exists(node) ? await shardOf(place) : undefined;
         if (bytes !== undefined && isWritersStripe(stripe)) await supplyWriters(node, shard, bytes, answer === "held");

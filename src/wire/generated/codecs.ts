@@ -1362,13 +1362,14 @@ function writeRecordedStripe(w: DirectWriter, m: Message): void {
   if (m.hasCopy != null) w.uint32(24).bool(m.hasCopy);
 }
 function readVouch(r: StrictReader, outer: number): Message {
-  const m: Message = { shards: [], verify: false, repairBytes: 0 };
+  const m: Message = { shards: [], verify: false, repairBytes: 0, encoding: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.shards.push(r.string()); break;
       case 16: m.verify = r.bool(); break;
       case 24: m.repairBytes = r.uint32(); break;
+      case 32: m.encoding = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1379,6 +1380,7 @@ function writeVouch(w: DirectWriter, m: Message): void {
   if (m.shards != null) for (const value of m.shards) w.uint32(10).string(value);
   if (m.verify != null) w.uint32(16).bool(m.verify);
   if (m.repairBytes != null) w.uint32(24).uint32(m.repairBytes);
+  if (m.encoding != null) w.uint32(32).bool(m.encoding);
 }
 function readVouched(r: StrictReader, outer: number): Message {
   const m: Message = { missing: [] };
