@@ -9,7 +9,7 @@ import { bucketName, mirrorName, webhookName } from "../../base/register-name.ts
 import { sleep } from "../../base/sleep.ts";
 import type { Client } from "../../client/client.ts";
 import { LOCK } from "../../cluster/locks.ts";
-import { FREE_BYTES_MIN } from "../../limits.ts";
+import { FREE_BYTES_MIN, HEARTBEAT_MS } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
 import type { SimCluster } from "./cluster.ts";
 import { between, pick, stream } from "./plan.ts";
@@ -73,6 +73,9 @@ class LowDisks {
     for (const [path, why] of this.#exempt) this.#check(await this.#isKept(path), `${path} was purged, although ${why}`);
     for (const path of ["/hooks/delivered", "/plain/old-download", "/plain/night-0"])
       this.#check(!(await this.#isKept(path)), `${path} was kept, although younger files were purged`);
+    // A SuperNode that has just restarted learns the figure from the next heartbeats.
+    await this.#client.status();
+    await this.#pause(2 * HEARTBEAT_MS);
     this.#check(Boolean((await this.#client.status()).garbage?.trashReachMs), "the status does not show the shorter trash");
   }
 

@@ -4,6 +4,7 @@ import { sleep } from "../../../base/sleep.ts";
 import { formatDuration } from "../../../base/units.ts";
 import type { Client } from "../../../client/client.ts";
 import { LOCK } from "../../../cluster/locks.ts";
+import { VOTING_MACHINES_MIN } from "../../../cluster/time/agreement.ts";
 import { CLOCK_AGREEMENT_MS } from "../../../limits.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { Violations } from "../violation.ts";
@@ -16,12 +17,19 @@ const PAUSE_MS = 150;
 export function checkTimeDuring(cluster: SimCluster, violations: Violations, isOver: () => boolean): void {
   const { clock, timers } = cluster.runtime;
   const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(clock.wallMs() + LOCKED_MS).toISOString() };
+  const firstProcesses = cluster.dataHosts.map(({ proc }) => proc);
+  // Without a majority to ask, a DataNode that starts cannot tell a clock that is ahead from a long downtime. P59 then takes the
+  // later time for new versions, which expires nothing early.
+  const mayBeLater = (): boolean =>
+    new Set(cluster.dataHosts.map(({ wall }) => wall)).size < VOTING_MACHINES_MIN &&
+    cluster.dataHosts.some(({ proc }, index) => proc !== firstProcesses[index]);
 
   const check = async (client: Client, path: string): Promise<void> => {
     await client.put(path, new Uint8Array(1), { headers: () => lock });
     const [stored] = await client.versions(path);
     if (stored === undefined) return violations.found("P59", `the locked version of ${path} is gone`);
-    const wrongMs = Math.abs(stored.writtenAtMs - clock.wallMs());
+    const earlyMs = clock.wallMs() - stored.writtenAtMs;
+    const wrongMs = mayBeLater() ? earlyMs : Math.abs(earlyMs);
     violations.check(wrongMs <= CLOCK_AGREEMENT_MS, "P59", () => `the time of ${path} is wrong by ${formatDuration(wrongMs)}`);
     await client.removeVersion(path, { version: stored.version, random: stored.operation.random });
     violations.found("P59", `${path} was discarded before the end of its lock`);
