@@ -11,7 +11,7 @@ export const RANGE_BUGS: readonly PlantedBug[] = [
       {
         file: "src/datanode/chunks/block-reads.ts",
         find: "if (found !== checksum)",
-        replace: "if (bytes.length < 0)",
+        replace: "if (found.length < 0)",
       },
     ],
     recipe: "ranges",
