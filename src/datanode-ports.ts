@@ -141,6 +141,7 @@ export interface NodeWrites {
   /** The scrub's position (datanode/repair/scrub-state.ts). */
   readonly scrub?: string;
   readonly purgedThroughMs?: number;
+  readonly unfinishedPuts?: string;
 }
 
 /** The SuperNode that this DataNode has promised to follow (P17). */
@@ -183,6 +184,8 @@ export interface DiskState {
   readonly scrub: string | undefined;
   /** Automatic purging for this disk has taken versions that were replaced up to this time, Unix epoch (P60). */
   readonly purgedThroughMs?: number | undefined;
+  /** The puts that were under way when the last chunk was stored (datanode/garbage/unfinished-puts.ts). */
+  readonly unfinishedPuts?: string | undefined;
   /** The incarnations of this disk, oldest first (P33). */
   readonly incarnations: readonly Run[];
   /** What it has heard of other disks (P34). */

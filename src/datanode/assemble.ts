@@ -7,6 +7,7 @@ import type { AuditLog } from "../access/audit-log.ts";
 import type { RecentCallers } from "../access/last-seen.ts";
 import type { CountKey } from "../access/signed-count.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { orphanAgeMs } from "../cluster/retention.ts";
 import { ClusterTime } from "../cluster/time/cluster-time.ts";
 import { systemTimeMs, withClusterTime } from "../cluster/time/running-time.ts";
 import type { ChunkFiles, NodeStore, NodeWrites } from "../datanode-ports.ts";
@@ -24,6 +25,7 @@ import { StripeRecords } from "./chunks/stripe-records.ts";
 import { Coordinator } from "./coordinator/coordinator.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { GarbageCollector } from "./garbage/garbage-collector.ts";
+import { UnfinishedPuts } from "./garbage/unfinished-puts.ts";
 import { Alarms } from "./health/alarms.ts";
 import { ClockCheck } from "./health/clock-check.ts";
 import { CopyFaults } from "./health/copy-faults.ts";
@@ -138,9 +140,12 @@ function withRegisters(
   // The map on disk is in force. The one from the admission is adopted like any other (P5).
   const maps = new AdoptedMap(self, store.diskState.map ?? given.map, mapDisk, store.diskState.followed);
   const witness = new Witness(runtime, store, self, { map: () => maps.map, key: given.countKey, onRefused: end });
-  const alongside = (): Partial<NodeWrites> | undefined => {
-    const writes = witness.pendingWrites();
-    return writes && { ...writes, ...clusterTime.stored };
+  const storedPuts = store.diskState.unfinishedPuts ?? (store.copyBytes() + store.shardUsage().sizeBytes === 0 ? "" : undefined);
+  const unfinishedPuts = new UnfinishedPuts(runtime.clock, storedPuts, () => orphanAgeMs(maps.map.policy));
+  const alongside = (addsChunks: boolean): Partial<NodeWrites> | undefined => {
+    const pending = witness.pendingWrites();
+    const writes = pending && { ...pending, ...clusterTime.stored };
+    return addsChunks ? { ...writes, unfinishedPuts: unfinishedPuts.text() } : writes;
   };
   const replica = new Replica({ runtime, store, counter, maps, onFatal, alongside });
 
@@ -151,7 +156,20 @@ function withRegisters(
   const peers = new Peers(maps, { submit, chosen: (hint) => replica.chosen(hint) }, dialer, runtime, heartbeats);
   const mapRefresh = new MapRefresh(runtime, maps, peers, () => heartbeats.send(false));
   const coordinator = new Coordinator(runtime, clusterTime, maps, counter, replica, peers);
-  return { ...given, counter, maps, witness, replica, heartbeats, greeting, dialer, peers, mapRefresh, coordinator };
+  return {
+    ...given,
+    counter,
+    maps,
+    witness,
+    replica,
+    heartbeats,
+    greeting,
+    dialer,
+    peers,
+    mapRefresh,
+    coordinator,
+    unfinishedPuts,
+  };
 }
 
 /** Builds the layer of chunks, stripes, repair, garbage collection and migration. */

@@ -90,6 +90,7 @@ export function diskStateAfter(state: DiskState, writes: NodeWrites): DiskState 
     followed: writes.followed ?? state.followed,
     scrub: writes.scrub ?? state.scrub,
     purgedThroughMs: writes.purgedThroughMs ?? state.purgedThroughMs,
+    unfinishedPuts: writes.unfinishedPuts ?? state.unfinishedPuts,
     unloggedCommits: state.unloggedCommits + (isRemembered(writes) ? 1 : 0),
     incarnations: writes.moved ? withMoved(state.incarnations) : state.incarnations,
     heard: writes.heard ?? state.heard,

@@ -5,6 +5,7 @@ import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { retentionOf, retentionOfNewServer } from "../../src/cli/flags/retention-flags.ts";
 import type { Client } from "../../src/client/client.ts";
 import { FREE_BYTES_MIN } from "../../src/limits.ts";
+import { partsOfId } from "../../src/wire/extents.ts";
 import { LONG } from "../long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -166,6 +167,46 @@ test.if(LONG)("the parts of an unfinished multipart upload stay, and give way on
   await cluster.until(client.remove("/b/parts"));
   cluster.runtime.advance(GRACE_MS + 2_000);
   expect(cluster.disk(1).files.names()).toEqual([]);
+});
+
+/** Begins a put that pauses after two chunks. The returned function fills the disk for a while, and then finishes the put. */
+function pausedPut(path: string): () => Promise<unknown> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  async function* content(): AsyncGenerator<Uint8Array> {
+    yield randomBytes(2 * client.map.policy.chunkSizeBytes);
+    await promise;
+  }
+  const outcome = client.put(path, content()).catch(({ code }) => code);
+  cluster.runtime.advance(5_000);
+  return () => {
+    fill();
+    cluster.runtime.advance(3 * GRACE_MS);
+    cluster.disk(1).files.bytesMax = 2 ** 40;
+    cluster.runtime.advance(2_000);
+    resolve();
+    return cluster.until(outcome);
+  };
+}
+
+test.if(LONG)("a paused put keeps its chunks on a low disk, although the DataNode restarts twice", async () => {
+  await start({ keepVersions: 0 });
+  for (const _ of [1, 2]) await put("/b/hot");
+  const finish = pausedPut("/b/hot");
+  for (const path of NAMES.slice(0, 2)) {
+    await put(path);
+    cluster.crash(1);
+    cluster.restart(1);
+  }
+  expect(await finish()).toMatchObject({ version: 3 });
+});
+
+test.if(LONG)("a paused put does not count as finished because another replica asks for its stripes", async () => {
+  await start();
+  const finish = pausedPut("/b/slow");
+  const { node, store } = cluster.member(1);
+  const { upload } = partsOfId(store.chunksAfter("", 1)[0].chunk);
+  node.chunks.missing({ path: "/b/slow", upload, indexes: [], configurations: [], stripes: true });
+  expect(await finish()).toMatchObject({ version: 1 });
 });
 
 test("a new server purges automatically and says so, unless any retention is set", () => {

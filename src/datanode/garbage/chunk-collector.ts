@@ -57,6 +57,7 @@ import type { Replica } from "../replica/replica.ts";
 import { chunkPages } from "../replica/store-pages.ts";
 import { RecentPuts } from "./recent-puts.ts";
 import { roundIntervalMs } from "./scheduling.ts";
+import type { UnfinishedPuts } from "./unfinished-puts.ts";
 
 /** Uploads with unreferenced chunks that a store watches at a time. The others are found in a later round. */
 const ORPHANS_WATCHED_MAX = 16 * KIB;
@@ -70,6 +71,7 @@ export interface ChunkCollectorParts {
   readonly replica: Replica;
   readonly coordinator: Coordinator;
   readonly chunks: ChunkStore;
+  readonly unfinishedPuts: UnfinishedPuts;
   readonly workers: Workers;
   readonly onFatal: (error: unknown) => void;
 }
@@ -120,8 +122,13 @@ export class ChunkCollector {
     parts.chunks.onArrival((row) => {
       this.#orphans.delete(keyOf(row)); // its upload is alive
       this.recentPuts.note(keyOf(row), false);
+      if (!isUpload(row.owner) && !this.recentPuts.of(keyOf(row))?.isConfirmed) parts.unfinishedPuts.add(uploadOf(row));
     });
-    parts.chunks.onConfirm(({ upload, path }) => this.recentPuts.note(keyFor(upload, path), true));
+    parts.chunks.onConfirm(({ upload, path, stripes }) => {
+      if (stripes) return; // repairs and moves ask for stripes, even while the put is under way
+      this.recentPuts.note(keyFor(upload, path), true);
+      parts.unfinishedPuts.delete(upload);
+    });
   }
 
   /** Chunks that none of their owners named when they were last checked. */

@@ -40,11 +40,12 @@ export class DroppedChunks {
 
   /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */
   async examine(group: Group, head: Head): Promise<void> {
-    const { orphans, release, runtime } = this.#parts;
+    const { orphans, release, runtime, unfinishedPuts } = this.#parts;
     const { key, owner, rows } = group;
     if (rows.some(({ chunk }) => release.isScheduled(fileOf(owner), partsOfId(chunk).upload))) return;
     const put = orphans.recentPuts.of(key);
-    // This store does not know the puts from before its start. So the head must show that it has dropped a version.
+    if (!put && !isUpload(owner) && rows.some(({ chunk }) => unfinishedPuts.mayHave(partsOfId(chunk).upload))) return;
+    // An older release does not keep that list up to date. So the head must also show that it has dropped a version.
     const isFinished = put ? put.isConfirmed && put.quietMs >= ACCEPT_MS : lastNumber(head) > 1 + head.history.length;
     if (!isFinished && !isUpload(owner)) return;
     const nowMs = runtime.clock.monotonicMs();

@@ -140,6 +140,7 @@ export class CommitBatch {
       followed: last("followed"),
       scrub: last("scrub"),
       purgedThroughMs: last("purgedThroughMs"),
+      unfinishedPuts: last("unfinishedPuts"),
       heard: last("heard"),
       moved: last("moved"),
       refused: last("refused"),

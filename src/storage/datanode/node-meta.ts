@@ -43,6 +43,7 @@ export class NodeMeta {
       followed: followedIn(meta("followed"), meta("recovery"), database.path),
       scrub: typeof scrub === "string" ? scrub : undefined,
       purgedThroughMs: Number(meta("purged")) || undefined,
+      unfinishedPuts: meta("puts")?.toString(),
       unloggedCommits: storedCount(meta("facts") ?? 0, "count of commits", database.path),
       incarnations: incarnationsIn(meta("runs"), meta("moved"), database.path),
       heard: heardIn(meta("heard")),
@@ -84,6 +85,7 @@ export class NodeMeta {
     for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
     if (writes.scrub !== undefined) this.#sql.putMeta.run("scrub", writes.scrub);
     if (writes.purgedThroughMs !== undefined) this.#sql.putMeta.run("purged", writes.purgedThroughMs);
+    if (writes.unfinishedPuts !== undefined) this.#sql.putMeta.run("puts", writes.unfinishedPuts);
     if (writes.heard !== undefined) this.#sql.putMeta.run("heard", heardText(writes.heard));
     if (writes.moved) this.#sql.putMeta.run("moved", movedText(incarnations));
     if (writes.refused !== undefined) this.#sql.putMeta.run("refused", writes.refused);
