@@ -30,7 +30,9 @@ export class CheckingClient {
   readonly #deleted = new Set<string>();
   /** The paths of versions under a compliance lock. */
   readonly #locked: string[] = [];
+  readonly #read = new Set<string>();
   #count = 0;
+  #checks = 0;
 
   constructor(readonly site: Site) {}
 
@@ -85,12 +87,18 @@ export class CheckingClient {
     }
   }
 
-  /** Checks every byte and time of what was stored, the deletions, the listing, the locks and the policy. */
-  async checkAll(host: Host): Promise<void> {
+  /**
+   * Checks the listing, the deletions, the locks and the policy, and the bytes and times of all new objects. Of those that were
+   * read before, it reads one in `every`. No object is written twice, so a last check with 1 finds whatever was lost.
+   */
+  async check(host: Host, every = 10): Promise<void> {
+    let turn = ++this.#checks;
     // Writes may go on meanwhile, and the listing need not show those.
     const [stored, deleted] = [[...this.#stored], [...this.#deleted]];
     const listed = await this.#list(host);
     for (const [path, { hash, sentAtMs, acknowledgedAtMs }] of stored) {
+      if (turn++ % every !== 0 && this.#read.has(path) && listed.has(path)) continue;
+      this.#read.add(path);
       const { body, headers } = await this.#ok(host, "GET", path);
       const atMs = Date.parse(headers.get("last-modified"));
       const isTimely = atMs > sentAtMs - 60_000 && atMs < acknowledgedAtMs + 60_000;

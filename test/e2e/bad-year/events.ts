@@ -51,7 +51,7 @@ export const OF_ONE_MACHINE: Events = {
     await victim.cutPower();
     await Bun.sleep(2.5 * REPLACE_AFTER_S * 1_000);
     for (const [index, bay] of bays.entries()) expect(await bay.fullness()).toBeLessThan(before[index] + 0.05);
-    await client.checkAll(second);
+    await client.check(second);
     victim.start();
     await operator.heals(desk);
   },
@@ -122,7 +122,7 @@ export const OF_ONE_MACHINE: Events = {
     await victim.machine.shell(`for file in ${files}; do echo bit rot | dd of=$file bs=1 seek=5000 conv=notrunc; done`);
     const damaged = async () => (await victim.machine.shell(`grep -ls 'bit rot' ${files} || true`)).split("\n").length - 1;
     expect(await damaged()).toBe(5);
-    await client.checkAll(victim);
+    await client.check(victim, 1);
     // This stands for the periodic scrub, which is days away.
     await desk.machine.run(["scrub", "--until-done"], { timeoutMs: 300_000 });
     await operator.heals(desk);

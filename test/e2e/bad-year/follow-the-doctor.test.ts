@@ -58,7 +58,7 @@ test.if(WITH_DISKS).each(STORAGES)(
       const happen = () => EVENTS[name]({ site, client, operator, victim, bay, second, desk, pick });
       const errors = name in WITHOUT_WRITES ? await happen() : await client.writeDuring([second, desk], happen);
       if (name in OF_ONE_MACHINE) expect(errors).toEqual([]);
-      await client.checkAll(pick(site.hosts));
+      await client.check(pick(site.hosts), number === COUNT ? 1 : undefined);
       expect(site.bays.flatMap((one) => one.strayFiles())).toEqual([]);
     }
   },

@@ -4,7 +4,7 @@ import { statusOf } from "../machine-objects.ts";
 import type { Host, Site } from "./site.ts";
 
 const WAIT_MS = 300_000;
-const LOOK_EVERY_MS = 2_500;
+const LOOK_EVERY_MS = 4_000;
 /** A command is typed once the doctor has printed it for so long, which gives servers that are starting their time. */
 const READING_MS = 10_000;
 /** The test's disks are so small that this warning is always there. A full disk is another finding. */
