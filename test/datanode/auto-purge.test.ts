@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { retentionOf, retentionOfNewServer } from "../../src/cli/flags/retention-flags.ts";
 import type { Client } from "../../src/client/client.ts";
-import { FREE_BYTES_MIN } from "../../src/limits.ts";
+import { FREE_BYTES_MIN, MIB } from "../../src/limits.ts";
 import { partsOfId } from "../../src/wire/extents.ts";
 import { LONG } from "../long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -167,6 +167,17 @@ test.if(LONG)("the parts of an unfinished multipart upload stay, and give way on
   await cluster.until(client.remove("/b/parts"));
   cluster.runtime.advance(GRACE_MS + 2_000);
   expect(cluster.disk(1).files.names()).toEqual([]);
+});
+
+test.if(LONG)("the trash is not emptied just because purged files stay long for their downloads", async () => {
+  await start({ chunkSizeBytes: 4 * MIB });
+  await putAndDelete(NAMES, new Uint8Array(30 * MIB).fill(7));
+  cluster.runtime.advance(2 * GRACE_MS);
+  for (const path of NAMES) await cluster.until(client.get(path, { version: 1 }));
+  fill();
+  cluster.runtime.advance(3 * GRACE_MS);
+  expect(await purgedOf(NAMES)).toEqual(NAMES.slice(0, 6));
+  expect(await codeOfPut("/b/new")).toMatchObject({ version: 1 });
 });
 
 /** Begins a put that pauses after two chunks. The returned function fills the disk for a while, and then finishes the put. */

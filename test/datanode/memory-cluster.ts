@@ -36,7 +36,12 @@ export class MemoryCluster {
 
   constructor(
     quorum: Pick<ClusterShape, "n" | "w" | "r" | "quorumName" | "upgrades"> &
-      Partial<Pick<ClusterShape, "nodes" | "keepVersions" | "garbage" | "changingMax" | "isOpen" | "machines" | "autoPurge">> = {
+      Partial<
+        Pick<
+          ClusterShape,
+          "nodes" | "keepVersions" | "garbage" | "changingMax" | "isOpen" | "machines" | "autoPurge" | "chunkSizeBytes"
+        >
+      > = {
       n: 3,
       w: 2,
       r: 2,
@@ -49,10 +54,10 @@ export class MemoryCluster {
       nodes: quorum.n,
       keepVersions: 3,
       changingMax: 64,
+      chunkSizeBytes: 4096,
       ...quorum,
       partitions: 64,
       inlineLimitBytes: 1024,
-      chunkSizeBytes: 4096,
       repairedBy,
     };
     const trace = new Trace(false, this.runtime.clock.monotonicMs);

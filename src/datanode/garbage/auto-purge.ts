@@ -20,6 +20,11 @@ const BATCH_MAX = 256;
 const PURGES_AT_ONCE = 16;
 /** Space counts as being freed for this long after it was due. After that, something else is purged in its place. */
 const RELEASE_MS = 15_000;
+/**
+ * If a purged version stays for its downloads longer than a writer waits, another one is purged in its place. This is done for
+ * only so many, because the others may stay just as long, and the whole trash would then be purged in vain.
+ */
+const LATE_REPLACED_MAX = 2;
 /** The time in which the stores usually delete released chunks, and their holders the shards. */
 const COLLECT_MS = 1_500;
 /** Some file systems, such as ZFS and Btrfs, take up to this long to report the space of deleted files as free. */
@@ -38,6 +43,8 @@ interface Leaving {
   readonly untilMs: number;
   /** False if its coordinator had nothing to drop, probably because another DataNode has asked first. */
   readonly isPurged: boolean;
+  /** When the grace for its downloads ends (monotonic). */
+  readonly dueMs: number;
 }
 
 export class AutoPurge {
@@ -86,8 +93,8 @@ export class AutoPurge {
   get isFreeing(): boolean {
     const { maps, release } = this.#parts;
     if (!maps.map.policy.autoPurge) return false;
-    if (this.#isPurging || this.#leaving.some(({ isPurged }) => isPurged)) return true;
     const limitMs = this.#nowMs + FREEING_WAIT_MS;
+    if (this.#isPurging || this.#leaving.some(({ isPurged, dueMs }) => isPurged && dueMs <= limitMs)) return true;
     const isSoon = ({ sample, dueMs }: Candidate): boolean => sample !== undefined && dueMs <= limitMs;
     return release.hasScheduled(limitMs) || this.#dropped.nextDueMs <= limitMs || this.#candidates.some(isSoon);
   }
@@ -137,7 +144,10 @@ export class AutoPurge {
     this.#leaving = this.#leaving.filter(({ candidate, untilMs }) => this.#nowMs < untilMs && this.#isStored(candidate));
     const isRecent = this.#nowMs < this.#before.untilMs;
     const unreportedBytes = isRecent && spareBytes > lowBytes / 2 ? Math.max(0, this.#before.usableBytes - usableBytes) : 0;
-    const expectedBytes = this.#leaving.reduce((sum, { candidate }) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
+    const late = this.#leaving.filter(({ dueMs }) => dueMs > this.#nowMs + FREEING_WAIT_MS);
+    const replaced = late.sort((a, b) => b.candidate.sizeBytes - a.candidate.sizeBytes).slice(0, LATE_REPLACED_MAX);
+    const counted = this.#leaving.filter((leaving) => !replaced.includes(leaving));
+    const expectedBytes = counted.reduce((sum, { candidate }) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
     this.#isLow = expectedBytes < (this.#isLow ? goalBytes : lowBytes);
     if (this.#isLow && !isRecent) this.#before = { usableBytes, untilMs: this.#nowMs + REPORTED_MS };
     return this.#isLow ? goalBytes - expectedBytes : 0;
@@ -242,8 +252,9 @@ export class AutoPurge {
         afterMs = Math.max(afterMs, purged.afterMs);
       }
       if (isPurged) purgedThroughMs = Math.max(purgedThroughMs, Math.min(candidate.replacedAtMs, runtime.clock.wallMs()));
-      if (candidate.sample === undefined || afterMs > FREEING_WAIT_MS) return;
-      this.#leaving.push({ candidate, isPurged, untilMs: this.#nowMs + (isPurged ? afterMs + RELEASE_MS : COLLECT_MS) });
+      if (candidate.sample === undefined) return;
+      const dueMs = this.#nowMs + afterMs;
+      this.#leaving.push({ candidate, isPurged, dueMs, untilMs: dueMs + (isPurged ? RELEASE_MS : COLLECT_MS) });
     });
     if (purgedThroughMs === 0) return;
     this.#scan.hasPurged = true;
