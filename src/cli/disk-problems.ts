@@ -1,13 +1,13 @@
 /** Asks the machines of `qdfs server` about their disks. This needs no SuperNode, which may be on the failed disk. */
 import { ignoreFailure } from "../base/errors.ts";
-import { formatAddress, parseAddress } from "../base/units.ts";
+import { formatAddress, isLoopback, parseAddress } from "../base/units.ts";
 import type { DiskProblem } from "../cluster/disk-problem.ts";
+import type { ObservedMap } from "../cluster/health.ts";
 import { hostOf } from "../cluster/hosts.ts";
 import { NO_ADDRESS } from "../cluster/map.ts";
 import { lastAddressOf } from "../cluster/replacement.ts";
-import { findLocalMachine } from "../supervisor/local-machine.ts";
+import { askForOnlyDisk, findLocalMachine } from "../supervisor/local-machine.ts";
 import { MACHINE_PORT_OFFSET } from "../supervisor/machine-route.ts";
-import type { ClusterMap } from "../wire/messages.ts";
 
 /** Undefined unless the command runs on a machine of this cluster, and may read the machine key there. */
 export async function askForDiskProblems({
@@ -15,11 +15,14 @@ export async function askForDiskProblems({
   accounts,
   supernodes,
   nodes,
-}: ClusterMap): Promise<readonly DiskProblem[] | undefined> {
+  launch,
+}: ObservedMap): Promise<readonly DiskProblem[] | undefined> {
   const [superNode] = supernodes;
-  if (superNode === undefined || !accounts?.some(({ name }) => name.startsWith("machine-"))) return undefined;
-  const { port } = parseAddress(superNode);
+  if (superNode === undefined) return undefined;
+  const { host: superHost, port } = parseAddress(superNode);
   if (port + MACHINE_PORT_OFFSET > 65_535) return undefined;
+  if (launch?.supervisedNodes && isLoopback(superHost)) return [(await askForOnlyDisk(port)) ?? []].flat();
+  if (!accounts?.some(({ name }) => name.startsWith("machine-"))) return undefined;
   const record = await findLocalMachine(port).catch(ignoreFailure);
   if (record?.clusterId !== clusterId) return undefined;
   const { askMachine } = await import("../supervisor/machines/machine-port.ts");

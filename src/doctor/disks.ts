@@ -22,14 +22,18 @@ function nodesOf(map: ClusterMap, { addresses }: DiskProblem): readonly NodeNumb
 }
 
 /** A step for somebody at the machine. It is a comment, so that a shell skips it. */
-function physicalStep({ machine, directory, fault }: DiskProblem): string {
+function physicalStep({ launch }: Observations["map"], { machine, directory, fault }: DiskProblem): string {
+  if (launch?.supervisedNodes)
+    return oneLine(
+      `# repair ${quoted(directory)} or its disk (see dmesg). If it is lost, start with an empty one, and restore your backup`,
+    );
   return oneLine(`# on ${machine}: ${STEPS[fault](quoted(directory))}`);
 }
 
 /** What brings this DataNode back, if its machine reports a problem with its disk. */
 export function diskStep({ map, diskProblems = [] }: Observations, number: NodeNumber): string | undefined {
   const problem = diskProblems.find((one) => nodesOf(map, one).includes(number));
-  return problem && physicalStep(problem);
+  return problem && physicalStep(map, problem);
 }
 
 /** `giveUp` returns the commands for DataNodes whose data is lost. */
@@ -42,7 +46,7 @@ export function diskFindings(
     const nodes = nodesOf(map, problem);
     if (fault === "empty" && nodes.length === 0) return []; // it is about to join
     const what = `${formatDiskProblem(problem)}${nodes.length === 0 ? "" : `. It should hold ${nodeList(nodes)}`}`;
-    const fix = [physicalStep(problem), ...(fault === "failed" || fault === "empty" ? giveUp(nodes) : [])];
+    const fix = [physicalStep(map, problem), ...(fault === "failed" || fault === "empty" ? giveUp(nodes) : [])];
     return [
       { ...finding(`disk-${fault}`, "warning", what, { fix }), disk: { machine, directory, nodes: nodes.map(nodeName), error } },
     ];

@@ -7,9 +7,16 @@ import { QdfsError } from "../base/errors.ts";
 import { parseFailureLine } from "../base/failure.ts";
 import { parseJson } from "../base/json.ts";
 import { parseAddress } from "../base/units.ts";
+import { DRAIN_MS } from "../limits.ts";
+import { BlockedThreads } from "./blocked-threads.ts";
 import { Child } from "./child.ts";
 import { PARENT_ENV, type ParentKind, type Ready } from "./child-protocol.ts";
 import { ENGINE_ENV, programArguments } from "./own-program.ts";
+import { settlesWithin } from "./time-limit.ts";
+
+/** A server that takes longer than this to stop is killed, since it may hang on a dead disk. */
+const STOP_MS = DRAIN_MS + 2_000;
+const KILL_MS = 500;
 
 export interface ChildOptions {
   readonly role: "supernode" | "datanode";
@@ -39,6 +46,8 @@ export interface ChildOptions {
 
 export class ChildServer {
   readonly #options: ChildOptions;
+  readonly #threads = new BlockedThreads();
+  #failure: QdfsError | undefined;
   #process: Child | undefined;
   #ended: Promise<void> = Promise.resolve();
   #ready: Ready | undefined;
@@ -70,6 +79,16 @@ export class ChildServer {
   /** The process id; undefined while it does not run. */
   get pid(): number | undefined {
     return this.#process?.pid;
+  }
+
+  /** Whether the process has been stuck in one system call for many seconds. */
+  get isBlocked(): boolean {
+    return this.#threads.isBlocked(this.pid, performance.now());
+  }
+
+  /** The error with which the last process ended, until another one serves. */
+  get failure(): QdfsError | undefined {
+    return this.#failure;
   }
 
   /**
@@ -106,6 +125,7 @@ export class ChildServer {
     this.#process = child;
     this.#ended = child.exited.then((how) => {
       const served = this.#serving !== undefined && this.#serving.pid === child.pid;
+      this.#failure = failure;
       if (served) this.#serving = undefined;
       if (this.#process === child) this.#process = undefined;
       if (served && !this.#stopping) onDeath(this, failure === undefined ? how : `${how}, ${failure.message}`, failure);
@@ -116,14 +136,15 @@ export class ChildServer {
     }
     this.#ready = ready;
     this.#serving = ready;
+    this.#failure = undefined;
     return ready;
   }
 
-  /** Sends SIGTERM and waits until the process has ended. */
+  /** Sends SIGTERM and waits until the process has ended. A process that hangs is killed, or at worst left behind. */
   async stop(): Promise<void> {
     this.#stopping = true;
     this.#process?.kill("SIGTERM");
-    await this.#ended;
+    if (!(await settlesWithin(STOP_MS, this.#ended))) await settlesWithin(KILL_MS, this.kill());
   }
 
   /** Sends SIGKILL and waits until the process has ended. */

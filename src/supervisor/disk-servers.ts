@@ -6,13 +6,9 @@
 import { QdfsError } from "../base/errors.ts";
 import { asFailure, worseOf } from "../base/failure.ts";
 import { formatDuration } from "../base/units.ts";
-import { DRAIN_MS } from "../limits.ts";
 import type { Ready } from "./child-protocol.ts";
 import { ChildServer } from "./child-server.ts";
 import { isFinalFailure, RestartLoop, type RestartPolicy } from "./restart-loop.ts";
-
-/** A DataNode that takes longer than this to stop is killed, since it may hang on a dead disk. This exceeds the drain timeout. */
-const STOP_MS = DRAIN_MS + 2_000;
 
 const RESTARTS: RestartPolicy = {
   pauseMs: 1_000,
@@ -77,7 +73,7 @@ export class DiskServers {
   /** Drains all DataNodes, and kills those that do not end in time. */
   async stop(): Promise<void> {
     for (const { restarts } of this.#servers) restarts.stop();
-    await Promise.race([Promise.all(this.#servers.map(({ child }) => child?.stop())), Bun.sleep(STOP_MS)]);
+    await Promise.all(this.#servers.map(({ child }) => child?.stop()));
     this.kill();
   }
 

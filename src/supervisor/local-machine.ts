@@ -7,6 +7,7 @@ import { addressesIn } from "../access/token.ts";
 import { QdfsError } from "../base/errors.ts";
 import { parseJson } from "../base/json.ts";
 import { parseAddress } from "../base/units.ts";
+import { DISK_FAULTS, type DiskProblem } from "../cluster/disk-problem.ts";
 import { CONNECT_MS } from "../limits.ts";
 import { LOCAL_ROUTE, type LocalAnswer, MACHINE_PORT_OFFSET } from "./machine-route.ts";
 import type { MachineRecord } from "./machines/machine-record.ts";
@@ -21,11 +22,15 @@ const ANSWER_BYTES_MAX = 256 * 1024;
  */
 export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineRecord | undefined> {
   const named = process.env.QDFS_SERVER_DIR;
-  const answer = named ? { directories: [named], problems: [] } : await askForDirectories(port);
+  const answer: LocalAnswer | undefined = named
+    ? { directories: [named], problems: [] }
+    : await askForDirectories(port, () => needsNoToken(port));
   if (answer === undefined) return undefined;
-  const { directories: paths, problems } = answer;
+  const { directories: paths, problems, onlyDisk } = answer;
   if (paths.length === 0 && problems.length > 0) {
-    const hint = "mount the right disks, or empty ones in place of lost ones. Until then, run the command on another machine";
+    const hint = onlyDisk
+      ? "mount or repair that disk (see dmesg). If it is lost, start with an empty one, and restore your backup"
+      : "mount the right disks, or empty ones in place of lost ones. Until then, run the command on another machine";
     throw new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` on this machine waits for its disks. ${problems.join("; ")}`, {
       hint,
     });
@@ -67,11 +72,16 @@ export async function findLocalToken(): Promise<string | undefined> {
   return [record.token, ...Object.values(record.slots).map((slot) => dataNodeAddress(machine, slot))].join(",");
 }
 
+/** What is wrong with the directory of the `qdfs server DIR` or `qdfs up` whose SuperNode has this port. */
+export async function askForOnlyDisk(port: number): Promise<DiskProblem | undefined> {
+  return (await askForDirectories(port))?.onlyDisk;
+}
+
 /**
  * Undefined: the default address applies. This runs before every command that names no cluster, so it loads no HTTP client.
  * Any program can listen on the machine port. It is not even asked if that could delay or divert a command that needs no token.
  */
-async function askForDirectories(port: number): Promise<LocalAnswer | undefined> {
+async function askForDirectories(port: number, isNeedless?: () => Promise<boolean>): Promise<LocalAnswer | undefined> {
   const socket = connect({ host: "127.0.0.1", port: port + MACHINE_PORT_OFFSET }).on("error", () => {});
   socket.setTimeout(CONNECT_MS, () => socket.destroy());
   try {
@@ -79,7 +89,7 @@ async function askForDirectories(port: number): Promise<LocalAnswer | undefined>
       socket.on("connect", () => resolve(true)).on("close", () => resolve(false)),
     );
     socket.setTimeout(0);
-    return !isConnected || (await needsNoToken(port)) || socket.destroyed ? undefined : await directoriesFrom(socket);
+    return !isConnected || (await isNeedless?.()) || socket.destroyed ? undefined : await directoriesFrom(socket);
   } finally {
     socket.destroy();
   }
@@ -93,13 +103,27 @@ function directoriesFrom(socket: Socket): Promise<LocalAnswer | undefined> {
   socket.on("data", (text: string) => {
     answer += text;
     const body = parseJson(answer.slice(answer.indexOf("\r\n\r\n")));
-    const { directories, problems }: Partial<Record<keyof LocalAnswer, unknown>> = typeof body === "object" ? { ...body } : {};
+    const { directories, problems, onlyDisk }: Partial<Record<keyof LocalAnswer, unknown>> =
+      typeof body === "object" ? { ...body } : {};
     if (Array.isArray(directories))
-      resolve({ directories: directories.map(String), problems: [problems ?? []].flat().map(String) });
+      resolve({
+        directories: directories.map(String),
+        problems: [problems ?? []].flat().map(String),
+        onlyDisk: asDiskProblem(onlyDisk),
+      });
     else if (answer.length > ANSWER_BYTES_MAX) resolve(undefined);
   });
   socket.write(`GET ${LOCAL_ROUTE} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n`);
   return promise.finally(() => clearTimeout(late));
+}
+
+function asDiskProblem(value: unknown): DiskProblem | undefined {
+  const given: Partial<Record<keyof DiskProblem, unknown>> = typeof value === "object" ? { ...value } : {};
+  const fault = DISK_FAULTS.find((one) => one === given.fault);
+  const addresses = [given.addresses ?? []].flat().map(String);
+  return (
+    fault && { machine: String(given.machine), directory: String(given.directory), fault, error: String(given.error), addresses }
+  );
 }
 
 /** Whether the server at the default address belongs to an open or mixed cluster, or is too old to speak HTTP there. */

@@ -1,4 +1,5 @@
 /** Where other machines, and commands on the same machine, reach a `qdfs server` that has a list (machines/machine-port.ts). */
+import type { DiskProblem } from "../cluster/disk-problem.ts";
 
 /** The machine port is this much above --port. The ports of the DataNodes follow it. */
 export const MACHINE_PORT_OFFSET = 100;
@@ -11,4 +12,6 @@ export interface LocalAnswer {
   readonly directories: readonly string[];
   /** A sentence about each directory that the machine cannot use. */
   readonly problems: readonly string[];
+  /** Set by a server without a list (directory-report.ts). */
+  readonly onlyDisk?: DiskProblem | undefined;
 }

@@ -12,6 +12,7 @@ import type { KeyFiles } from "../storage/files/key-file.ts";
 import { NodeState, SecurityMode } from "../wire/messages.ts";
 import type { Ready } from "./child-protocol.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
+import { type DirectoryProblem, DirectoryReport } from "./directory-report.ts";
 import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
 import { SUPER } from "./up-directory.ts";
 import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-supernodes.ts";
@@ -19,6 +20,7 @@ import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-super
 /** The first DataNode's port is this much above the SuperNode's. */
 const NODE_PORT_OFFSET = 101;
 const POLL_MS = 50;
+const DISK_WATCH_MS = 1_000;
 /** The pause doubles only with starts that fail. Every successful start resets it. */
 const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 0 };
 
@@ -140,7 +142,33 @@ export class UpCluster {
       this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
     for (const name of planned.removed)
       this.#options.say(`the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory`);
+    if (this.#options.restart) void this.#watchDisk();
     return [...supernodes, ...ready];
+  }
+
+  async #watchDisk(): Promise<void> {
+    const report = new DirectoryReport(this.#options.port);
+    let wasHung = false;
+    for (; !this.#stopping; await Bun.sleep(DISK_WATCH_MS)) {
+      const problem = this.#diskProblem();
+      // All other problems are logged with the restarts.
+      if (problem?.fault === "hung" && !wasHung) this.#options.say(`${problem.directory}: ${problem.error}`);
+      wasHung = problem?.fault === "hung";
+      report.set(problem);
+    }
+    report.set(undefined);
+  }
+
+  /** This looks only at the processes, because a call on the disk could block the gateway. */
+  #diskProblem(): DirectoryProblem | undefined {
+    const ailing = [...this.#nodes, ...this.#supernodes].filter(
+      ({ isBlocked, failure }) => isBlocked || failure?.code === "DATA_DIR_UNUSABLE",
+    );
+    const [first] = ailing;
+    if (first === undefined) return undefined;
+    const disk = { directory: this.#options.dataDir, addresses: ailing.flatMap(({ ready }) => ready?.grpc ?? []) };
+    if (first.failure === undefined) return { ...disk, fault: "hung", error: "a call on its disk does not return" };
+    return { ...disk, fault: "failed", error: first.failure.message };
   }
 
   #startSuperNode({ directory, port }: UpSuperNode, firstArgs: readonly string[]): Promise<Ready> {

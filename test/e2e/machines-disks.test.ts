@@ -41,12 +41,18 @@ for (const volumes of ["data1", "data{1...2}"])
 
       await disks.unmount();
       await first.says(volumes === "data1" ? "is its disk mounted?" : "no disk is mounted at");
+      const namesDisk = async () => (await machine.run(["doctor"])).stderr.includes(`${network.mount}/data1 on 127.0.0.1`);
+      await until(namesDisk, "the doctor names the disk");
       await disks.mount();
       await until(async () => (await machine.run(["doctor"])).exit === 0, "the cluster is healthy");
       await objects.putSome(machine);
 
       await machine.crash();
       await disks.unmount();
+      const waiting = machine.start(args);
+      await until(namesDisk, "the doctor names the awaited disk");
+      await machine.stop();
+      expect(await waiting.exited).toBe(0);
       const second = machine.start(args);
       await second.says(`no disk is mounted at ${network.mount}/data1`);
       await disks.mount();
@@ -62,6 +68,19 @@ for (const volumes of ["data1", "data{1...2}"])
       expect(disks.strayFiles()).toEqual([]);
     },
   );
+
+test.if(WITH_MACHINES)("a server with one directory reports why its DataNode fails, and stops although a child hangs", async () => {
+  await using network = await TestNetwork.create(1);
+  const [machine] = network.machines;
+  const directory = join(network.mount, "data");
+  const run = machine.start([directory]);
+  const [superNode] = (await run.ready).processes as { pid: number }[];
+  await machine.shell(`mount -t tmpfs empty ${directory}/dn1`);
+  expect((await untilReported(machine, "disk-failed")).disk).toMatchObject({ directory, nodes: ["dn-1"] });
+  process.kill(superNode.pid, "SIGSTOP");
+  await machine.stop();
+  expect([await run.exited, machine.pids()]).toEqual([0, []]);
+});
 
 test.if(WITH_MACHINES)(
   "another machine's doctor names an unmounted or foreign disk, which returns without a restart",

@@ -4,7 +4,6 @@ import { type Exit, QdfsError } from "../../base/errors.ts";
 import { isMinioVolume } from "../../minio/move-record.ts";
 import { habitualFlag } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
-import { awaitMount } from "../serve/late-boot.ts";
 import {
   bucketDirectories,
   certificateIn,
@@ -112,7 +111,7 @@ export class MinioServerCommand extends UpCommand {
     if (data === undefined && !this.temp) throw new QdfsError("BAD_USAGE", "a directory is required, as in: qdfs server /data");
     if (this.machine !== undefined)
       throw new QdfsError("BAD_USAGE", "--machine needs a list of URLs, as in http://node{1...3}/data");
-    if (data !== undefined && !this.temp) await awaitMount(output, data);
+    if (data !== undefined && !this.temp) await this.awaitDisk(output, data);
     const hooks = await this.takeoverOf(data, output);
     const { empty = hooks?.volume.newBuckets() ?? [], filled = [] } = hooks || data === undefined ? {} : bucketDirectories(data);
     const flags = {

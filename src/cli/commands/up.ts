@@ -8,6 +8,7 @@ import { formatMany, parseCount } from "../../base/units.ts";
 import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import { refuseMinioVolume } from "../../minio/move-record.ts";
 import type { Ready } from "../../supervisor/child-protocol.ts";
+import { DirectoryReport } from "../../supervisor/directory-report.ts";
 import { UpCluster } from "../../supervisor/up-cluster.ts";
 import {
   DATA_DEFAULT,
@@ -154,8 +155,12 @@ export class UpCommand extends GatewayCommand {
   readonly autoPurge = retentionOptions.autoPurge();
 
   override async run(output: Output): Promise<Exit> {
-    if (!this.temp) await awaitMount(output, this.data ?? DATA_DEFAULT);
+    if (!this.temp) await this.awaitDisk(output, this.data ?? DATA_DEFAULT);
     return await this.up(output, { ...this, nodesDefault: NODES_DEFAULT });
+  }
+
+  protected async awaitDisk(output: Output, directory: string): Promise<void> {
+    await awaitMount(output, directory, new DirectoryReport(parseCount(this.port, "--port", 0, PORT_MAX)));
   }
 
   /** `notices` are shown once the flags have proved valid. */

@@ -7,6 +7,12 @@ export type Stop = "SIGINT" | "SIGTERM";
 const STOPS: readonly Stop[] = ["SIGINT", "SIGTERM"];
 
 let advice: string | undefined;
+let isStopExpected = false;
+
+/** A server runs until it is stopped, so SIGTERM is no failure, even while the server still waits to start. */
+export function expectStop(): void {
+  isStopExpected = true;
+}
 
 /** Sets the advice that is printed after an interruption or when --timeout expires; undefined: none. */
 export function adviseIfInterrupted(text: string | undefined): void {
@@ -23,6 +29,7 @@ export function watchSignals(format: () => FailureFormat): void {
     process.on(signal, () => {
       if (process.listenerCount(signal) > 1) return;
       removeTemporaries();
+      if (isStopExpected && signal === "SIGTERM") process.exit(Exit.DONE);
       reportFailure(new QdfsError("INTERRUPTED", `interrupted by ${signal}`, { hint: advice }), format());
       process.exit(Exit.INTERRUPTED);
     });

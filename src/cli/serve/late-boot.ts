@@ -6,6 +6,7 @@ import { isLoopback } from "../../base/units.ts";
 import { isWildcard } from "../../cluster/hosts.ts";
 import { missingMount, noteMount } from "../../local/expected-mounts.ts";
 import { systemCodeOf } from "../../local/local-failure.ts";
+import type { DirectoryReport } from "../../supervisor/directory-report.ts";
 import { clusterRootOf, SUPER } from "../../supervisor/up-directory.ts";
 import type { Output } from "../output/output.ts";
 
@@ -17,9 +18,10 @@ export function hasRunIn(directory: string): boolean {
 }
 
 /** Waits while the directory has no data and a disk is expected there. It writes nothing into the directory. */
-export async function awaitMount(output: Output, directory: string): Promise<void> {
+export async function awaitMount(output: Output, directory: string, report?: DirectoryReport): Promise<void> {
   await waitWhile(output, async () => {
     const missing = hasRunIn(directory) ? undefined : missingMount(directory);
+    report?.set(missing === undefined ? undefined : { directory, fault: "unmounted", error: missing, addresses: [] });
     return missing && `waiting for the disk of ${directory}: ${missing}`;
   });
   noteMount(directory);

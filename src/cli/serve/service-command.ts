@@ -1,8 +1,10 @@
 /** The flags of every command that runs as a service. */
 import { writeFileSync } from "node:fs";
 import { Option } from "clipanion";
+import type { Exit } from "../../base/errors.ts";
 import { asLocalFailure } from "../../local/local-failure.ts";
 import { QdfsCommand } from "../base-command.ts";
+import { expectStop } from "../entry/signals.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
 import type { Output } from "../output/output.ts";
 
@@ -21,6 +23,11 @@ export abstract class ServiceCommand extends QdfsCommand {
     description: "FILE write the URL at which `qdfs health` checks this server to this file",
   });
   override readonly logFormat = logFormatOption();
+
+  override async execute(): Promise<Exit> {
+    expectStop();
+    return await super.execute();
+  }
 
   /** Writes the health check URL to --health-file for `qdfs health`. A failure is reported, but does not stop the server. */
   protected noteHealth(output: Output, address: string, route: string): void {

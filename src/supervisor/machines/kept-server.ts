@@ -5,17 +5,11 @@
 import type { QdfsError } from "../../base/errors.ts";
 import { asFailure } from "../../base/failure.ts";
 import { formatDuration } from "../../base/units.ts";
-import { DRAIN_MS } from "../../limits.ts";
-import { BlockedThreads } from "../blocked-threads.ts";
 import type { Ready } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { isFinalFailure, RestartLoop, type RestartPolicy } from "../restart-loop.ts";
-import { settlesWithin } from "../time-limit.ts";
 
 const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 60_000 };
-/** A server that takes longer than this to stop is killed, since it may hang on a dead disk. */
-const STOP_MS = DRAIN_MS + 2_000;
-const KILL_MS = 500;
 
 export type Launch = Pick<ChildOptions, "role" | "port" | "args" | "supernode" | "env">;
 
@@ -23,7 +17,6 @@ export class KeptServer {
   readonly #path: string;
   readonly #say: (text: string, server?: string) => void;
   readonly #prepare: () => Promise<void>;
-  readonly #threads = new BlockedThreads();
   readonly #restarts: RestartLoop;
   #child: ChildServer | undefined;
   #diskId: string | undefined;
@@ -63,7 +56,7 @@ export class KeptServer {
 
   /** Whether the process has been stuck in one system call for many seconds. */
   get isBlocked(): boolean {
-    return this.#threads.isBlocked(this.#child?.pid, performance.now());
+    return this.#child?.isBlocked ?? false;
   }
 
   /** The error with which the last process ended. */
@@ -134,7 +127,7 @@ export class KeptServer {
     this.#child = undefined;
     this.#restarts.reset();
     this.#isDue = false;
-    if (!(await settlesWithin(STOP_MS, child.stop()))) await settlesWithin(KILL_MS, child.kill());
+    await child.stop();
     this.#isDue = true;
   }
 
