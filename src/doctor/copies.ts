@@ -66,9 +66,13 @@ function unavailable(
     ...(full.length === 0 ? [] : roomHints(observations)),
   ]);
   below("unreadable", unreadable, "cannot be read: fewer replicas answer than a read needs", fix);
+  // The files are not counted, because a SuperNode that has started since the failure does not know them.
   if (lost.length > 0)
     found.push(
-      finding("no-copy", "critical", `no replica of ${formatPartition(observations, lost)} answers`, { count: lost.length, fix }),
+      finding("no-copy", "critical", `no replica of ${formatMany(lost.length, "partition")} answers`, {
+        count: lost.length,
+        fix,
+      }),
     );
   return found;
 }

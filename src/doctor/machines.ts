@@ -15,6 +15,8 @@ import { answering, ledStatus, type Observations } from "./observations.ts";
 
 /** A new machine has its accounts before its servers have joined. */
 const JOINING_MS = 3_600_000;
+const SALVAGE =
+  'qdfs get -r --consistency eventual / DIR   # only if none of these disks comes back: see "Salvage a cluster" in the runbooks';
 
 /** The commands that give up these DataNodes. If data may be lost, all failed ones must be replaced together. */
 export function replaceHints(observations: Observations, lost: readonly NodeNumber[]): readonly string[] {
@@ -26,6 +28,8 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
     const isMachine = node.grpc !== NO_ADDRESS && nodesOn(map, machineOf(node)).every((other) => silent.has(other.number));
     return isMachine ? machineOf(node) : nodeName(number);
   };
+  // `qdfs replace` refuses to give up the last replica of a partition.
+  if (outcomeOf(map, live).lost.length > 0) return [SALVAGE];
   if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcomeOf(map, live).fewShards.length > 0) {
     const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
     return [

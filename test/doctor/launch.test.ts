@@ -46,6 +46,13 @@ test("failed disks with copies of the same files are replaced by one command", (
   expect(commands(PACKAGED, { dead: [1, 2] })).toEqual(["systemctl start qdfs-server", "qdfs replace dn-1 dn-2 --accept-loss"]);
 });
 
+test("if all replicas of a partition are lost, the rest is salvaged, because a replacement would be refused", () => {
+  expect(commands(PACKAGED, { dead: [1, 2, 3] })).toEqual([
+    "systemctl start qdfs-server",
+    "qdfs get -r --consistency eventual / DIR",
+  ]);
+});
+
 test("servers that their parent restarts are not started by hand, unless the cluster has others", () => {
   const starts = (supervisedNodes) =>
     commands({ listed: false, unit: "", supervisedNodes }, { dead: [2], away: [2] })

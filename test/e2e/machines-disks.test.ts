@@ -69,18 +69,21 @@ for (const volumes of ["data1", "data{1...2}"])
     },
   );
 
-test.if(WITH_MACHINES)("a server with one directory reports why its DataNode fails, and stops although a child hangs", async () => {
-  await using network = await TestNetwork.create(1);
-  const [machine] = network.machines;
-  const directory = join(network.mount, "data");
-  const run = machine.start([directory]);
-  const [superNode] = (await run.ready).processes as { pid: number }[];
-  await machine.shell(`mount -t tmpfs empty ${directory}/dn1`);
-  expect((await untilReported(machine, "disk-failed")).disk).toMatchObject({ directory, nodes: ["dn-1"] });
-  process.kill(superNode.pid, "SIGSTOP");
-  await machine.stop();
-  expect([await run.exited, machine.pids()]).toEqual([0, []]);
-});
+test.if(WITH_MACHINES)(
+  "a server with one directory reports why its DataNode fails, and stops although a child hangs",
+  async () => {
+    await using network = await TestNetwork.create(1);
+    const [machine] = network.machines;
+    const directory = join(network.mount, "data");
+    const run = machine.start([directory]);
+    const [superNode] = (await run.ready).processes as { pid: number }[];
+    await machine.shell(`mount -t tmpfs empty ${directory}/dn1`);
+    expect((await untilReported(machine, "disk-failed")).disk).toMatchObject({ directory, nodes: ["dn-1"] });
+    process.kill(superNode.pid, "SIGSTOP");
+    await machine.stop();
+    expect([await run.exited, machine.pids()]).toEqual([0, []]);
+  },
+);
 
 test.if(WITH_MACHINES)(
   "another machine's doctor names an unmounted or foreign disk, which returns without a restart",
