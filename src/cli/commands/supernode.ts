@@ -168,8 +168,8 @@ export class SuperNodeCommand extends ServerCommand {
   readonly growTo = Option.String("--grow-to", { hidden: true });
   readonly serverDefaults = Option.Boolean("--server-defaults", false, { hidden: true });
   /** `qdfs server` sets these two flags for `qdfs recover` and `qdfs renumber`. */
-  readonly lostNodes = Option.Array("--lost-node", { hidden: true });
-  readonly moves = Option.Array("--moved", { hidden: true });
+  readonly lostNode = Option.Array("--lost-node", { hidden: true });
+  readonly moved = Option.Array("--moved", { hidden: true });
 
   override async run(output: Output): Promise<Exit> {
     applyMemory(this.memory, "supernode", { supernode: 1 }, output);
@@ -214,8 +214,8 @@ export class SuperNodeCommand extends ServerCommand {
       recoverFrom,
       join: members,
       withoutOthers: this.withoutOthers,
-      lostNodes: this.lostNodes?.map(nodeNamed),
-      moves: this.moves?.map((pair) => pair.split(",")).map(([from = "", to = from]) => [from, to]),
+      lostNodes: this.lostNode?.map(nodeNamed),
+      moves: this.moved?.map((pair) => pair.split(",")).map(([from = "", to = from]) => [from, to]),
       restored: this.restored,
       recoveryTimeoutMs,
       secure: this.#isSecure(),
