@@ -23,8 +23,9 @@ export function fileOrStdin(file: string): string | typeof STDIN {
 export abstract class UserCommand extends ClientCommand {
   protected override readonly mutates: boolean = true;
 
-  protected withUsers<Result>(work: (users: UserAdministration) => Promise<Result>): Promise<Result> {
-    return this.withClient(async (client) => await work(await usersOf(client)));
+  /** `nowMs` is the cluster time. */
+  protected withUsers<Result>(work: (users: UserAdministration, nowMs: number) => Promise<Result>): Promise<Result> {
+    return this.withClient(async (client) => await work(await usersOf(client), client.timeMs()));
   }
 }
 

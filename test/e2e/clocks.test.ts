@@ -138,6 +138,11 @@ test.if(WITH_MACHINES && compiler !== null)(
     await machine.ok(["put", "-", "/file"], { stdin: "x" });
     const [{ token }] = await machine.rows(["token", "create", "--role", "reader", "--ttl", "1h"]);
     await machine.ok(["cat", "/file"], { env: { QDFS_SUPERNODE: token } });
+    await machine.ok(["user", "add", "anna"]);
+    const [{ accessKey }] = await machine.rows(["user", "key", "anna", "--ttl", "30d"]);
+    expect(await machine.ok(["user", "show", accessKey, "--json"])).toContain(
+      `"${new Date(Date.now() + 30 * DAY_MS).toISOString().slice(0, 7)}`,
+    );
     const [{ fix }] = await clockFindings(machine);
     await machine.ok(fix[1].split(" ").slice(1, 3));
     expect(await clockFindings(machine)).toEqual([]);

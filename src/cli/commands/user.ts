@@ -188,15 +188,20 @@ class UserKeyCommand extends UserSecretCommand {
     if (this.update && (accessKey ?? this.secretKeyFile) !== undefined)
       throw new QdfsError("BAD_USAGE", "--update cannot change the keys. `qdfs user secret` replaces the secret key");
     const options = this.options();
+    const ttlMs = this.ttl === undefined || this.ttl === "never" ? undefined : parseDuration(this.ttl);
+    const optionsAt = (nowMs: number): ServiceAccountOptions =>
+      ttlMs === undefined ? options : { ...options, expiresAtMs: Math.ceil(nowMs + ttlMs) };
     if (this.update) {
-      if (Object.values(options).every((value) => value === undefined))
+      if (ttlMs === undefined && Object.values(options).every((value) => value === undefined))
         throw new QdfsError("BAD_USAGE", "--update needs --policy-file, --inherit, --ttl, --name or --description");
-      await this.withUsers((users) => users.updateServiceAccount(owner, options));
+      await this.withUsers((users, nowMs) => users.updateServiceAccount(owner, optionsAt(nowMs)));
       output.row({ accessKey: owner, updated: true }, `the service account ${owner} is updated`);
       return Exit.DONE;
     }
     const secretKey = this.givenSecret(output);
-    const credentials = await this.withUsers((users) => users.addServiceAccount(owner, { ...options, accessKey, secretKey }));
+    const credentials = await this.withUsers((users, nowMs) =>
+      users.addServiceAccount(owner, { ...optionsAt(nowMs), accessKey, secretKey }),
+    );
     output.notice(`the service account ${credentials.accessKey} of ${owner} is added`);
     printCredentials(output, credentials, secretKey === undefined);
     return Exit.DONE;
@@ -208,7 +213,7 @@ class UserKeyCommand extends UserSecretCommand {
     return {
       name,
       description,
-      ...(ttl !== undefined && { expiresAtMs: ttl === "never" ? 0 : Math.ceil(Date.now() + parseDuration(ttl)) }),
+      ...(ttl === "never" && { expiresAtMs: 0 }),
       ...(policyFile !== undefined && { policy: readSmallFile(fileOrStdin(policyFile)) }),
       ...(inherit && { policy: null }),
     };
