@@ -3,11 +3,12 @@ import { QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
+import { formatCopies, formatMany } from "../base/units.ts";
 import { type ClusterMap, LeaveStep, NodeState, Standing } from "../wire/messages.ts";
 import { leavePlan, withStanding } from "./leave.ts";
 import { accountsOf, machineOf, machinesIn, nodesOn, superNodesOn } from "./machines.ts";
 import { deadOf, placeable } from "./standing.ts";
-import { superNodesOf } from "./supernodes.ts";
+import { hasSeveral, superNodesOf } from "./supernodes.ts";
 
 export interface Retirement {
   /** The DataNodes that are still to be drained, or declared dead. */
@@ -29,6 +30,16 @@ export function planRetirement(map: ClusterMap, machine: string, isDead: boolean
   if (superNodes.length === superNodesOf(map).length)
     throw refusal(`${machine} has the only SuperNode`, "first extend the list to three machines, which then all run one");
   const nodes = all.filter(({ number }) => !deadOf(map).has(number));
+  const staying = placeable(map).filter((node) => machineOf(node) !== machine).length;
+  if (nodes.length > 0 && staying > 0 && staying < map.policy.n) {
+    const left = `only ${formatMany(staying, "DataNode")} would be left for ${formatCopies(map.policy.n)}`;
+    const fewer =
+      isDead && !hasSeveral(map) && 2 * staying <= map.policy.n
+        ? "qdfs recover --accept-loss"
+        : `qdfs quorum set majority,n=${staying}${isDead ? " --no-wait" : ""}`;
+    const hint = `first add a machine or a disk to the list, or keep fewer copies: ${fewer}`;
+    throw new QdfsError("CLUSTER_WAITING", `without ${machine}, ${left}. Nothing was changed`, { hint });
+  }
   let after = map;
   for (const { number, state } of nodes) {
     const name = nodeName(number);

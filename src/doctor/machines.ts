@@ -8,6 +8,7 @@ import { NO_ADDRESS, nodeOf } from "../cluster/map.ts";
 import { canDrain } from "../cluster/replacement.ts";
 import { distinctSets } from "../cluster/replica-sets.ts";
 import { deadOf, losesWrites, placeable } from "../cluster/standing.ts";
+import { hasSeveral } from "../cluster/supernodes.ts";
 import { outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { isListed } from "./launch.ts";
@@ -28,12 +29,16 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
     const isMachine = node.grpc !== NO_ADDRESS && nodesOn(map, machineOf(node)).every((other) => silent.has(other.number));
     return isMachine ? machineOf(node) : nodeName(number);
   };
+  const outcome = outcomeOf(map, live);
   // `qdfs replace` refuses to give up the last replica of a partition.
-  if (outcomeOf(map, live).lost.length > 0) return [SALVAGE];
-  if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcomeOf(map, live).fewShards.length > 0) {
+  if (outcome.lost.length > 0) return [SALVAGE];
+  if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcome.fewShards.length > 0) {
     const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
     return [
       shellCommand`qdfs replace ${names} --accept-loss   # only if all these disks are lost, after you have mounted empty ones`,
+      ...(!hasSeveral(map) && outcome.unreadable.length > 0
+        ? ["qdfs recover --accept-loss   # only if they are lost: serves without replacements, but with fewer copies"]
+        : []),
     ];
   }
   const staying = placeable(map).filter(({ number }) => live.has(number));

@@ -1,5 +1,6 @@
 /** When a machine may be retired, which accounts are its own, and when it knows that it has left. */
 import { expect, test } from "bun:test";
+import { formatSecretsLeft } from "../../src/cli/machines/departure.ts";
 import { accountsOf } from "../../src/cluster/machines.ts";
 import { planRetirement } from "../../src/cluster/retirement.ts";
 import { hasTakenOver, refuseIfLeft } from "../../src/supervisor/machines/leaving-plan.ts";
@@ -29,10 +30,17 @@ function machineWith(diskIds, disks = {}) {
 
 test("a machine is retired only if the cluster can do without all its servers", () => {
   expect(planRetirement(mapOf("abcdd"), "d", false)).toEqual({ nodes: [4, 5], superNodes: [], machinesLeft: 3 });
-  expect(() => planRetirement(mapOf("abcc"), "c", false)).toThrow("only 2 DataNodes are left");
+  expect(() => planRetirement(mapOf("abcc"), "c", false)).toThrow(
+    expect.objectContaining({ details: { hint: expect.stringContaining("qdfs quorum set majority,n=2") } }),
+  );
   expect(() => planRetirement(mapOf("abcd"), "a", false)).toThrow("the only SuperNode");
   expect(() => planRetirement(mapOf("abcd"), "d", true)).toThrow("dn-4 is running");
   expect(() => planRetirement(mapOf("abcd"), "e", false)).toThrow("its machines are a, b, c and d");
+});
+
+test("the advice to wipe a replaced disk does not include the machine's other disks", () => {
+  const advice = formatSecretsLeft({ machine: "b", nodes: [2], hadSuperNode: false, keepsAccounts: true });
+  expect(advice).toStartWith("wipe or destroy the disk that held dn-2 on b.");
 });
 
 test("accounts with similar names, or with a name that two machines share, are not a machine's", () => {

@@ -46,6 +46,10 @@ test("failed disks with copies of the same files are replaced by one command", (
   expect(commands(PACKAGED, { dead: [1, 2] })).toEqual(["systemctl start qdfs-server", "qdfs replace dn-1 dn-2 --accept-loss"]);
 });
 
+test("a cluster with one SuperNode can get its quorum back without new hardware", () => {
+  expect(commands(PACKAGED, { at: ["h1"], dead: [2, 3, 5, 6] })).toContain("qdfs recover --accept-loss");
+});
+
 test("if all replicas of a partition are lost, the rest is salvaged, because a replacement would be refused", () => {
   expect(commands(PACKAGED, { dead: [1, 2, 3] })).toEqual([
     "systemctl start qdfs-server",

@@ -69,11 +69,13 @@ test.if(WITH_MACHINES)("after the loss of all first disks, the other disks get S
   for (const run of runs) await run.says("serving with the stored cluster map");
   await untilSuggested(node1, "qdfs recover --accept-loss");
   expect(await refused(node1, ["recover", "--only-supernodes"])).toContain("too few DataNodes answer");
+  expect(await refused(node1, ["recover"])).toContain("rebuilt without dn-");
   await type(node1, "lost-majority");
   const countUp = async () =>
     JSON.parse((await node1.run(["doctor", "--json", "--limit", "0"])).stdout).supernodes.filter(({ state }) => state === "up")
       .length;
   await until(async () => (await countUp()) === 3, "three SuperNodes");
+  await untilSuggested(node1, "qdfs get -r --consistency eventual / DIR");
 });
 
 test.if(WITH_MACHINES)("the second of two machines goes on without the first, which had the only SuperNode", async () => {
@@ -125,7 +127,7 @@ test.if(WITH_MACHINES)("retired machines lose their accounts, and neither rejoin
   await node2.ok(["retire", "node5", "--dead"]);
   expect(await type(node1, "retire", { node4: "node1" })).toContain("node1 was retired");
   expect(await accountOwners(node2)).toEqual(["node2", "node3", "node4"]);
-  expect(await refused(node2, ["retire", "node4"])).toContain("only 2 DataNodes are left");
+  expect(await refused(node2, ["retire", "node4"])).toContain("only 2 DataNodes would be left");
   await node1.stop();
 
   const key = { accessKey: "new-user", secretKey: "new-password" };

@@ -84,14 +84,14 @@ export class RecoverCommand extends ClientCommand {
       output.notice(words);
       adviseIfInterrupted("the recovery is not finished; run the same command again");
       await recover(client, output, plan, observations.map);
+      if ((plan.onlySuperNodes ? plan.skippedNodes : lost).length > 0)
+        output.notice(
+          "do not start the lost servers with their old data. If they cannot reach a survivor, they act as a second cluster",
+        );
       if (plan.onlySuperNodes) {
         output.row({ ...row, state: "recovered" }, "a SuperNode leads. `qdfs doctor` shows whether disks are left to replace");
         return Exit.DONE;
       }
-      if (lost.length > 0)
-        output.notice(
-          "do not start the lost servers with their old data. If they cannot reach a survivor, they act as a second cluster",
-        );
       const short = plan.losingShards > 0 ? ". `qdfs doctor` names the large files that are lost" : "";
       output.row({ ...row, state: "recovered" }, `the cluster is in service, with ${formatCopies(n)} of each file${short}`);
       return Exit.DONE;
@@ -141,6 +141,9 @@ function formatPlan(plan: RecoveryPlan, lost: readonly string[], { partitions, p
   const some = (count: number): string => (count === partitions.length ? "any partition" : formatMany(count, "partition"));
   return [
     `${andList(lost)} ${lost.length === 1 ? "does" : "do"} not answer, and would be given up permanently`,
+    ...(plan.onlySuperNodes && plan.skippedNodes.length > 0
+      ? [`A SuperNode is rebuilt without ${andList(plan.skippedNodes.map(nodeName))}, whose files stay unavailable`]
+      : []),
     losing === 0
       ? plan.onlySuperNodes
         ? "All DataNodes are kept"

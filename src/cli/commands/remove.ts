@@ -122,5 +122,5 @@ async function releaseDisk(output: Output, before: ClusterMap, number: number): 
     output.notice(
       `if the disk has a directory "super", keep it mounted until ${machine} has moved that SuperNode to another disk`,
     );
-  output.notice(formatSecretsLeft({ machine, hadSuperNode, keepsAccounts: true }));
+  output.notice(formatSecretsLeft({ machine, nodes: [node.number], hadSuperNode, keepsAccounts: true }));
 }

@@ -86,7 +86,7 @@ export class ReplaceCommand extends ClientCommand {
       const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
       await untilSuperNodesUp(ports, [...names, ...failed.map(machineOf)]);
       for (const machine of new Set(isListed(before.map) ? failed.map(machineOf) : []))
-        output.notice(await formatOldDisks(machine, before.map, await client.refreshMap()));
+        output.notice(await formatOldDisks(machine, failed, before.map, await client.refreshMap()));
       const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status)}`;
       const fields = { ...row, state: "replaced", chunksShortOfShards: chunksShortOfShards(status.storage) };
       output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
@@ -125,9 +125,10 @@ function formatReplaced(failed: Node, status: StatusReply): string {
 }
 
 /** A new machine revokes the accounts of its predecessor itself, because only it knows which are its own. */
-async function formatOldDisks(machine: string, before: ClusterMap, after: ClusterMap): Promise<string> {
+async function formatOldDisks(machine: string, failed: readonly Node[], before: ClusterMap, after: ClusterMap): Promise<string> {
   const { formatSecretsLeft } = await import("../machines/departure.ts");
   const oldest = accountsOf(before, machine).find(({ role }) => role === "admin");
   const keepsAccounts = oldest === undefined || accountsOf(after, machine).some(({ name }) => name === oldest.name);
-  return formatSecretsLeft({ machine, hadSuperNode: superNodesOn(before, machine).length > 0, keepsAccounts });
+  const nodes = failed.filter((node) => machineOf(node) === machine).map(({ number }) => number);
+  return formatSecretsLeft({ machine, nodes, hadSuperNode: superNodesOn(before, machine).length > 0, keepsAccounts });
 }

@@ -1,6 +1,8 @@
 /** What `retire`, `replace` and `recover` do about the credentials on the disks that leave a cluster of `qdfs server`. */
+
 import { tokenIn } from "../../access/token.ts";
 import { codeOf } from "../../base/errors.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import type { Client } from "../../client/client.ts";
 import { accountsOf, sharesLabel } from "../../cluster/machines.ts";
@@ -36,19 +38,26 @@ export async function revokeMachine(
 
 export interface OldDisks {
   readonly machine: string;
+  /** The DataNodes that have left, unless the whole machine has. */
+  readonly nodes?: readonly NodeNumber[];
   readonly hadSuperNode: boolean;
   /** Whether the machine's accounts stay valid, as when it goes on with its other disks. */
   readonly keepsAccounts: boolean;
 }
 
 /** Says which credentials on the old disks still work. */
-export function formatSecretsLeft({ machine, hadSuperNode, keepsAccounts }: OldDisks): string {
+export function formatSecretsLeft({ machine, nodes, hadSuperNode, keepsAccounts }: OldDisks): string {
   const permanent = [...(hadSuperNode ? ["the cluster key"] : []), ...(machine === LOCAL_MACHINE ? ["the cluster secret"] : [])];
+  const disks =
+    nodes === undefined
+      ? `old disks of ${machine}`
+      : `${nodes.length === 1 ? "disk" : "disks"} that held ${andList(nodes.map(nodeName))} on ${machine}`;
+  const isOne = nodes?.length === 1;
   return [
-    `wipe or destroy the old disks of ${machine}`,
-    ...(permanent.length > 0 ? [`They may hold ${andList(permanent)}, which cannot be revoked`] : []),
+    `wipe or destroy the ${disks}`,
+    ...(permanent.length > 0 ? [`${isOne ? "It" : "They"} may hold ${andList(permanent)}, which cannot be revoked`] : []),
     keepsAccounts
-      ? "They hold an administrator's token of the machine, which is still valid"
+      ? `${isOne ? "It holds" : "They hold"} an administrator's token of the machine, which is still valid`
       : "Also delete the old machine's copy of the cluster secret, which cannot be revoked, and change the root key if it had that",
   ].join(". ");
 }
