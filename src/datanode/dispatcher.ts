@@ -236,7 +236,7 @@ export class Dispatcher {
           load.count();
           // Count a strong read once: only one of its R requests asks for more than the ballot.
           if (read.want !== Want.BALLOT && !read.age) this.reads += 1;
-          if (read.version > 0 && read.want === Want.CONTENT) parts.garbage.reclaims.noteRead(read.path, read.version);
+          if (read.want === Want.CONTENT) parts.garbage.reclaims.noteRead(read.path, read.version);
         },
         run: (read, reply, body) => replica.submit(body, read.age ? this.#withAge(read.path, reply) : reply),
       },

@@ -96,6 +96,7 @@ export class Housekeeping {
     this.#parts.repairs.scrub.tick();
     this.#parts.stripes.tick();
     this.#parts.garbage.autoPurge.tick(this.#freeBytes);
+    this.#parts.garbage.reclaims.tick();
     this.#worker.advance();
   }
 

@@ -639,6 +639,8 @@ export interface Reclaimed {
   /** Unix epoch; 0: no client is known to have asked */
   readonly readAtMs?: number;
   readonly owners: readonly ChunkAt[];
+  /** no client has asked for a version of the file that was written after this time */
+  readonly unreadAfterMs?: number;
 }
 
 /** One configuration of a partition, by number. */

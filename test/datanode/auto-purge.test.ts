@@ -180,6 +180,26 @@ test.if(LONG)("the trash is not emptied just because purged files stay long for 
   expect(await codeOfPut("/b/new")).toMatchObject({ version: 1 });
 });
 
+test.if(LONG).each(["unread", "read", "read before a restart"])(
+  "a large deleted file stays long only if it may be read: %s",
+  async (kind) => {
+    await start({ chunkSizeBytes: 4 * MIB });
+    await put("/b/backup", Buffer.alloc(40 * MIB, 7));
+    if (kind !== "unread") await cluster.until(client.get("/b/backup"));
+    if (kind === "read before a restart") {
+      cluster.crash(1);
+      cluster.restart(1);
+    }
+    await cluster.until(client.remove("/b/backup"));
+    fill();
+    if (kind !== "unread") {
+      cluster.runtime.advance(2 * GRACE_MS);
+      expect(cluster.disk(1).files.names()).toHaveLength(10);
+    }
+    expect(await codeOfPut("/b/next")).toMatchObject({ version: 1 });
+  },
+);
+
 /** Begins a put that pauses after two chunks. The returned function fills the disk for a while, and then finishes the put. */
 function pausedPut(path: string): () => Promise<unknown> {
   const { promise, resolve } = Promise.withResolvers<void>();

@@ -32,7 +32,7 @@ export interface Target extends OldVersion {
   /** The number of the version that has replaced or deleted it, and when. */
   readonly successor: number;
   readonly replacedAtMs: number;
-  /** When the grace for its downloads ends (monotonic). */
+  /** When the shortest grace for downloads ends (monotonic). Its coordinator decides whether the chunks stay longer. */
   readonly dueMs: number;
 }
 
@@ -167,7 +167,7 @@ export class CandidateScan {
     const { exemptBuckets, maps, runtime } = this.#parts;
     if (version === head.current || isExemptFile(path, head) || (await exemptBuckets.has(path))) return undefined;
     const { version: successor, writtenAtMs: replacedAtMs } = head.history[head.history.indexOf(version) - 1] ?? head.current;
-    const graceMs = isInline(version) ? 0 : Math.min(downloadGraceMs(version.sizeBytes), orphanAgeMs(maps.map.policy));
+    const graceMs = isInline(version) ? 0 : Math.min(downloadGraceMs(0), orphanAgeMs(maps.map.policy));
     // A time far in the future does not hold the version up. Its coordinator then grants the whole grace after the purge.
     const leftMs = graceMs - Math.abs(runtime.clock.wallMs() - replacedAtMs);
     // This only keeps undelivered changes from crowding out the others. They are checked again just before the purge.

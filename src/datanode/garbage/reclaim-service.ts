@@ -12,6 +12,7 @@ import { downloadGraceMs } from "./chunk-release.ts";
 import { type ExemptBuckets, isExemptFile } from "./exemptions.ts";
 import type { NoTrashCollector } from "./no-trash-collector.ts";
 import type { PurgeParts } from "./purge.ts";
+import { ReadTimes } from "./read-times.ts";
 
 /** The memory for dropped versions, and what each takes besides its chunk list. dropped-chunks.ts finds those that do not fit. */
 const DROPPED_BYTES_MAX = 4 * MIB;
@@ -41,9 +42,16 @@ export class ReclaimService {
   #droppedBytes = 0;
   /** When a client last began to download a version by its number, on the wall clock. */
   readonly #reads = new BoundedCache<string, number>(READS_KNOWN_MAX);
+  readonly #readTimes: ReadTimes;
 
   constructor(parts: ReclaimParts) {
     this.#parts = parts;
+    this.#readTimes = new ReadTimes(parts.runtime.clock, parts.maps.map);
+  }
+
+  /** Called with each periodic check of the disk. */
+  tick(): void {
+    this.#readTimes.follow(this.#parts.maps.map);
   }
 
   /** Remembers versions that a chosen head has dropped, until a disk runs low or the regular rounds collect their chunks. */
@@ -63,10 +71,11 @@ export class ReclaimService {
     }
   }
 
-  /** A client has asked this replica for the content of a version by its number. */
+  /** A client has asked this replica for the content of a version. 0 stands for the current one. */
   noteRead(path: Path, version: number): void {
     const { maps, runtime } = this.#parts;
-    if (maps.map.policy.autoPurge) this.#reads.set(`${version} ${path}`, runtime.clock.wallMs());
+    this.#readTimes.note(path);
+    if (version > 0 && maps.map.policy.autoPurge) this.#reads.set(`${version} ${path}`, runtime.clock.wallMs());
   }
 
   /** @throws QdfsError WRONG_STATE: automatic purging is off; and as a settle does */
@@ -75,8 +84,16 @@ export class ReclaimService {
     if (!maps.map.policy.autoPurge) throw new QdfsError("WRONG_STATE", "automatic purging is off");
     if (droppedAt) return { ...NOTHING, count: this.#releaseDropped(droppedAt) };
     if (purge) return await this.#purge(purge);
-    if (readsOf) return { ...NOTHING, readAtMs: this.#reads.get(`${readsOf.version} ${readsOf.path}`) ?? 0 };
+    if (readsOf) return this.#readsOf(readsOf);
     return { ...NOTHING, owners: ownersOf.flatMap((chunk) => store.rowsOfChunk(chunk)) };
+  }
+
+  #readsOf({ path, version }: OldVersion): Reclaimed {
+    const { map } = this.#parts.maps;
+    this.#readTimes.follow(map);
+    // The margin is for clocks that differ, and for downloads of an earlier version that has the same chunks.
+    const afterMs = Math.max(this.#readTimes.lastMs(path) + orphanAgeMs(map.policy), this.#readTimes.completeSinceMs);
+    return { ...NOTHING, readAtMs: this.#reads.get(`${version} ${path}`) ?? 0, unreadAfterMs: Math.ceil(afterMs) };
   }
 
   #forget(dropped: DroppedVersion): void {
@@ -133,18 +150,22 @@ export class ReclaimService {
 
   /**
    * How long the chunks of a version that was just dropped must stay. The grace began when the version was replaced. But if a
-   * client has recently asked for it as an old version, the grace begins now.
+   * client has recently asked for it as an old version, the grace begins now. If all replicas know that nobody has read it,
+   * its size adds nothing to the grace.
    */
   async #graceLeftMs(path: Path, version: Version, { writtenAtMs: replacedAtMs }: Version): Promise<number> {
     const { clusterTime, maps, peers } = this.#parts;
     if (version.extents.length === 0) return 0;
-    const graceMs = downloadGraceMs(version.sizeBytes);
     const reclaim = { readsOf: { path, version: version.version, random: version.operation.random } };
-    const replicas = replicasOf(maps.configurationOf(path)).filter((node) => !peers.doubtful(node));
+    const all = replicasOf(maps.configurationOf(path));
+    const replicas = all.filter((node) => !peers.doubtful(node));
     const answers = await Promise.all(
       replicas.map((node) => peers.call(node, 0, { reclaim }, QUORUM_TIMEOUT_MS).catch(ignoreFailure)),
     );
     const nowMs = clusterTime.passedMs();
+    const writtenAtMs = Math.min(version.writtenAtMs, replacedAtMs, nowMs);
+    const unread = answers.filter((answer) => writtenAtMs > (answer?.reclaimed?.unreadAfterMs || Number.POSITIVE_INFINITY));
+    const graceMs = downloadGraceMs(unread.length === all.length ? 0 : version.sizeBytes);
     const sinceMs = Math.max(replacedAtMs, nowMs - orphanAgeMs(maps.map.policy));
     const mayBeRead = answers.some((answer) => !answer?.reclaimed || (answer.reclaimed.readAtMs ?? 0) > sinceMs);
     return mayBeRead ? graceMs : Math.max(0, graceMs - Math.max(0, nowMs - replacedAtMs));

@@ -1200,7 +1200,7 @@ function writeOldVersion(w: DirectWriter, m: Message): void {
   if (m.random != null) w.uint32(26).string(m.random);
 }
 function readReclaimed(r: StrictReader, outer: number): Message {
-  const m: Message = { count: 0, afterMs: 0, readAtMs: 0, owners: [] };
+  const m: Message = { count: 0, afterMs: 0, readAtMs: 0, owners: [], unreadAfterMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1208,6 +1208,7 @@ function readReclaimed(r: StrictReader, outer: number): Message {
       case 16: m.afterMs = r.uint32(); break;
       case 24: m.readAtMs = r.int64(); break;
       case 34: m.owners.push(readChunkAt(r, r.enter())); break;
+      case 40: m.unreadAfterMs = r.int64(); break;
       default: r.skip(tag);
     }
   }
@@ -1219,6 +1220,7 @@ function writeReclaimed(w: DirectWriter, m: Message): void {
   if (m.afterMs != null) w.uint32(16).uint32(m.afterMs);
   if (m.readAtMs != null) w.uint32(24).int64(m.readAtMs);
   if (m.owners != null) for (const value of m.owners) { w.uint32(34).fork(); writeChunkAt(w, value); w.ldelim(); }
+  if (m.unreadAfterMs != null) w.uint32(40).int64(m.unreadAfterMs);
 }
 function readMoving(r: StrictReader, outer: number): Message {
   const m: Message = { partition: 0, number: 0 };
