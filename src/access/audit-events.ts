@@ -33,7 +33,7 @@ export function noteAnswer({ note }: Caller, request: RequestBody, answer: Answe
     const change = changeOf(mutate, answer);
     if (change !== undefined) note(change);
   } else if (outcome === "ACCESS_DENIED") {
-    const about = read ?? fetch ?? request.settle ?? request.confirm ?? request.suspect ?? request.record;
+    const about = read ?? fetch ?? request.settle ?? request.confirm ?? request.suspect ?? request.record ?? request.release;
     note({ what: kindOf(request) ?? "unknown", path: about?.path, outcome });
   } else if (fetch || (read && read.want !== Want.BALLOT))
     note({ what: "read", path: (fetch ?? read)?.path, outcome, isRead: true });

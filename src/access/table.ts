@@ -48,7 +48,7 @@ const REQUESTS = {
   compare: DATANODES,
   erase: DATANODES,
   remember: DATANODES,
-  release: DATANODES,
+  release: [...WRITERS, ...DATANODES], // it never frees a chunk that a version names (P22)
   reclaim: DATANODES,
   vouch: READERS, // of shards whose names they know
   needs: DATANODES,
@@ -191,8 +191,11 @@ function validateRole(what: string, allowed: readonly AccessRole[], grant: Grant
 }
 
 /** People and services may be limited to some directories. Undefined: the request stays within them. */
-function outside({ mutate, read, fetch, settle, confirm, suspect, record }: RequestBody, grant: Grant): string | undefined {
-  const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect ?? record;
+function outside(
+  { mutate, read, fetch, settle, confirm, suspect, record, release }: RequestBody,
+  grant: Grant,
+): string | undefined {
+  const about = mutate ?? read ?? fetch ?? settle ?? confirm ?? suspect ?? record ?? release;
   const problem = about ? validatePathAccess(grant, about.path) : undefined;
   if (problem !== undefined || !mutate) return problem;
   // Check the claim's paths too, because other clients may finish the move with their own permissions.

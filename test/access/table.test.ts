@@ -66,6 +66,12 @@ describe("a session", () => {
     expect(whoMay({ settle: { ...settle, anew: true } })).toEqual(["writer", "admin", "datanode", "supernode"]);
   });
 
+  test("lets writers release the chunks of failed uploads, in their own directories", () => {
+    const release = { path: "/a", uploads: [], afterMs: 0 };
+    expect(whoMay({ release })).toEqual(["writer", "admin", "datanode"]);
+    expect(refusal({ release }, caller("writer", ["/photos"]))).toBe("ACCESS_DENIED");
+  });
+
   test("takes ballots from DataNodes only, and maps from servers only", () => {
     const accept = { path: "/a", ballot: BALLOT, head: NONE, content: NONE, random: "", inline: false };
     expect(whoMay({ accept })).toEqual(["datanode"]);

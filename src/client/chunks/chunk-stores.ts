@@ -2,12 +2,13 @@
 import { sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
+import { fileOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
-import { nodeOf } from "../../cluster/map.ts";
+import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
 import { readStripe } from "../../erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
+import { type NamedChunk, partsOfId } from "../../wire/extents.ts";
 import { type Configuration, NodeState, type RecordStripe, type Stripe } from "../../wire/messages.ts";
 import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
@@ -19,6 +20,8 @@ const CHUNK_LAGGARD_MS = 10_000;
 const CLOSE_TIMEOUT_MS = 1_000;
 /** A shard that is unanswered for this long, or twice the usual time of a chunk if longer, is replaced by a parity shard. */
 const SHARD_HEDGE_MS = 250;
+/** The chunks of a failed upload are freed after this long, so that the writes in progress have ended. */
+const RELEASE_AFTER_MS = 2_000;
 /** The weight of the latest transfer in the smoothed time. */
 const WEIGHT = 1 / 4;
 /** The assumed read latency of a DataNode that has not been read from yet. */
@@ -102,6 +105,19 @@ export class ChunkStores {
     } finally {
       this.#copies.delete(recording);
     }
+  }
+
+  /** Asks the replicas to free the chunks of an upload that has failed. If one misses this, it waits for the orphan age. */
+  release(owner: Path, chunks: readonly ChunkId[]): void {
+    const { map } = this.#holder;
+    const uploads = [...new Set(chunks.map((chunk) => partsOfId(chunk).upload))];
+    const release = { path: fileOf(owner), uploads, afterMs: RELEASE_AFTER_MS };
+    const tell = async (node: NodeNumber): Promise<unknown> =>
+      await this.#peers.call(node, { number: 0 }, { release }, CONTROL_CALL_MS);
+    const nodes = new Set(chunks.flatMap((chunk) => replicasOf(configurationOf(map, chunkPartitionOf(map, chunk)))));
+    const told = Promise.allSettled([...nodes].map(tell));
+    this.#copies.add(told);
+    void told.then(() => this.#copies.delete(told));
   }
 
   /** Waits up to CLOSE_TIMEOUT_MS for the copies in progress. Puts do not wait for their copies beyond W. */

@@ -154,6 +154,8 @@ class Uploading {
   readonly #durable: Promise<void>[] = [];
   /** The chunks of the new version, in order. */
   readonly #chunks: NamedChunk[] = [];
+  /** Those of them that this upload has sent itself. */
+  readonly #sent: ChunkId[] = [];
   readonly #abort = new AbortController();
   #buffers: number;
   #durableBytes = 0;
@@ -194,11 +196,19 @@ class Uploading {
       this.#fail(error);
       for (const put of this.#puts) put.abandon();
       for (const buffer of this.#taken) this.#give(buffer, false);
+      this.#releaseSent();
       throw this.#failure;
     } finally {
       filler.close();
       signal?.removeEventListener("abort", onAbort);
     }
+  }
+
+  /** Without this, one upload that is too large for a disk would keep it full for the orphan age (P60). */
+  #releaseSent(): void {
+    const { holder, stores } = this.#ports;
+    const isResumable = this.#owner !== this.#request.path;
+    if (holder.map.policy.autoPurge && !isResumable) stores.release(this.#owner, this.#sent);
   }
 
   async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string }> {
@@ -256,6 +266,7 @@ class Uploading {
     const toPut = { ...chunk, owner: this.#owner, bytes, what: `chunk ${index} of ${this.#request.path}` };
     const put = await sendChunk(this.#ports, toPut, this.#chunkSizeBytes, () => this.#check());
     if (this.#failure !== undefined) put.abandon();
+    this.#sent.push(chunk.chunk);
     this.#puts.add(put);
     void put.ended.then((clean) => {
       this.#puts.delete(put);
