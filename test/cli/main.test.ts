@@ -136,6 +136,7 @@ describe("bad usage ends with exit code 2, before any cluster is asked", () => {
   test("wrong arguments are answered with the usage, and an unknown flag with its name", async () => {
     for (const args of [["put"], ["put", "a"]])
       expect((await runCli(args)).stderr).toContain("wrong number of arguments. Usage: qdfs put <FILE|DIR|-> ... <PATH>");
+    expect((await runCli(["server", "data", "--auto-purge"])).stderr).toContain("--auto-purge needs a value");
     expect((await runCli(["mv", "-n", "/a", "/b"])).stderr).toContain("mv has no option -n");
     expect((await runCli(["find", "/", "--name", "a", "--size", "9"])).stderr).toContain("find has no option --size");
   });

@@ -27,3 +27,11 @@ test("the shares of all processes add up to the budget", () => {
   expect(2000 * MIB - share("gateway") - share("datanode") - share("supernode")).toBeWithin(0, 10);
   expect(gatewayCountOf(undefined, true, "512MiB")).toBe(1);
 });
+
+test.each([
+  ["512", "means bytes"],
+  ["250MB", "250MB is 238 MiB"],
+])("--memory %s looks larger than the minimum, so the refusal explains its unit", async (typed, hint) => {
+  const error = await Promise.try(() => budgetOf(typed, SERVER, container(1000))).catch((thrown) => thrown);
+  expect(error.details.hint).toContain(hint);
+});

@@ -48,6 +48,10 @@ export function asUsageError(
   const switches = definition?.options.filter((one) => !one.definition.includes(" ")).flatMap((one) => one.definition.split(","));
   const known = [...names, ...(switches ?? []).map((one) => one.replace(/^--/, "--no-"))];
   const unknown = flags.find((flag) => /^--[a-z]/i.test(flag) && !known.includes(flag));
+  const lacksValue = (word: string, at: number): boolean =>
+    names.includes(word) && !switches?.includes(word) && (typed[at + 1] ?? "--").startsWith("--");
+  const bare = unknown === undefined ? typed.find(lacksValue) : undefined;
+  if (bare !== undefined) return refused(`${bare} needs a value`);
   if (unknown === undefined && /^(command not found|not enough positional)/i.test(first))
     return refused(
       wrongCount(name, positionals, definition?.usage ?? "", names),

@@ -35,7 +35,12 @@ export function budgetOf(typed: string | undefined, counts: ProcessCounts, { siz
     return sizeBytes < bytesMin ? { budgetBytes, warning: `${has}, but ${needs}. ${risk}` } : { budgetBytes };
   }
   const budgetBytes = parseSize(typed);
-  if (budgetBytes < bytesMin) throw new QdfsError("BAD_USAGE", `--memory ${typed} is too small: ${needs}`);
+  if (budgetBytes < bytesMin) {
+    const hint = /^\d+$/.test(typed)
+      ? "a number without a unit means bytes; add one, as in 512MiB"
+      : `${typed} is ${formatSize(budgetBytes)}`;
+    throw new QdfsError("BAD_USAGE", `--memory ${typed} is too small: ${needs}`, /\d$|[mg]b$/i.test(typed) ? { hint } : {});
+  }
   if (budgetBytes <= sizeBytes) return { budgetBytes };
   return { budgetBytes, warning: `--memory is ${formatSize(budgetBytes)}, but ${has}. ${risk}` };
 }
