@@ -4,8 +4,9 @@ import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { ALARM_KINDS, type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
-import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../limits.ts";
-import type { NodeAlarm, NodeStatus } from "../wire/messages.ts";
+import { hasLittleSpace } from "../cluster/space-warning.ts";
+import { FREE_BYTES_MIN } from "../limits.ts";
+import type { NodeAlarm, NodeStatus, Policy } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
 import { formatOverCapacity } from "./capacity.ts";
 import { addition, type DoctorFinding, finding, type Severity } from "./finding.ts";
@@ -20,7 +21,7 @@ export function storageFindings(observations: Observations): readonly DoctorFind
   if (status === undefined) return [];
   const fix = roomHints(observations);
   return [
-    ...status.nodes.flatMap((node) => roomFinding(node, status.raised, fix)),
+    ...status.nodes.flatMap((node) => roomFinding(observations.map.policy, node, status.raised, fix)),
     ...status.raised.flatMap((raised) => alarmFinding(observations, raised)),
   ];
 }
@@ -31,7 +32,7 @@ export function roomHints({ map }: Observations): readonly string[] {
     "qdfs du --reclaimable",
     "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",
     addition(map, "on another disk; data moves there by itself"),
-    "qdfs drain NODE   # moves all its data to others",
+    ...(map.nodes.length > map.policy.n ? ["qdfs drain NODE   # moves all its data to others"] : []),
   ];
 }
 
@@ -41,7 +42,12 @@ export function canHoldBytes({ usedBytes, capacityBytes, freeBytes }: NodeStatus
   return usedBytes + (capacityBytes === 0 ? unused : Math.max(0, Math.min(unused, capacityBytes - usedBytes)));
 }
 
-function roomFinding(node: NodeStatus, raised: readonly NodeAlarm[], fix: readonly string[]): readonly DoctorFinding[] {
+function roomFinding(
+  policy: Policy,
+  node: NodeStatus,
+  raised: readonly NodeAlarm[],
+  fix: readonly string[],
+): readonly DoctorFinding[] {
   const { number, state } = node.node;
   if (state === NodeState.DOWN || node.version === "") return []; // the SuperNode has no report from it
   const name = nodeName(number);
@@ -56,7 +62,7 @@ function roomFinding(node: NodeStatus, raised: readonly NodeAlarm[], fix: readon
   }
   const left = Math.min(freeBytes, capacityBytes > 0 ? capacityBytes - usedBytes : freeBytes);
   const share = usedBytes / Math.max(1, canHoldBytes(node));
-  if (freeBytes >= LOW_SPACE_BYTES && share < DOCTOR_FILLING_SHARE) return [];
+  if (!hasLittleSpace(policy, node) && share < DOCTOR_FILLING_SHARE) return [];
   const what = formatOverCapacity(node) ?? `${name} has ${formatSize(Math.max(0, left))} left`;
   return [finding("disk-filling", "warning", what, { examples, fix })];
 }

@@ -149,7 +149,7 @@ export class Leader {
     this.accounts.heard(number, { ...request, hasProved: enrolledAs(caller, number) === number });
     this.#shared.generationGuard.claimed(request.mapGeneration, request.mapVersion, request.life);
     const reply = await this.#unlessReplaced(() => this.membership.heartbeat(request));
-    this.monitoring.heard(request);
+    this.monitoring.heard(request, this.maps.map);
     this.liveStorage.heard(request);
     return reply;
   }

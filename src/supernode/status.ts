@@ -11,10 +11,10 @@ import { hostOf, isLocalOnly } from "../cluster/hosts.ts";
 import { replicasOf } from "../cluster/map.ts";
 import { FULL_RANK, mapRank, writeRank } from "../cluster/map-rank.ts";
 import { quorumShares } from "../cluster/quorum-in-force.ts";
+import { hasLittleSpace } from "../cluster/space-warning.ts";
 import { thinStripes } from "../cluster/storage.ts";
 import { storeLevelOf } from "../cluster/store-level.ts";
 import { upIn } from "../cluster/up-nodes.ts";
-import { LOW_SPACE_BYTES } from "../limits.ts";
 import { partitionStates } from "../register/redundancy.ts";
 import type { CatalogueTotals } from "../supernode-ports.ts";
 import type { AdaptiveStatus, Alarm, Insecure, NodeStatus, Rebalance, StatusReply, StatusRequest } from "../wire/messages.ts";
@@ -250,8 +250,8 @@ function nodeAlarms(node: Node, input: StatusInput): Alarm[] {
     else add("suspect", `may be down, ${silence} (phi ${formatPhi(known.suspicion)})`);
   } else {
     alarms.push(...(known?.heartbeat?.alarms ?? []));
-    const freeBytes = known?.heartbeat?.freeBytes ?? LOW_SPACE_BYTES;
-    if (freeBytes < LOW_SPACE_BYTES) add("low-space", `low disk space: ${formatSize(freeBytes)} left`);
+    const disk = known?.heartbeat;
+    if (disk && hasLittleSpace(input.map.policy, disk)) add("low-space", `low disk space: ${formatSize(disk.freeBytes)} left`);
   }
   for (const { node: about, alarm } of input.waitingRepairs ?? [])
     if (about === node.number && !alarms.some(({ kind }) => kind === alarm.kind)) alarms.push(alarm);

@@ -57,7 +57,7 @@ export class DuCommand extends ClientCommand {
 
   async #count(client: Client, output: Output, path: Path, share: number): Promise<void> {
     const { realRuntime } = await import("../../runtime/runtime.ts");
-    const { reply: usage, sizes } = await usageOf(client, new Buckets(client, realRuntime("quiet")), path);
+    const { reply: usage, sizes, behindMarkersBytes } = await usageOf(client, new Buckets(client, realRuntime("quiet")), path);
     const { files, sizeBytes, storedBytes, incomplete } = usage;
     sayIncomplete(output, { incomplete });
     if (files === 0 && !this.reclaimable) await refuseMissing(client, path);
@@ -78,7 +78,8 @@ export class DuCommand extends ClientCommand {
       when,
     }));
     const onDisks = reclaimable.map((row) => ({ ...row, sizeBytes: row.diskBytes }));
-    const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}`;
+    const note = `\nthe row "trash" includes ${formatSize(behindMarkersBytes)} of old versions behind delete markers`;
+    const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}${behindMarkersBytes > 0 ? note : ""}`;
     output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes, reclaimable }, text);
   }
 }

@@ -20,18 +20,19 @@ export function reclaimable({ policy, live, trash, garbage }: ReclaimableInput):
   const { n, keepVersions, keepForMs = 0 } = policy;
   const aged = keepForMs === 0 ? "" : `when the file changes and they were replaced more than ${formatDuration(keepForMs)} ago, `;
   const grace = formatDuration(tombstoneGraceMs(policy));
+  const sooner = policy.autoPurge ? "; sooner if a disk runs low" : "";
   const rows: Reclaimable[] = [
     {
       why: "old-versions",
       count: live.oldVersions,
       sizeBytes: (live.storedBytes - live.sizeBytes) * n,
-      when: `${aged}once ${keepVersions} newer versions exist, or when the file is erased from the trash${KEPT}`,
+      when: `${aged}once ${keepVersions} newer versions exist, or when the file is erased from the trash${sooner}${KEPT}`,
     },
     {
       why: "trash",
       count: trash.files,
       sizeBytes: trash.storedBytes * n,
-      when: `${grace} after the deletion, when every replica is up${KEPT}`,
+      when: `${grace} after the deletion, when every replica is up${sooner}${KEPT}`,
     },
   ];
   if (garbage === undefined) return rows;

@@ -38,9 +38,9 @@ export class Monitoring {
     this.events.record("supernode-leads", NOBODY, `${name} leads now (version ${version})`);
   }
 
-  heard(heartbeat: HeartbeatRequest): void {
+  heard(heartbeat: HeartbeatRequest, { policy }: ClusterMap): void {
     this.#history.heard(heartbeat.load.number, heartbeat);
-    this.#reports.heard(heartbeat.load.number, heartbeat);
+    this.#reports.heard(heartbeat.load.number, heartbeat, policy);
   }
 
   /** Called after a new map was committed. `isMoving` is true while changes of replicas or quorums are running or queued. */

@@ -3,9 +3,9 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { formatCount, formatDuration } from "../../base/units.ts";
 import { ALARM_KINDS, type AlarmKind } from "../../cluster/alarm.ts";
 import { DAY_MS } from "../../cluster/lifecycle.ts";
-import { LOW_SPACE_BYTES } from "../../limits.ts";
+import { hasLittleSpace } from "../../cluster/space-warning.ts";
 import type { Clock } from "../../ports.ts";
-import type { HeartbeatRequest } from "../../wire/messages.ts";
+import type { HeartbeatRequest, Policy } from "../../wire/messages.ts";
 import type { EventLog } from "./event-log.ts";
 
 /** Copies are often repaired one by one. One event covers all repairs in this period. */
@@ -31,11 +31,16 @@ export class NodeReports {
     this.#events = events;
   }
 
-  heard(node: NodeNumber, { run, alarms, freeBytes, badCopiesRepaired, garbage }: HeartbeatRequest): void {
+  heard(
+    node: NodeNumber,
+    { run, alarms, usedBytes, freeBytes, badCopiesRepaired, garbage }: HeartbeatRequest,
+    policy: Policy,
+  ): void {
     if (garbage?.trashReachMs) this.#trashShortened(node, garbage.trashReachMs);
     const before = this.#known.get(node);
     const kinds = new Set(alarms.map(({ kind }) => kind));
-    if (freeBytes < LOW_SPACE_BYTES) kinds.add("low-space"); // the DataNode itself only complains when its disk is full
+    // The DataNode itself only complains when its disk is full.
+    if (hasLittleSpace(policy, { usedBytes, freeBytes })) kinds.add("low-space");
     for (const kind of kinds)
       if (!before?.alarms.has(kind)) this.#events.record("alarm-raised", node, `${nodeName(node)}: ${formatAlarmKind(kind)}`);
     for (const kind of before?.alarms ?? [])
