@@ -120,7 +120,21 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...ADAPTERS,
   ],
   "main.ts": ["base", "cli"],
-  tools: ["base", "limits.ts", "s3", "buckets", "cluster", "views", "cli", "client", "console", "runtime", "local", "supervisor"],
+  tools: [
+    "base",
+    "limits.ts",
+    "s3",
+    "buckets",
+    "cluster",
+    "views",
+    "cli",
+    "client",
+    "console",
+    "runtime",
+    "local",
+    "supervisor",
+    "transport",
+  ],
 };
 
 /** Files that connect the logic of a role to real adapters. */
