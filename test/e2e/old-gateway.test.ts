@@ -50,6 +50,8 @@ test.if(LONG)(
     await old.send("DELETE", "/team/a");
     for (const words of [["du"], ["bucket", "ls"]])
       expect(await today(...words)).toMatchObject({ currentBytes: 0, oldVersionBytes: 8, trashBytes: 0 });
+    const { stdout } = await runCommand(BINARY, ["du", "--reclaimable"], { env });
+    expect(String(stdout)).toContain("includes 8 B of old versions behind delete markers");
     expect((await today("doctor")).findings.map(({ kind }) => kind)).toContain("quota-misses-versions");
 
     await today("bucket", "set", "team", "--quota", "10");
