@@ -176,7 +176,8 @@ describe("while the steady comparison is busy with other files", () => {
   });
 
   test("the first comparison after a restart continues with a peer that was down", async () => {
-    const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
+    // Two replicas lose the value. With R = 2, its repair would depend on which replicas answer first.
+    const cluster = new MemoryCluster({ n: 3, w: 2, r: 3 });
     const client = await cluster.client();
     await cluster.until(client.put("/a", bytes("first")));
     cluster.runtime.advance(FOLLOWED_MS);
