@@ -83,6 +83,8 @@ export class LivenessWatch {
     if (!again && this.#heardSinceJoin && !this.#gone) this.#damping.vanished(nowMs);
     if (!again) this.#heardSinceJoin = false;
     this.#present(nowMs);
+    // A node repeats a slow join, and sends no heartbeats in between. These pauses are no further flaps.
+    if (!again) this.#damping.back(nowMs);
   }
 
   heard(nowMs: number, heartbeat: HeartbeatRequest): void {
@@ -92,6 +94,7 @@ export class LivenessWatch {
     this.#isFull = heartbeat.freeBytes < FREE_BYTES_MIN;
     this.#heardSinceJoin = true;
     this.#present(nowMs);
+    this.#damping.back(nowMs);
     if (!heartbeat.leaving) return;
     this.#gone = true;
     this.#damping.left();
@@ -101,7 +104,6 @@ export class LivenessWatch {
     this.#detector.heard(nowMs);
     this.#gone = false;
     this.#isDown = false;
-    this.#damping.back(nowMs);
   }
 
   /** Subtracts `ms` from the time that the node has been silent, because the delay was not the node's fault. */

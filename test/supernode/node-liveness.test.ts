@@ -1,0 +1,18 @@
+import { expect, test } from "bun:test";
+import { LivenessWatch } from "../../src/supernode/membership/node-liveness.ts";
+import { NodeState } from "../../src/wire/messages.ts";
+
+const NODE = { state: NodeState.DOWN };
+
+function flapsAfterSixJoins(isSameProcess: boolean): number {
+  const watch = new LivenessWatch(0, NODE);
+  for (let nowMs = 0; nowMs < 60_000; nowMs += 10_000) {
+    watch.joined(nowMs, isSameProcess && nowMs > 0, NODE);
+    watch.look(nowMs + 9_000);
+  }
+  return watch.liveness(60_000).flaps;
+}
+
+test("a DataNode that repeats a slow join is not flapping, but one that keeps restarting is", () => {
+  expect([flapsAfterSixJoins(true), flapsAfterSixJoins(false)]).toEqual([1, 6]);
+});
