@@ -36,7 +36,7 @@ export function planRetirement(map: ClusterMap, machine: string, isDead: boolean
     const fewer =
       isDead && !hasSeveral(map) && 2 * staying <= map.policy.n
         ? "qdfs recover --accept-loss"
-        : `qdfs quorum set majority,n=${staying}${isDead ? " --no-wait" : ""}`;
+        : shellCommand`qdfs quorum set majority,n=${staying} ${isDead ? ["--no-wait"] : []}`;
     const hint = `first add a machine or a disk to the list, or keep fewer copies: ${fewer}`;
     throw new QdfsError("CLUSTER_WAITING", `without ${machine}, ${left}. Nothing was changed`, { hint });
   }
