@@ -295,7 +295,8 @@ test("a DataNode that waits to be admitted is alive, but not ready", async () =>
   const child = Bun.spawn([BINARY, ...args], { env: {}, stderr: "ignore" });
   endWithThisProcess(child);
   try {
-    await until(() => listens("127.0.0.1", `:${port}`), "it listens");
+    // A connection is not enough, because the command first opens the port briefly to see whether it is free.
+    await until(() => statusOf(`http://127.0.0.1:${port}/healthz`).catch(() => false), "it answers");
     const statuses = ["healthz", "readyz"].map((route) => statusOf(`http://127.0.0.1:${port}/${route}`));
     expect(await Promise.all(statuses)).toEqual([200, 503]);
   } finally {
