@@ -88,6 +88,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
       tombstoneGraceMs: 0,
       orphanAgeMs: 0,
       keepForMs: 0,
+      autoPurge: false,
     },
     nodes: [testNode(1), testNode(2), testNode(3)],
     partitions: Array.from({ length: PARTITIONS }, () => everywhere),

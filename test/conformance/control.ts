@@ -29,6 +29,7 @@ const POLICY = {
   tombstoneGraceMs: 0,
   orphanAgeMs: 0,
   keepForMs: 0,
+  autoPurge: true,
   sinceMs: 1_700_000_000_000,
 };
 const NODE = {
@@ -95,6 +96,8 @@ function superNode(overrides: Partial<Handlers<SuperNodeCall>> = {}): Handlers<S
       loads: [{ number: 1, opsPerSec: 0.5, inFlight: 2 }],
       counter: 9,
       wallMs: 1_700_000_000_123,
+      timeMs: 1_700_000_000_123,
+      clock: null,
       version: "v",
     }),
     join: async (request) => ({ number: request.number + 1, map: MAP }),
@@ -166,7 +169,7 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
       const world = makeWorld();
       const map = { ...MAP, nodes: [] };
       const api = superNode({
-        getMap: async () => ({ map, loads: [], counter: 1, wallMs: 0, version: "" }),
+        getMap: async () => ({ map, loads: [], counter: 1, wallMs: 0, timeMs: 0, clock: null, version: "" }),
         join: async () => ({ number: 1, map }),
         heartbeat: async () => ({ map, loads: [] }),
       });
@@ -201,6 +204,8 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         loads: [{ number: 1, opsPerSec: 0.5, inFlight: 2, servesClients: false }],
         counter: 9,
         wallMs: 1_700_000_000_123,
+        timeMs: 1_700_000_000_123,
+        clock: null,
         version: "v",
         grant: null,
         lastSeen: null,

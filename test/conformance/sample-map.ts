@@ -17,6 +17,7 @@ export const MAP: ClusterMap = {
     tombstoneGraceMs: 0,
     orphanAgeMs: 0,
     keepForMs: 0,
+    autoPurge: true,
   },
   nodes: [
     {

@@ -81,6 +81,7 @@ test.each([true, false])(
       maps: { map },
       joined: { runs: [{ id: "this", from: 1 }] },
       supernodes: { hasAnswered },
+      clockCheck: { round: async () => {} },
       heartbeats: { announceIncarnation: () => new Promise(() => {}) },
       witness: { serve: () => {} },
     });

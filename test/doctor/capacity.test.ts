@@ -12,7 +12,8 @@ function findingsAt(usedBytes) {
     capacityBytes: 10 * GIB,
     freeBytes: 99 * GIB,
   };
-  return storageFindings({ map: { supernodes: ["127.0.0.1:1"] }, status: { nodes: [node], raised: [] } });
+  const map = { supernodes: ["127.0.0.1:1"], nodes: [node.node], policy: { n: 1 } };
+  return storageFindings({ map, status: { nodes: [node], raised: [] } });
 }
 
 test("a DataNode above its --capacity is a warning that says that writes continue", () => {

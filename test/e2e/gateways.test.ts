@@ -157,7 +157,7 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
     const second = await runCommand(BINARY, ["s3", ...flags], { env: { HOME: dir.path } });
     expect(second.stderr).toContain("is in use");
     const words = server.gateways().map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(1, -1));
-    expect(words).toEqual(Array(2).fill(["s3", "--json"]));
+    expect(words).toEqual(Array(2).fill(["s3", expect.stringMatching(/^--memory=\d+$/), "--json"]));
   });
 
   test("a gateway that dies is restarted, and its requests stay counted", async () => {

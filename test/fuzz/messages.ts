@@ -250,6 +250,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         tombstoneGraceMs: 0,
         orphanAgeMs: 0,
         keepForMs: 0,
+        autoPurge: false,
       },
       nodes: nodes.map((node) => ({
         number: node,
