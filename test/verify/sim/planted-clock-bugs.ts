@@ -36,14 +36,14 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
       { file: "src/cluster/time/agreement.ts", find: "return hostId || nodeName(number);", replace: "return nodeName(number);" },
     ],
     recipe: "wrong-clocks",
-    seed: 1,
+    seed: 3,
   },
   {
     name: "clock-jump-accepted",
     wrong: "a single machine follows every jump of its clock (P59)",
     edits: [{ file: "src/cluster/time/cluster-time.ts", find: "hasVote || this.#isPlausible(agreedMs)", replace: "true" }],
     recipe: "wrong-clocks",
-    seed: 1,
+    seed: 3,
   },
 ];
 

@@ -70,7 +70,9 @@ export class DetectionInvariants implements DetectionObserver {
       seen.vanished += 1;
       seen.away = true;
     }
-    if (seen.incarnation !== incarnation) seen.heardMs = undefined;
+    // After a repeated join, only a heartbeat shows that the node is back.
+    if (seen.incarnation === incarnation) return;
+    seen.heardMs = undefined;
     seen.incarnation = incarnation;
     this.#present(node, seen, atMs);
   }

@@ -25,11 +25,13 @@ export function checkTimeDuring(cluster: SimCluster, violations: Violations, isO
     cluster.dataHosts.some(({ proc }, index) => proc !== firstProcesses[index]);
 
   const check = async (client: Client, path: string): Promise<void> => {
+    // A disk that has never stored a time has nothing to compare a clock with, so the same holds until its first agreement.
+    const isUnknown = cluster.dataHosts.some(({ disk }) => disk.store.diskState.writtenAtMs === 0);
     await client.put(path, new Uint8Array(1), { headers: () => lock });
     const [stored] = await client.versions(path);
     if (stored === undefined) return violations.found("P59", `the locked version of ${path} is gone`);
     const earlyMs = clock.wallMs() - stored.writtenAtMs;
-    const wrongMs = mayBeLater() ? earlyMs : Math.abs(earlyMs);
+    const wrongMs = isUnknown || mayBeLater() ? earlyMs : Math.abs(earlyMs);
     violations.check(wrongMs <= CLOCK_AGREEMENT_MS, "P59", () => `the time of ${path} is wrong by ${formatDuration(wrongMs)}`);
     await client.removeVersion(path, { version: stored.version, random: stored.operation.random });
     violations.found("P59", `${path} was discarded before the end of its lock`);
