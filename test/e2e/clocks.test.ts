@@ -26,6 +26,8 @@ test.if(LONG && compiler !== null)(
     for (const years of yearsWrong) {
       beWrongBy(years);
       await cluster.addNode().start();
+      beWrongBy(0);
+      await cluster.waitFor(({ nodes }) => nodes.every(({ state }) => state === "up"));
     }
     const isWhole = () => cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.length === 3);
     await isWhole();

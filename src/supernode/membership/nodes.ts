@@ -68,7 +68,8 @@ export class DialedNodes implements Nodes {
   async call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const noteTime = this.#time?.expect(number);
     const answer = await this.#session(number).call(configuration, body, timeoutMs);
-    noteTime?.(answer.changes?.timeMs);
+    // The first DataNode of a new cluster has only its own clock, which must not expire the token with which the others join.
+    if (this.map().partitions.length > 0) noteTime?.(answer.changes?.timeMs);
     return answer;
   }
 
