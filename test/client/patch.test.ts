@@ -98,6 +98,21 @@ test("a patch sends only the chunks that it touches, and keeps what is known abo
   expect(before.bytes.equals((await until(client.read("/a", { version: 1 }))).bytes)).toBe(true);
 });
 
+test("edits in any order send each chunk once, and the checksum is known if they touch all chunks", async () => {
+  const { cluster, client, until, read } = await made();
+  const before = Buffer.from(someBytes(20 * CHUNK_BYTES + 10));
+  await until(client.put("/a", before));
+  const edits = Array.from({ length: 60 }, (_, at) => ({
+    offset: ((7 * at) % 20) * CHUNK_BYTES + at,
+    bytes: someBytes(50, at + 1),
+  }));
+  const { checksum } = await until(client.patch("/a", edits, { sizeBytes: 30 * CHUNK_BYTES }));
+  const expected = patched(before, edits, 30 * CHUNK_BYTES);
+  expect((await read("/a")).bytes.equals(expected)).toBe(true);
+  expect(checksum).toBe(checksumOf(expected));
+  expect(cluster.member(1).files.names()).toHaveLength(21 + 30);
+});
+
 test("a patch that changes no byte keeps the checksum", async () => {
   const { client, until } = await made();
   const { checksum } = await until(client.put("/a", someBytes(2 * CHUNK_BYTES)));

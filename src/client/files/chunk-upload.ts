@@ -109,7 +109,7 @@ export class ChunkUpload {
   async propose(chunks: readonly NamedChunk[], given: ObjectPutOptions, checksum = this.#whole.of(chunks)): Promise<Proposed> {
     const [ports, path] = [this.#ports, this.#path];
     const startedMs = ports.runtime.clock.monotonicMs();
-    this.#checkOpen();
+    this.checkOpen();
     const options = checkedOptions({ ...this.#defaults, ...given });
     if (chunks.length > CHUNKS_MAX) throw tooManyChunks(path, chunks.length);
     const extents = extentsOf(chunks, ports.holder.map.policy.chunkSizeBytes);
@@ -156,7 +156,7 @@ export class ChunkUpload {
     let buffer: Uint8Array | undefined;
     await this.#filling.wait();
     try {
-      this.#checkOpen();
+      this.checkOpen();
       buffer =
         limits.memory.take(sizeBytes) ??
         (await limits.memory.wait(
@@ -165,7 +165,7 @@ export class ChunkUpload {
             this.#interrupt = reject;
           }),
         ));
-      this.#checkOpen();
+      this.checkOpen();
       fill(buffer);
       await this.#whole.add(id, index, buffer, sizeBytes < holder.map.policy.chunkSizeBytes);
       return buffer;
@@ -186,7 +186,7 @@ export class ChunkUpload {
       const owner = isEarly ? await this.#earlyOwner() : this.#path;
       const what = `chunk ${index} of ${this.#path}`;
       const chunkSizeBytes = Math.max(bytes.length, holder.map.policy.chunkSizeBytes);
-      put = await sendChunk(this.#ports, { ...chunk, owner, bytes, what }, chunkSizeBytes, () => this.#checkOpen());
+      put = await sendChunk(this.#ports, { ...chunk, owner, bytes, what }, chunkSizeBytes, () => this.checkOpen());
     } catch (error) {
       limits.memory.give(bytes, true);
       throw error;
@@ -196,7 +196,7 @@ export class ChunkUpload {
     try {
       await put.durable;
     } catch (error) {
-      this.#checkOpen();
+      this.checkOpen();
       throw error;
     } finally {
       this.#sending.delete(put);
@@ -204,7 +204,7 @@ export class ChunkUpload {
   }
 
   #earlyOwner(): Promise<Path> {
-    this.#checkOpen();
+    this.checkOpen();
     const atMs = this.#ports.runtime.clock.wallMs();
     if (this.#begun === undefined || atMs - this.#begun.atMs >= RENEW_MS) this.#begun = { register: this.#begin(), atMs };
     return this.#begun.register;
@@ -224,7 +224,8 @@ export class ChunkUpload {
     return register;
   }
 
-  #checkOpen(): void {
+  /** @throws the reason for which the upload was closed */
+  checkOpen(): void {
     if (this.#closedBy !== undefined) throw this.#closedError();
   }
 

@@ -11,6 +11,8 @@ export interface BlockPorts {
   readonly space: DraftSpace;
   readonly upload: ChunkUpload;
   readonly sliceBytes: number;
+  /** Whether the commit may come hours after a block was uploaded. See `ChunkUpload.put`. */
+  readonly isEarly: boolean;
   readChunk(chunk: NamedChunk, read: ChunkRead): Promise<Uint8Array>;
 }
 
@@ -182,7 +184,7 @@ export class Block implements Tenant {
     const fill = (buffer: Uint8Array): void =>
       this.#spooled === undefined ? void buffer.fill(0) : this.#spooled.read(0, buffer);
     try {
-      const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly: true });
+      const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly: this.#ports.isEarly });
       if (changes === this.#changes) this.#stored = chunk;
     } catch (error) {
       // Closing a draft aborts its uploads. That must not fail the writers of other drafts that are waiting for spool space.

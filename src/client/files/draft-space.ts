@@ -10,13 +10,29 @@ export interface Tenant {
 /** How many chunks are evicted concurrently. More than one keeps the network busy while a writer waits. */
 const EVICTED_AT_ONCE = 4;
 
+type SpoolSpace = Pick<Spool, "sizeBytesMax" | "create">;
+
+/** Space in memory for one file that is written in order. It is so large that the chunk being written is not evicted. */
+export function memorySpace(chunkSizeBytes: number, fileBytesMax: number): DraftSpace {
+  const create = (capacityBytes: number): SpoolFile => {
+    const content = new Uint8Array(Math.min(capacityBytes, fileBytesMax));
+    return {
+      write: (offset, bytes) => content.set(bytes, offset),
+      read: (offset, target) => target.set(content.subarray(offset, offset + target.length)),
+      truncate: (sizeBytes) => void content.fill(0, sizeBytes),
+      remove: () => {},
+    };
+  };
+  return new DraftSpace({ sizeBytesMax: EVICTED_AT_ONCE * chunkSizeBytes, create });
+}
+
 export class DraftSpace {
-  readonly #spool: Spool;
+  readonly #spool: SpoolSpace;
   /** The size of each spooled chunk, least recently changed first. */
   readonly #tenants = new Map<Tenant, number>();
   #usedBytes = 0;
 
-  constructor(spool: Spool) {
+  constructor(spool: SpoolSpace) {
     this.#spool = spool;
   }
 

@@ -38,6 +38,11 @@ export interface DraftPorts {
   readonly space: DraftSpace;
   readonly clock: Clock;
   readonly by: string;
+  /**
+   * Makes a *plain* draft, which is stored right after it is written, as by `patch`. It keeps the chunk
+   * boundaries of its base, fills the last chunk, and then adds chunks of this size. It makes no slices and no holes.
+   */
+  readonly plainChunkBytes?: number;
 }
 
 /** A version, and its content if that is inline. */
@@ -59,6 +64,7 @@ export class Draft {
   readonly #uploads = new Set<Promise<void>>();
   readonly #base: Version | undefined;
   readonly #chunkSizeBytes: number;
+  readonly #isPlain: boolean;
   /** The chunks of zeros that the file owns, by their size. */
   readonly #zeros = new Map<number, NamedChunk>();
   /** Chunks that a failed commit has already stored, keyed by start and size. Cleared by the next change. */
@@ -69,13 +75,20 @@ export class Draft {
 
   /** `base` is the stored version to start from. Without one, the draft is empty. */
   constructor(ports: DraftPorts, path: Path, base?: Base) {
-    const { client, space, by } = ports;
+    const { client, space, by, plainChunkBytes } = ports;
     this.#ports = ports;
     this.#path = path;
     const upload = client.chunkUpload(path, by);
-    this.#chunkSizeBytes = client.map.policy.chunkSizeBytes;
+    this.#isPlain = plainChunkBytes !== undefined;
+    this.#chunkSizeBytes = plainChunkBytes ?? client.map.policy.chunkSizeBytes;
     const sliceBytes = sliceBytesOf(this.#chunkSizeBytes);
-    this.#blockPorts = { space, upload, sliceBytes, readChunk: (chunk, range) => client.readChunk(path, chunk, range) };
+    this.#blockPorts = {
+      space,
+      upload,
+      sliceBytes,
+      isEarly: !this.#isPlain,
+      readChunk: (chunk, range) => client.readChunk(path, chunk, range),
+    };
     this.#base = base?.version;
     this.inline = base?.inline;
     if (base === undefined || base.version.sizeBytes === 0) return;
@@ -84,10 +97,12 @@ export class Draft {
     assert(this.sizeBytes === base.version.sizeBytes, "a small version comes with its content");
   }
 
-  /** A stored chunk cannot grow: appending to it would store all of it again. Neighbouring chunks of zeros make one hole. */
+  /** Only a plain draft appends to a stored chunk, which stores all of it again. Neighbouring chunks of zeros make one hole. */
   #addChunk(chunk: NamedChunk): void {
-    if (!isZeros(chunk)) {
-      this.#blocks.push(new Block(this.#blockPorts, this.#blocks.length, this.sizeBytes, chunk.sizeBytes, chunk));
+    if (this.#isPlain || !isZeros(chunk)) {
+      const mayGrow = this.#isPlain && this.sizeBytes + chunk.sizeBytes === this.#base?.sizeBytes;
+      const capacityBytes = Math.max(chunk.sizeBytes, mayGrow ? this.#chunkSizeBytes : 0);
+      this.#blocks.push(new Block(this.#blockPorts, this.#blocks.length, this.sizeBytes, capacityBytes, chunk));
       return;
     }
     this.#zeros.set(chunk.sizeBytes, chunk);
@@ -130,11 +145,20 @@ export class Draft {
     }
   }
 
+  /** The index and the greatest end of the chunk of a plain draft that holds `offset`, or will after an append. */
+  chunkAt(offset: number): { readonly index: number; readonly end: number } {
+    const index = this.#indexAt(offset);
+    const { start = 0, capacityBytes = this.#chunkSizeBytes } = this.#blocks[index] ?? {};
+    const added = Math.max(0, Math.ceil((offset + 1 - start - capacityBytes) / this.#chunkSizeBytes));
+    return { index: index + added, end: start + capacityBytes + added * this.#chunkSizeBytes };
+  }
+
   /**
-   * `isScratch`: the draft will never be committed, so its chunks are uploaded only if the spool is full.
+   * `isScratch`: the draft will never be committed, so its chunks are uploaded only if the spool is full. The same goes for a
+   * plain draft, because the checksum of the whole file is known only if the chunks are uploaded in order.
    * @throws QdfsError BAD_USAGE: the file would be too large; what the spool, and uploads or downloads of chunks, throw
    */
-  async write(offset: number, bytes: Uint8Array, { isScratch = false } = {}): Promise<void> {
+  async write(offset: number, bytes: Uint8Array, { isScratch = this.#isPlain } = {}): Promise<void> {
     if (bytes.length === 0) return;
     this.#sent.clear();
     if (offset > this.sizeBytes) await this.resize(offset);
@@ -168,6 +192,11 @@ export class Draft {
       if (sizeBytes === 0) this.#zeros.clear();
       return;
     }
+    if (this.#isPlain) {
+      const zeros = new Uint8Array(Math.min(sizeBytes - this.sizeBytes, this.#chunkSizeBytes));
+      while (this.sizeBytes < sizeBytes) await this.write(this.sizeBytes, zeros.subarray(0, sizeBytes - this.sizeBytes));
+      return;
+    }
     const holeBytes = this.#blocks.reduce((sum, block) => sum + (block.isHole ? block.sizeBytes : 0), 0);
     const sizeBytesMax = this.sizeBytes + holeBytesMaxOf(this.#chunkSizeBytes) - holeBytes;
     if (sizeBytes > sizeBytesMax) throw this.#tooLarge(sizeBytesMax);
@@ -182,7 +211,7 @@ export class Draft {
   async commit(options: ObjectPutOptions): Promise<Base> {
     if (this.sizeBytes <= this.#ports.client.map.policy.inlineLimitBytes) return await this.putWhole(this.#path, options);
     try {
-      return { version: await this.#blockPorts.upload.commit(await this.#storeChunks(), options) };
+      return { version: await this.#blockPorts.upload.commit(await this.storeChunks(), options) };
     } catch (error) {
       if (codeOf(error) === "CHUNKS_MISSING") {
         this.#sent.clear();
@@ -195,8 +224,9 @@ export class Draft {
   }
 
   /** Stores what has changed, and returns all chunks of the new version. The changes stay in the spool, in case that fails. */
-  async #storeChunks(): Promise<readonly NamedChunk[]> {
+  async storeChunks(): Promise<readonly NamedChunk[]> {
     await Promise.allSettled(this.#blocks.flatMap(({ uploading }) => uploading ?? [])); // what they have not stored is sent again
+    if (this.#isPlain) return await this.#store(this.#blocks.flatMap((block) => block.spans(false)));
     const base = this.#base;
     const rules = {
       chunkSizeBytes: this.#chunkSizeBytes,
@@ -303,6 +333,7 @@ export class Draft {
   }
 
   #capacityAt(index: number): number {
+    if (this.#isPlain) return this.#chunkSizeBytes;
     return Math.min(this.#chunkSizeBytes * 2 ** Math.floor(index / CHUNKS_OF_ONE_SIZE), CHUNK_BYTES_MAX);
   }
 
