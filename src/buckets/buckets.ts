@@ -183,7 +183,7 @@ export class Buckets {
     try {
       // The directory comes first, so that a crash in between leaves a bucket that is listed.
       await this.#client.makeDirectory(`/${name}`, { by });
-      await this.#stored(name).replace(left, { ...settings, ...more }, by);
+      await this.#stored(name).replace(left, { ...settings, ...more }, { by });
       this.#settings.forget(name);
     } catch (error) {
       // Another client created it at the same time, or the directory has only just become visible.
@@ -326,7 +326,7 @@ export class Buckets {
   async #putBack(name: string, settings: BucketSettings, by: string): Promise<boolean> {
     await this.makeDirectory(name, by);
     try {
-      await this.#stored(name).replace(undefined, settings, by);
+      await this.#stored(name).replace(undefined, settings, { by });
       this.#settings.forget(name);
       return true;
     } catch (error) {

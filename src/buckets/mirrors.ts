@@ -10,11 +10,10 @@ import { hasFeature } from "../cluster/features.ts";
 import type { MirrorStatus } from "../cluster/mirror-status.ts";
 import type { Runtime } from "../ports.ts";
 import { Buckets } from "./buckets.ts";
+import { LEASE_TIMEOUT_MS } from "./lease.ts";
 import { json, StoredValue } from "./stored-value.ts";
 import { type UnbegunMirror, UnbegunMirrors } from "./unbegun-mirrors.ts";
 
-/** A mirror that has not written its register for this long counts as not running, and another one may take over. */
-export const MIRROR_SILENT_MS = 15_000;
 /** With a change feed, a copy counts as behind at this age. Without one, the time of two passes is added. */
 const AGE_MS_MAX = 15 * 60_000;
 
@@ -124,7 +123,7 @@ export class Mirrors {
     if (state === undefined) return undefined;
     const { source, beganAtMs, owner, beatAtMs, everyMs, comparedAtMs, failed, overflow, problem, stopped, endedAtMs } = state;
     const nowMs = this.#runtime.clock.wallMs();
-    const isRunning = owner !== "" && nowMs - beatAtMs < MIRROR_SILENT_MS;
+    const isRunning = owner !== "" && nowMs - beatAtMs < LEASE_TIMEOUT_MS;
     const running = isRunning ? "running" : "not running";
     const isFull = isRunning && stopped === undefined && state.isFull === true;
     return {

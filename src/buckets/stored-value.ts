@@ -23,10 +23,14 @@ export interface Versioned<Value> {
   readonly version: FileVersion;
 }
 
-export interface UpdateOptions extends Partial<Pick<RetryPolicy, "limit" | "between" | "exhausted">> {
+export interface WriteOptions {
   /** The author of the new version. */
-  readonly by?: string;
+  readonly by?: string | undefined;
+  /** The timeout of each request. */
+  readonly timeoutMs?: number;
 }
+
+export type UpdateOptions = WriteOptions & Partial<Pick<RetryPolicy, "limit" | "between" | "exhausted">>;
 
 /**
  * JSON that must match `schema`, or decoding throws CORRUPT with "`what` cannot be read". Build the schema from `v.looseObject`,
@@ -67,21 +71,28 @@ export class StoredValue<Value> {
   }
 
   /** Stores `value` in place of `before`, without a retry. If the register has changed since, the error satisfies `lostRace`. */
-  async replace(before: Versioned<Value> | undefined, value: Value, by?: string): Promise<void> {
+  async replace(before: Versioned<Value> | undefined, value: Value, { by, timeoutMs }: WriteOptions = {}): Promise<void> {
     const bytes = await this.#encoding.encode(value);
-    await this.#client.put(this.#register, bytes, { ...unchanged(before?.version), ...(by !== undefined && { by }) });
+    await this.#client.put(this.#register, bytes, {
+      ...unchanged(before?.version),
+      ...(by !== undefined && { by }),
+      ...(timeoutMs !== undefined && { timeoutMs }),
+    });
   }
 
   /**
    * Stores and returns what `change` makes of the current value. `change` runs again after each lost race, and must not modify
-   * its argument. If it returns that very argument, nothing is written.
+   * its argument. If it returns that very argument, or undefined, nothing is written.
    * @throws what `change` throws; QdfsError as a put, and at the limit the error of the last lost race
    */
-  update(change: (before: Value | undefined) => Value | Promise<Value>, { by, ...policy }: UpdateOptions = {}): Promise<Value> {
-    return retry<Value>({ limit: UPDATE_TRIES_MAX, on: lostRace, ...policy }, async () => {
-      const before = await this.read();
-      const after = await change(before?.value);
-      if (after !== before?.value) await this.replace(before, after, by);
+  update<After extends Value | undefined = Value>(
+    change: (before: Value | undefined) => After | Promise<After>,
+    options: UpdateOptions = {},
+  ): Promise<After> {
+    return retry<After>({ limit: UPDATE_TRIES_MAX, on: lostRace, ...options }, async () => {
+      const before = await this.read(options.timeoutMs);
+      const after: After = await change(before?.value);
+      if (after !== undefined && after !== before?.value) await this.replace(before, after, options);
       return after;
     });
   }

@@ -97,7 +97,7 @@ export class UserRegister {
    */
   async replace(version: FileVersion | undefined, users: Users, by?: string): Promise<void> {
     const value = asCurrent({ ...users, serial: Math.floor(this.#client.timeMs()) });
-    await this.#stored.replace(version && { version, value }, value, by);
+    await this.#stored.replace(version && { version, value }, value, { by });
     await sleep(this.#runtime.timers, USERS_KNOWN_MS);
   }
 

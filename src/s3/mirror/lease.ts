@@ -1,24 +1,25 @@
-/**
- * Lets one process at a time run the mirror of a bucket, and stores its progress. The holder rewrites the register every few
- * seconds. If that stops, another process takes over. Every write is conditional, so a former holder cannot store progress.
- */
-import { ignoreFailure, lostRace } from "../../base/errors.ts";
+/** The lease of a mirror (buckets/lease.ts), which is renewed in the background with the progress that the mirror has noted. */
+import { ignoreFailure } from "../../base/errors.ts";
 import { Semaphore } from "../../base/semaphore.ts";
 import { pause } from "../../base/sleep.ts";
-import { MIRROR_SILENT_MS, type MirrorState, mirrorRegister } from "../../buckets/mirrors.ts";
-import type { StoredValue } from "../../buckets/stored-value.ts";
+import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../buckets/lease.ts";
+import { type MirrorState, mirrorRegister } from "../../buckets/mirrors.ts";
 import { type CopyParts, MIRROR_AUTHOR, throwIfAborted } from "./copy.ts";
 
-const BEAT_MS = 5_000;
 /** How often a process that waits for the lease reads the register. */
 const WAIT_MS = 1_000;
 
+const CODEC: LeaseCodec<MirrorState> = {
+  holderOf: ({ owner }) => owner,
+  withHolder: (state, owner, beatAtMs) => ({ ...state, owner, beatAtMs }),
+  renewedAtMs: ({ beatAtMs }) => beatAtMs,
+};
+
 export class MirrorLease {
   readonly #parts: CopyParts;
-  readonly #register: StoredValue<MirrorState>;
+  readonly #lease: Lease<MirrorState>;
   readonly #lost = new AbortController();
   readonly #writing = new Semaphore(1);
-  readonly #owner: string;
   #stored: MirrorState;
   /** Progress that the next write stores. */
   #unsaved: Partial<MirrorState> = {};
@@ -28,36 +29,23 @@ export class MirrorLease {
   /** Waits for the lease. Undefined: the mirror has ended, is stopped, or has another source. @throws QdfsError INTERRUPTED */
   static async take(parts: CopyParts, onWait: () => void): Promise<MirrorLease | undefined> {
     const { client, runtime, source, bucket, signal } = parts;
-    const register = mirrorRegister(client, bucket);
-    let seen = { beatAtMs: -1, atMs: 0 };
+    const lease = new Lease(runtime, mirrorRegister(client, bucket), CODEC, { by: MIRROR_AUTHOR });
     for (; ; await pause(runtime.timers, WAIT_MS, signal)) {
       throwIfAborted(signal);
-      const found = await register.read();
+      const found = await lease.read();
       if (found === undefined) return undefined;
-      const { owner, beatAtMs, endedAtMs, stopped } = found.value;
+      const { endedAtMs, stopped } = found.value;
       if (endedAtMs !== undefined || stopped !== undefined || found.value.source !== source.address) return undefined;
-      if (beatAtMs !== seen.beatAtMs) seen = { beatAtMs, atMs: runtime.clock.monotonicMs() };
-      // The holder's clock may be ahead of ours.
-      const silentMs = Math.max(runtime.clock.wallMs() - beatAtMs, runtime.clock.monotonicMs() - seen.atMs);
-      if (owner !== "" && silentMs < MIRROR_SILENT_MS) {
-        onWait();
-        continue;
-      }
-      const taken = { ...found.value, owner: runtime.random.hex(16), beatAtMs: runtime.clock.wallMs() };
-      try {
-        await register.replace(found, taken, MIRROR_AUTHOR);
-        return new MirrorLease(parts, taken);
-      } catch (error) {
-        if (!lostRace(error)) throw error;
-      }
+      const stored = await lease.tryAcquire(found, found.value);
+      if (stored !== undefined) return new MirrorLease(parts, lease, stored);
+      onWait();
     }
   }
 
-  private constructor(parts: CopyParts, stored: MirrorState) {
+  private constructor(parts: CopyParts, lease: Lease<MirrorState>, stored: MirrorState) {
     this.#parts = parts;
-    this.#register = mirrorRegister(parts.client, parts.bucket);
+    this.#lease = lease;
     this.#stored = stored;
-    this.#owner = stored.owner;
     this.signal = AbortSignal.any([parts.signal, this.#lost.signal]);
     void this.#beat();
   }
@@ -77,12 +65,8 @@ export class MirrorLease {
     this.note(progress);
     await this.#writing.run(async () => {
       const saving = this.#unsaved;
-      const changed = (before: MirrorState | undefined): MirrorState => ({
-        ...this.#requireOwn(before),
-        ...saving,
-        beatAtMs: this.#parts.runtime.clock.wallMs(),
-      });
-      this.#stored = await this.#register.update(changed, { by: MIRROR_AUTHOR });
+      throwIfAborted(this.#lost.signal);
+      this.#stored = this.#requireOwn(await this.#lease.renew(saving));
       // Whatever was noted during the write is left for the next one.
       const stored: Readonly<Record<string, unknown>> = saving;
       this.#unsaved = Object.fromEntries(
@@ -93,25 +77,25 @@ export class MirrorLease {
 
   /** Returns `state`. @throws QdfsError INTERRUPTED: the lease is lost, or the mirror has ended */
   async confirm(): Promise<MirrorState> {
-    this.#requireOwn((await this.#register.read())?.value);
+    this.#requireOwn((await this.#lease.read())?.value);
     return this.state;
   }
 
   /** Lets another process take over at once. If the write fails, that one waits for the lease to expire. */
   async release(): Promise<void> {
-    await this.save({ owner: "" }).catch(ignoreFailure);
+    await this.#writing.run(() => this.#lease.release(this.#unsaved));
     this.#lost.abort();
   }
 
   #requireOwn(state: MirrorState | undefined): MirrorState {
-    if (state?.owner !== this.#owner) this.#lost.abort();
+    if (!this.#lease.isHeldIn(state)) this.#lost.abort();
     throwIfAborted(this.#lost.signal);
     return state ?? this.#stored;
   }
 
   async #beat(): Promise<void> {
     for (;;) {
-      await pause(this.#parts.runtime.timers, BEAT_MS, this.signal);
+      await pause(this.#parts.runtime.timers, LEASE_RENEW_MS, this.signal);
       if (this.signal.aborted) return;
       await this.save().catch(ignoreFailure);
     }

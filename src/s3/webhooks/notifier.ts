@@ -5,10 +5,11 @@ import { LineLimit } from "../../base/line-limit.ts";
 import { inParallel } from "../../base/parallel.ts";
 import { ROOT } from "../../base/path.ts";
 import { pause } from "../../base/sleep.ts";
+import { LEASE_RENEW_MS } from "../../buckets/lease.ts";
 import { rulesFor } from "../../buckets/notification-rules.ts";
 import { continuedProgress, type Progress, type ProgressByBucket } from "../../buckets/webhook-progress.ts";
 import { BucketNotifier, type NotifierParts, WARNED_MS } from "./bucket-notifier.ts";
-import { BEAT_MS, WebhookLease } from "./lease.ts";
+import { WebhookLease } from "./lease.ts";
 import type { Webhook } from "./webhook.ts";
 
 /** The buckets' positions, about 150 bytes each, must fit into a register without chunks. Gateways may not store chunks. */
@@ -57,7 +58,7 @@ export class Notifier {
         if (cursors !== undefined) await this.#notify(cursors);
       } catch (error) {
         log.warn("notifications have stopped for a moment because of a bug", { webhook: this.webhook.name, error });
-        await pause(timers, BEAT_MS, signal);
+        await pause(timers, LEASE_RENEW_MS, signal);
       }
     }
   }
@@ -71,7 +72,7 @@ export class Notifier {
     try {
       while (isOurs && !signal.aborted) {
         void buckets.readRules();
-        await pause(this.#parts.runtime.timers, BEAT_MS, signal);
+        await pause(this.#parts.runtime.timers, LEASE_RENEW_MS, signal);
         isOurs = signal.aborted || (await this.#lease.keep(buckets.cursors));
       }
     } finally {

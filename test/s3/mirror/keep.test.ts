@@ -119,7 +119,7 @@ test("a mirror of an earlier release keeps its retention and store level until -
   const state = { source, beganAtMs: 1, owner: "", beatAtMs: 0, reachedAtMs: 0, comparedAtMs: 0, failed: [] };
   await site.until(site.client.requireFeature("mirrors", ""));
   await site.until(site.buckets.create(BUCKET, "", false, { copyOf: source }));
-  await site.until(mirrorRegister(site.client, BUCKET).replace(undefined, state, ""));
+  await site.until(mirrorRegister(site.client, BUCKET).replace(undefined, state));
   await site.start();
   await site.receive("a", ["one", "two", "three"]);
   expect([await site.findings(), site.cluster.superNode.map.storeLevel]).toEqual([["mirror-without-keep"], 2]);
