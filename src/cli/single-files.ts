@@ -14,7 +14,7 @@ import type { Progress } from "../sync/progress.ts";
 import { getRow } from "../sync/transfer-rows.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import { followed } from "./locations/links.ts";
-import { onVersion, type TypedFile, versionThen } from "./locations/typed-files.ts";
+import { onVersion, type TypedFile, versionAtTime } from "./locations/typed-files.ts";
 import { forEachItem } from "./output/batch-report.ts";
 import type { Output } from "./output/output.ts";
 import { startProgress } from "./output/progress.ts";
@@ -84,7 +84,7 @@ export class SingleFiles {
   async #find(file: TypedFile): Promise<{ readonly name: string; readonly result: FoundFile }> {
     const { atMs, range, instead, ...options } = this.#options;
     const find = async ({ path, version }: TypedFile): Promise<FoundFile> => {
-      const then = atMs === undefined ? version : await versionThen(this.#client, path, atMs, instead);
+      const then = atMs === undefined ? version : await versionAtTime(this.#client, path, atMs, instead);
       const get = (one: TypedFile) => this.#client.get(one.path, { ...options, version: one.version });
       return await onVersion(this.#client, { path, version: then }, get, instead);
     };

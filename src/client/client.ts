@@ -73,7 +73,7 @@ import { move } from "./files/move.ts";
 import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
 import type { Fence } from "./files/mutate.ts";
-import { type PastFile, pastFiles, type VersionThen, versionAt, versionThen } from "./files/past.ts";
+import { type PastFile, pastFiles, type VersionAtTime, versionAt, versionAtTime } from "./files/past.ts";
 import { patch } from "./files/patch.ts";
 import { type PutPorts, put } from "./files/put.ts";
 import { restore } from "./files/restore.ts";
@@ -367,8 +367,8 @@ export class Client implements FileClient {
   }
 
   /** Like `versionAt`, but does not throw if the file had no version at that time. */
-  async versionThen(path: string, atMs: number): Promise<VersionThen> {
-    return await versionThen(this.#ports, checkedName(path), atMs);
+  async versionAtTime(path: string, atMs: number): Promise<VersionAtTime> {
+    return await versionAtTime(this.#ports, checkedName(path), atMs);
   }
 
   /**

@@ -276,7 +276,9 @@ export class Dispatcher {
         run: (complete, reply, { configuration }) =>
           this.#answerLater(backfill.complete(complete, configuration), (completed) => reply({ completed }), reply),
       },
-      remember: { run: (asked, reply) => this.#answerLater(backfill.remember(asked), () => reply({ remembered: {} }), reply) },
+      remember: {
+        run: (asked, reply) => this.#answerLater(backfill.storeForgottenFloor(asked), () => reply({ remembered: {} }), reply),
+      },
       take: {
         admit: checkTake,
         run: (take, reply) => this.#answerLater(backfill.take(take), (taken) => reply({ taken }), reply),

@@ -78,7 +78,7 @@ export function machineFindings({ map, accounts = [], wallMs }: Observations): r
     if (label === undefined || present.has(label)) return [];
     return finding("machine-left", "note", `${label} has no servers in the cluster, but its accounts are still valid`, {
       examples: own.map(({ name }) => name),
-      fix: [shellCommand`qdfs retire ${label}   # only if it has left for good`],
+      fix: [shellCommand`qdfs retire ${label}   # only if it has left permanently`],
     });
   });
 }

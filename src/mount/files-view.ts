@@ -131,7 +131,7 @@ export class FilesView implements View {
   async #version(name: Path): Promise<Version | undefined> {
     const { atMs } = this.#options;
     if (atMs === undefined) return await this.#client.head(name);
-    const { version, isDropped } = await this.#client.versionThen(name, atMs);
+    const { version, isDropped } = await this.#client.versionAtTime(name, atMs);
     if (isDropped) this.#log.warn("left out, because its version of that time is not kept any more", { path: name });
     return version;
   }

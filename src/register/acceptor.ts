@@ -93,7 +93,7 @@ export class Acceptor {
    * An absent replica also refuses if the base has `forgotten` less than was erased here (P14). The operation may have been done,
    * and erased since.
    */
-  acceptFolded(path: Path, ballot: Ballot, base: Ballot, accepted: AcceptedView, forgotten = 0, next = 0): AcceptorVerdict {
+  acceptWithPrepare(path: Path, ballot: Ballot, base: Ballot, accepted: AcceptedView, forgotten = 0, next = 0): AcceptorVerdict {
     const floor = this.#floor(path, accepted, ballot.configuration);
     const wouldPromise = compareBallots(ballot, floor) > 0 && !this.#counter.isLeap(Math.max(ballot.counter, next));
     const remembersMore = isAbsent(accepted.ballot) && this.#erasure(path).forgotten > forgotten;

@@ -1103,7 +1103,7 @@ export const Standing = {
   DRAINING: 1,
   /** its partitions move to other nodes until it returns, because it was down for too long */
   REPLACED: 2,
-  /** its partitions move to other nodes for good: an operator vouches that it will never act again */
+  /** its partitions move to other nodes permanently: an operator vouches that it will never act again */
   DEAD: 3,
 } as const;
 export type Standing = (typeof Standing)[keyof typeof Standing];
@@ -2466,7 +2466,7 @@ export interface Sender {
   /** HOST:PORT */
   readonly address: string;
   readonly toDiskId: string;
-  /** of the newest map that it knows to be in force */
+  /** generation of the newest map that the sender knows to be in force */
   readonly mapGeneration: number;
   readonly mapVersion: number;
 }
@@ -2505,7 +2505,7 @@ export interface VoteReply {
   readonly accepted?: ClusterMap | null;
   /** sent if it is newer than the sender's */
   readonly inForce?: ClusterMap | null;
-  /** of the newest map that it knows to be in force */
+  /** version of the newest map that the replying SuperNode knows to be in force */
   readonly mapVersion: number;
   /** the program's version */
   readonly version: string;

@@ -102,7 +102,7 @@ describe("acceptor", () => {
   test("takes no folded accept if it has erased more than the base remembers, unless it holds something (P14, P24)", () => {
     const acceptor = new Acceptor(opened(), undefined, () => ({ floor: ballot(3), forgotten: 70 }));
     const folded = (forgotten: number, held = ABSENT) =>
-      acceptor.acceptFolded("/a", ballot(10), ballot(5), { ballot: held }, forgotten).kind;
+      acceptor.acceptWithPrepare("/a", ballot(10), ballot(5), { ballot: held }, forgotten).kind;
     expect([folded(69), folded(70), folded(0, ballot(4))]).toEqual(["refused", "ok", "ok"]);
   });
 

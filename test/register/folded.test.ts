@@ -150,7 +150,7 @@ describe("an accept with phase 1 in it (P24)", () => {
     counter.raise(counter.ceilingFor(0));
     const acceptor = new Acceptor(counter);
     const verdict = (b: Ballot, base: Ballot, accepted: Ballot) =>
-      acceptor.acceptFolded("/a", b, base, { ballot: accepted }).kind;
+      acceptor.acceptWithPrepare("/a", b, base, { ballot: accepted }).kind;
     expect(verdict(ballot(5), ABSENT, ABSENT)).toBe("ok");
     expect(verdict(ballot(5), ballot(3), ballot(3))).toBe("ok");
     expect(verdict(ballot(5), ballot(3), ballot(2, 2))).toBe("ok"); // it missed the base

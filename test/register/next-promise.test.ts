@@ -24,14 +24,14 @@ describe("an accept that asks for the next promise (P7)", () => {
     const accepted = { ballot: ballot(5) };
     expect(replica.prepare("/a", ballot(8, 2), accepted)).toEqual({ kind: "refused", floor: ballot(9) });
     expect(replica.accept("/a", ballot(8, 2), accepted).kind).toBe("refused");
-    expect(replica.acceptFolded("/a", ballot(9, 0), ballot(5), accepted).kind).toBe("refused");
+    expect(replica.acceptWithPrepare("/a", ballot(9, 0), ballot(5), accepted).kind).toBe("refused");
     expect(replica.accept("/a", ballot(9), accepted).kind).toBe("ok");
     expect(replica.prepare("/b", ballot(6, 2), NOTHING).kind).toBe("ok");
   });
 
   test("works the same with a folded phase 1", () => {
     const replica = acceptor();
-    expect(replica.acceptFolded("/a", ballot(5), ABSENT, NOTHING, 0, 9).kind).toBe("ok");
+    expect(replica.acceptWithPrepare("/a", ballot(5), ABSENT, NOTHING, 0, 9).kind).toBe("ok");
     expect(replica.prepare("/a", ballot(8, 2), { ballot: ballot(5) })).toEqual({ kind: "refused", floor: ballot(9) });
   });
 
@@ -46,7 +46,7 @@ describe("an accept that asks for the next promise (P7)", () => {
   test("is refused for a leap, as the promise would be (P4)", () => {
     const leap = COUNTER_LEAP_MAX + 10;
     expect(acceptor().accept("/a", ballot(5), NOTHING, leap).kind).toBe("refused");
-    expect(acceptor().acceptFolded("/a", ballot(5), ABSENT, NOTHING, 0, leap).kind).toBe("refused");
+    expect(acceptor().acceptWithPrepare("/a", ballot(5), ABSENT, NOTHING, 0, leap).kind).toBe("refused");
   });
 
   test("asks every replica for the promise, our own included", async () => {

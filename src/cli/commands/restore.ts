@@ -13,7 +13,7 @@ import { ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
 import { atFlag, parseMoment, sayMoment } from "../flags/at-flag.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
-import { onVersion, type TypedFile, versionThen } from "../locations/typed-files.ts";
+import { onVersion, type TypedFile, versionAtTime } from "../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../output/output.ts";
 
@@ -60,7 +60,7 @@ export class RestoreCommand extends ClientCommand {
         restorable(client, directory, version !== 0 || atMs !== undefined),
       );
       return await forEachItem(output, files, async ({ path, version }) => {
-        const then = atMs === undefined ? version : await versionThen(client, path, atMs, FOR_DIRECTORIES);
+        const then = atMs === undefined ? version : await versionAtTime(client, path, atMs, FOR_DIRECTORIES);
         try {
           await restoreOne(client, output, { path, version: then });
         } catch (error) {

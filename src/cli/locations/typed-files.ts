@@ -29,7 +29,7 @@ export async function onFile<Result>(
 }
 
 /** The version that a file had at a time. `instead`: as for onFile. */
-export async function versionThen(client: Client, path: Path, atMs: number, instead: string): Promise<number> {
+export async function versionAtTime(client: Client, path: Path, atMs: number, instead: string): Promise<number> {
   return (await onFile(client, path, () => client.versionAt(path, atMs), instead)).version;
 }
 

@@ -62,7 +62,7 @@ async function pastFile(ports: ReadPorts, { entry, deleted }: Known, atMs: numbe
   const { path } = entry;
   const now = deleted ? undefined : entry;
   if (entry.writtenAtMs <= atMs) return { path, past: now, isDropped: false, now };
-  const { version, isDropped } = await versionThen(ports, path, atMs);
+  const { version, isDropped } = await versionAtTime(ports, path, atMs);
   return { path, past: version === undefined ? undefined : entryOf(path, version), isDropped, now };
 }
 
@@ -72,13 +72,13 @@ function entryOf(path: Path, version: Version): ListEntry {
   return { path, directory: isMarker(path), link: kind === Kind.LINK, ...fields };
 }
 
-export interface VersionThen {
+export interface VersionAtTime {
   /** Undefined: the file did not exist then, or its version of that time is no longer kept. */
   readonly version: Version | undefined;
   readonly isDropped: boolean;
 }
 
-export async function versionThen(ports: ReadPorts, path: Path, atMs: number): Promise<VersionThen> {
+export async function versionAtTime(ports: ReadPorts, path: Path, atMs: number): Promise<VersionAtTime> {
   const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS });
   const versions = head === undefined || head.current.version === 0 ? [] : [head.current, ...head.history];
   const inHead = versions.find(({ writtenAtMs }) => writtenAtMs <= atMs);
@@ -90,7 +90,7 @@ export async function versionThen(ports: ReadPorts, path: Path, atMs: number): P
 
 /** The version of a file that was current then. @throws QdfsError NOT_FOUND: there was none, or it is no longer kept */
 export async function versionAt(ports: ReadPorts, path: Path, atMs: number): Promise<Version> {
-  const { version, isDropped } = await versionThen(ports, path, atMs);
+  const { version, isDropped } = await versionAtTime(ports, path, atMs);
   if (version !== undefined) return version;
   const why = isDropped ? "the version of that time is no longer kept" : "it did not exist at that time";
   throw new QdfsError("NOT_FOUND", `${path}: ${why}`, { path });

@@ -61,7 +61,7 @@ export function isAhead({ generation, incarnation }: Followed, map: ClusterMap |
  * from a version without incarnations.
  *
  * A recovery that has no map yet is no incarnation. Only one recovery can open a generation (P17), so if another one has done so,
- * the recovery that this node follows has failed for good, and the node may take the other one's maps.
+ * the recovery that this node follows has failed permanently, and the node may take the other one's maps.
  */
 export function followedIncarnation(map: ClusterMap | undefined, followed: Followed | undefined): string {
   if (followed?.isRecovery && followed.generation > (map?.generation ?? 0)) return "";

@@ -32,10 +32,10 @@ export class Backfill {
     return await reconciler.complete(wanted, maps.checkPartition(partitionOf(maps.map, wanted.path), number));
   }
 
-  /** Copies what the old replicas have forgotten of absent files (P14). @throws QdfsError CONFIGURATION_STALE */
-  async remember({ of: { partition, number }, forgotten }: Remember): Promise<void> {
+  /** Stores the old replicas' deduplication watermark for absent files (P14). @throws QdfsError CONFIGURATION_STALE */
+  async storeForgottenFloor({ of: { partition, number }, forgotten }: Remember): Promise<void> {
     this.#parts.maps.checkPartition(partition, number);
-    await this.#parts.replica.remember({ partition, number, forgotten });
+    await this.#parts.replica.storeForgottenFloor({ partition, number, forgotten });
   }
 
   /** Fetches chunks of a partition. @throws QdfsError CONFIGURATION_STALE, STORAGE_FULL */

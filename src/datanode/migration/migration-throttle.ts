@@ -5,7 +5,7 @@
  * same queues, disks and processors as client requests. So its duration shows what clients experience. The baseline is the
  * shortest median of a window of settles. A median ignores single outliers. If many settles in a window take twice the baseline,
  * the migration slows down at once. Otherwise it speeds up gradually. Several migrations share the capacity in this way without
- * communicating. The baseline rises slowly, so a network that has become slower for good is accepted after a while.
+ * communicating. The baseline rises slowly, so a network that has become slower permanently is accepted after a while.
  *
  * While no client keeps a DataNode busy, slow settles are caused by the migration itself, and nobody gains from slowing it down.
  * Only the limit on bytes applies then, as soon as the first window has measured the baseline.

@@ -21,10 +21,10 @@ export type Learned = Omit<AcceptWrite, "chosen"> & {
 export type Filling = ContentWrite & { readonly configuration: number };
 
 /**
- * Tells a new replica which operations the erased files of a partition have forgotten (P14, P16). `number` is the number of the
- * partition's configuration.
+ * Passes a partition's deduplication watermark (`forgotten`) to a new replica, so that a retried operation on an erased file is
+ * not applied twice (P14, P16). `number` is the number of the partition's configuration.
  */
-export interface Remembering {
+export interface ForgottenFloor {
   readonly partition: number;
   readonly number: number;
   readonly forgotten: number;
@@ -57,7 +57,7 @@ export type Entry =
   | QueuedRequest<"read", Read>
   | QueuedRequest<"fetch", Fetch>
   | QueuedRequest<"erase", Erasing>
-  | QueuedRequest<"remember", Remembering>
+  | QueuedRequest<"forgottenFloor", ForgottenFloor>
   | QueuedRequest<"learn", Learned>
   | QueuedRequest<"fill", Filling>
   | NodeWrite;

@@ -8,7 +8,7 @@ import { ABSENT, ballotIn, isAbsent, sameBallot } from "../../register/ballot.ts
 import type { Erasures } from "../../register/erased.ts";
 import { newestStamp } from "../../register/head.ts";
 import { headCodec } from "../../wire/codec.ts";
-import { type Accepted, type CommitBatch, type Entry, type Erasing, NOTHING, type Remembering } from "./commit-batch.ts";
+import { type Accepted, type CommitBatch, type Entry, type Erasing, type ForgottenFloor, NOTHING } from "./commit-batch.ts";
 
 /** The parts of the adopted map that a replica needs. */
 export interface ReplicaMaps {
@@ -55,8 +55,8 @@ export class EraseExecutor {
     batch.waiting.push({ entry, answer: { erased: { ready: true } } });
   }
 
-  /** Stores which operations the partition's erased files have forgotten, as reported by its previous replicas (P16). */
-  remember(entry: Entry, { partition, number, forgotten }: Remembering, batch: CommitBatch): void {
+  /** Stores the partition's deduplication watermark, as reported by its previous replicas (P16). */
+  storeForgottenFloor(entry: Entry, { partition, number, forgotten }: ForgottenFloor, batch: CommitBatch): void {
     if (this.#maps.numberOfPartition(partition) !== number)
       throw new QdfsError("CONFIGURATION_STALE", `the configuration of partition ${partition} has changed in the meantime`);
     batch.erasures.push({ partition, ...this.#erasures.raise(partition, { floor: ABSENT, forgotten }) });

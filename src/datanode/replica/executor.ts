@@ -100,8 +100,8 @@ export class Executor {
       case "erase":
         this.#erase(entry, entry.request, batch);
         break;
-      case "remember":
-        this.#erasing.remember(entry, entry.request, batch);
+      case "forgottenFloor":
+        this.#erasing.storeForgottenFloor(entry, entry.request, batch);
         break;
       case "learn":
         this.#learn(entry, entry.request, batch);
@@ -161,7 +161,7 @@ export class Executor {
     this.#requireCurrentConfiguration(path, ballot.configuration);
     const accepted = this.#view(path, batch);
     const verdict = accept.base
-      ? this.#acceptor.acceptFolded(path, ballot, accept.base, accepted, accept.forgotten, accept.next)
+      ? this.#acceptor.acceptWithPrepare(path, ballot, accept.base, accepted, accept.forgotten, accept.next)
       : this.#acceptor.accept(path, ballot, accepted, accept.next);
     if (verdict.kind === "refused") {
       this.#answer(entry, path, batch, { refused: { floor: verdict.floor } });

@@ -23,8 +23,8 @@ import {
   type Erasing,
   entryOf,
   type Filling,
+  type ForgottenFloor,
   type Learned,
-  type Remembering,
   type Reply,
 } from "./commit-batch.ts";
 import { CommitQueue } from "./commit-queue.ts";
@@ -113,9 +113,9 @@ export class Replica {
     return this.#executor.erasures.of(partition);
   }
 
-  /** Stores which operations a partition's erased files have forgotten, as reported by its previous replicas (P16). */
-  remember(remembering: Remembering): Promise<void> {
-    return this.#durable((reply) => ({ kind: "remember", request: remembering, reply }));
+  /** Stores a partition's deduplication watermark, as reported by its previous replicas (P16). */
+  storeForgottenFloor(floor: ForgottenFloor): Promise<void> {
+    return this.#durable((reply) => ({ kind: "forgottenFloor", request: floor, reply }));
   }
 
   /**

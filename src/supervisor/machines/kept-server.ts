@@ -131,7 +131,7 @@ export class KeptServer {
     this.#isDue = true;
   }
 
-  /** Ends the process for good. */
+  /** Ends the process permanently. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#restarts.stop();

@@ -7,7 +7,7 @@ export function contradictionOf(core: readonly RecordedOperation[], all: readonl
   const [first, second] = core;
   if (first === undefined) return "no order of the operations explains their answers";
   if (second === undefined) return ofOne(first, all);
-  const told = core.length === 2 ? ofTwo(first, second) : undefined;
+  const told = core.length === 2 ? describeConflict(first, second) : undefined;
   return told ?? `no order of these ${core.length} operations explains all their answers`;
 }
 
@@ -26,7 +26,7 @@ function ofOne(operation: RecordedOperation, all: readonly RecordedOperation[]):
 }
 
 /** Undefined if there is no short description. */
-function ofTwo(a: RecordedOperation, b: RecordedOperation): string | undefined {
+function describeConflict(a: RecordedOperation, b: RecordedOperation): string | undefined {
   const [earlier, later] = b.returnNs !== null && b.returnNs < a.callNs ? [b, a] : [a, b];
   const apart = earlier.returnNs !== null && earlier.returnNs < later.callNs;
   return (apart ? ofEarlierAndLater(earlier, later) : undefined) ?? ofOneVersion(a, b);

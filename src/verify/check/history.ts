@@ -37,7 +37,7 @@ export interface RecordedOperation {
   readonly precondition?: Precondition;
   /**
    * For a get: the requested version, if not the current one. For a restore: the version that becomes current again. For a
-   * discard: the version that is deleted for good.
+   * discard: the version that is deleted permanently.
    */
   readonly of?: number;
   /** The kind of refusal. Only with the outcome `fail`. */

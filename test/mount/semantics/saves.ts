@@ -109,7 +109,7 @@ describe("one save is one version", () => {
     await wait(10);
     await a.writeFile("f", "copy", "wx");
     expect(await history(scene, "f")).toEqual(["copy"]);
-    expect(await client.versionThen(`${root}/f`, earlierMs)).toEqual({ version: undefined, isDropped: false });
+    expect(await client.versionAtTime(`${root}/f`, earlierMs)).toEqual({ version: undefined, isDropped: false });
   });
 
   test(

@@ -41,7 +41,7 @@ test.if(LONG)("every content stays for 30 days, whatever the retention says, and
   await site.receive("a", contents);
   await site.passDays(29);
   expect([await site.contents("a"), await site.contents("deleted")]).toEqual([contents, ["text", undefined]]);
-  expect(await site.until(site.client.versionThen(`/${BUCKET}/a`, beforeMs))).toEqual({ version: undefined, isDropped: false });
+  expect(await site.until(site.client.versionAtTime(`/${BUCKET}/a`, beforeMs))).toEqual({ version: undefined, isDropped: false });
   expect(await site.status()).toMatchObject({ hasVersions: false, keepMs: 30 * DAY_MS });
   await site.passDays(2);
   expect([await site.contents("a"), await site.contents("deleted")]).toEqual([contents.slice(-2), []]);

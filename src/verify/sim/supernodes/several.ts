@@ -17,7 +17,7 @@ import { Watcher } from "./watcher.ts";
 const GROWTH_MS = 10_000;
 /** Time for lost calls to time out, for removed members to exit and join again, and for the voters to change twice. */
 const SETTLING_MS = 20_000;
-/** A reader whose position no member knows waits for a minute before it is told of a gap. */
+/** Timeout for the watcher. It exceeds the minute after which a SuperNode reports a gap. */
 const WATCHING_MS = 75_000;
 const LOOK_MS = 100;
 
