@@ -8,10 +8,12 @@
  * evicted promise of configuration 2 in one partition would block another partition that is still in configuration 1, whatever
  * its counters.
  */
+
+import { assert } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { KIB } from "../limits.ts";
 import type { Ballot } from "../wire/messages.ts";
-import { ABSENT, highestBallot, isAbsent } from "./ballot.ts";
+import { ABSENT, compareBallots, highestBallot, isAbsent } from "./ballot.ts";
 
 /** Promises that are kept one by one (P2) until an accept follows. An evicted promise raises the floor of its bucket. */
 const PROMISES_MAX = 64 * KIB;
@@ -37,6 +39,7 @@ export class PromiseTable {
 
   /** Records a promise. The caller has checked that it is above the floor. */
   promise(path: Path, ballot: Ballot): void {
+    assert(compareBallots(ballot, this.#promises.get(path) ?? ABSENT) >= 0, "a promise only rises (P2)");
     this.#promises.delete(path); // moves it to the end, as the newest
     this.#promises.set(path, ballot);
     if (this.#promises.size <= this.#max) return;

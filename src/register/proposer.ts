@@ -3,7 +3,7 @@
  * and the coordinator decides what comes next.
  */
 import { NO_BYTES } from "../base/bytes.ts";
-import { type ErrorCode, isDefinite, messageOf, QdfsError } from "../base/errors.ts";
+import { assert, type ErrorCode, isDefinite, messageOf, QdfsError } from "../base/errors.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { isStaleMapError } from "../cluster/stale.ts";
 import { LAST_ANSWERS_MS, PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../limits.ts";
@@ -75,6 +75,7 @@ export interface Round {
  * @throws QdfsError QUORUM_UNAVAILABLE with the counts; nothing was proposed
  */
 export function prepare(round: Round, replicas: Replicas, timers: Timers): Promise<Prepared> {
+  assert(round.ballot.configuration === round.configuration.number, "a ballot is prepared in its own configuration (P5)");
   return new Preparing(round, replicas, timers).run();
 }
 
@@ -229,6 +230,8 @@ export function propose(
   folding?: Folding,
 ): Promise<Proposed> {
   const { path, ballot, next } = round;
+  assert(!next || next > ballot.counter, "the next ballot is above the proposed one (P7)");
+  assert(folding === undefined || round.replicas.includes(folding.self), "only a replica skips phase 1 (P24)");
   return new Proposing(round, { path, ballot, next, ...value }, replicas, onAccept, folding).run();
 }
 
@@ -312,6 +315,7 @@ class Proposing {
   }
 
   #count(): void {
+    assert(this.#open >= 0, "each replica answers a proposal at most once");
     const vote = this.#tally.vote();
     this.#onAccept(this.#tally.count, vote === "won", this.#open);
     const proposed = this.#outcome(vote);

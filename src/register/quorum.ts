@@ -2,7 +2,7 @@
  * Counting replicas. Every count must be reached in each replica set of the configuration, never over their union (P10). A joint
  * configuration has two sets. A vote is pending, won or lost.
  */
-import { codeOf, type ErrorCode, QdfsError } from "../base/errors.ts";
+import { assert, codeOf, type ErrorCode, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import type { Configuration, ReplicaSet } from "../wire/messages.ts";
 
@@ -82,6 +82,7 @@ export class Tally {
 
   /** Counts a node that is not asked as a no. It is not blamed for a lost vote. */
   skip(node: NodeNumber, cause: string): void {
+    assert(this.#skipped === undefined && !this.#yes.has(node), "at most one node is skipped, and it has not voted");
     this.no(node, cause);
     this.#skipped = node;
   }

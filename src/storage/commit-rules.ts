@@ -2,6 +2,8 @@
  * What a commit does to a DataNode's store. The store in SQLite and the one in memory both follow these rules, so the simulator
  * tests them. A file has one row for each version. The row with the highest sequence is its accepted value.
  */
+
+import { assert } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { isRemembered, withMoved } from "../cluster/lineage.ts";
 import type { AcceptWrite, ContentWrite, DiskState, NodeWrites, StoredRegister, Trim, VersionBytes } from "../datanode-ports.ts";
@@ -84,6 +86,7 @@ export function highestSequence(rows: readonly VersionRow[]): number | undefined
 }
 
 export function diskStateAfter(state: DiskState, writes: NodeWrites): DiskState {
+  assert(writes.ceiling === undefined || writes.ceiling >= state.ceiling, "the stored ceiling only rises (P3)");
   return {
     ceiling: writes.ceiling ?? state.ceiling,
     map: writes.map ?? state.map,

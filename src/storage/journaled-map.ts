@@ -1,4 +1,6 @@
 /** A map in memory that takes part in transactions. A rollback restores its entries, but not changes within their values. */
+import { assert } from "../base/errors.ts";
+
 export class JournaledMap<Key, Value extends NonNullable<unknown>> {
   readonly #entries = new Map<Key, Value>();
   /** The changed entries as they were at `begin`. Undefined outside of a transaction, where every change stays. */
@@ -16,6 +18,7 @@ export class JournaledMap<Key, Value extends NonNullable<unknown>> {
   }
 
   begin(): void {
+    assert(this.#journal === undefined, "transactions are not nested");
     this.#journal = new Map();
   }
 

@@ -95,6 +95,7 @@ class SpoolMemory {
   give(buffer: Uint8Array, file: Spillable): void {
     this.#files.delete(file);
     this.#bytes -= buffer.length;
+    assert(this.#bytes >= 0, "a spool buffer is given back only once");
     if (buffer.length > 0) this.#pool.give(buffer);
   }
 }

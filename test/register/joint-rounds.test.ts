@@ -36,7 +36,7 @@ test("phase 1 replaces one failed replica in both sets of a joint configuration,
     hedging: () => ({ afterMs: 1, mayReplace: () => false }),
   };
   const runtime = new FakeRuntime();
-  const round = { path: "/f", configuration, ballot: ballot(9), replicas: order };
+  const round = { path: "/f", configuration, ballot: { ...ballot(9), configuration: 2 }, replicas: order };
   const prepared = await runtime.until(prepare(round, replicas, runtime.timers));
   expect(prepared.kind).toBe("promised");
   expect(asked).toEqual(order);

@@ -2,7 +2,7 @@
  * One queue per file at the coordinator. Writers of one file wait here instead of competing with ballots. Each file runs one task
  * at a time, in order of arrival. The queues are bounded, individually and in total.
  */
-import { QdfsError } from "../../base/errors.ts";
+import { assert, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { FILE_QUEUE_MAX, KIB } from "../../limits.ts";
 
@@ -66,6 +66,7 @@ export class FileQueues<Handed, Change> {
       this.#size -= 1;
     }
     this.#queues.delete(path);
+    assert(this.#size >= this.#queues.size, "every file with a queue has a running operation");
     if (this.#size === 0) for (const wake of this.#idle.splice(0)) wake();
   }
 

@@ -1,6 +1,8 @@
 /**
  * The entries that wait for a replica's next batches (replica.ts), in order of arrival. Their number and their bytes are bounded.
  */
+
+import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { budgeted } from "../../base/memory-budget.ts";
 import { COMMIT_REQUESTS_MAX, KIB, MIB } from "../../limits.ts";
@@ -41,6 +43,7 @@ export class CommitQueue {
   take(): Entry[] {
     const taken = this.#entries.splice(0, COMMIT_REQUESTS_MAX);
     for (const entry of taken) this.#bytes -= bytesOf(entry);
+    assert(this.#bytes >= 0, "no more bytes leave the commit queue than have entered it");
     this.#written.clear();
     for (const entry of this.#entries) this.#noteWritten(entry);
     return taken;

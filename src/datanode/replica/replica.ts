@@ -224,6 +224,7 @@ export class Replica {
   #enqueue(entry: Entry): void {
     if (this.#isReadOnly(entry)) {
       this.#executor.execute(entry, READ_ONLY_BATCH);
+      assert(READ_ONLY_BATCH.isEmpty && READ_ONLY_BATCH.waiting.length === 0, "a request that skips the queue needs no commit");
       return;
     }
     if (this.#queue.isFull) {
@@ -263,10 +264,12 @@ export class Replica {
   }
 
   async #executeBatch(entries: readonly Entry[]): Promise<void> {
+    assert(this.#committing === undefined, "a batch is executed only after the previous commit has ended (P1)");
     const batch = new CommitBatch();
     for (const entry of entries) this.#executor.execute(entry, batch);
     const writes = this.#writes(batch);
     if (writes === undefined) {
+      assert(batch.staged.size === 0, "a staged write is committed before it is answered (P1)");
       for (const { entry, answer } of batch.waiting) entry.reply(answer);
       return;
     }
@@ -299,6 +302,7 @@ export class Replica {
 
   #committed(batch: CommitBatch, writes: NodeWrites): void {
     if (writes.ceiling !== undefined && writes.ceiling > this.#counter.ceiling) this.#counter.raise(writes.ceiling);
+    assert((batch.ceiling ?? 0) <= this.#counter.ceiling, "promises are answered only after their ceiling is durable (P3)");
     this.#executor.committed(batch);
     for (const { entry } of batch.waiting) if (entry.kind === "write") entry.committed?.();
     const early = this.#early;

@@ -201,6 +201,7 @@ class TieredCache implements OpenChunkCache {
   }
 
   #hold(key: string, held: Held): void {
+    assert(!this.#held.has(key), "a cached chunk is dropped before it is replaced");
     this.#held.set(key, held);
     this.#bytes += roomFor(held);
     if (roomFor(held) > this.#bytesMax) this.#drop(key);
@@ -220,6 +221,7 @@ class TieredCache implements OpenChunkCache {
   }
 
   #release(held: Held): void {
+    assert(held.users > 0, "each user releases a cached buffer only once");
     held.users -= 1;
     if (held.users === 0) this.#buffers.give(held.bytes);
   }

@@ -3,6 +3,7 @@
  * those changes once the commit is durable, so that no read shows it earlier.
  */
 
+import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import type { NodeWrites, VersionBytes } from "../../datanode-ports.ts";
 import type { Ballot } from "../../wire/messages.ts";
@@ -88,6 +89,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
 
   /** Writes the rows of this commit. Must run within a transaction. */
   write(): void {
+    assert(this.registers.size === 0 && this.logged.length === 0, "a commit that was rolled back is not used again");
     const { chunks, meta, garbage, index } = this.#tables;
     const writes = this.#writes;
     writeRows(this, writes);
