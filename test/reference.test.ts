@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { SERVERS, settingsOf } from "../src/cli/config/settings.ts";
 import { syntaxOf } from "../src/cli/entry/help.ts";
 import { runnablesOf } from "../src/cli/entry/subcommands.ts";
 import { VERBS } from "../src/cli/entry/verbs.ts";
@@ -22,21 +23,24 @@ test("the reference is current", () => {
 
 test("the reference has the flags of a command, and the variables of a server", () => {
   const page = pages.get("docs/reference/commands.md");
-  expect(page).toMatch(/### qdfs put\n[^#]*#flags-of-clients[^#]*\| `--if-absent` \|/);
-  expect(page).toMatch(/^\| `--http-port \w+` \|.*\| `QDFS_HTTP_PORT` \|$/m);
-  expect(page).not.toContain("QDFS_RESTORED");
+  expect(page).toMatch(/### qdfs put\n[^#]*\* `--if-absent`: /);
+  expect(page).toMatch(/## Flags of clients\n[^#]*`login`[^#]*\* `--wait DURATION`: /);
+  expect(page).toMatch(/## Servers\n[^#]*`QDFS_BUCKETS`[^#]*line:[^#]*`--restored`/);
 });
 
-test("a flag that servers share is described once, and named by each server that takes it", () => {
+test("a flag that servers share is described once, and the other servers refer to that", () => {
   const page = pages.get("docs/reference/commands.md") ?? "";
-  expect(page.match(/^\| `--rebalance-rate .*`QDFS_REBALANCE_RATE` \|$/gm)).toHaveLength(1);
-  const naming = page.split(/^#+ /m).filter((section) => section.includes("`--rebalance-rate`"));
-  expect(naming.map((section) => section.split("\n")[0])).toEqual(["qdfs up", "qdfs server", "qdfs datanode"]);
+  expect(page.match(/^\* `--rebalance-rate /gm)).toHaveLength(1);
+  const sectionsWith = (pattern: RegExp) =>
+    page.split(/^#+ /m).flatMap((section) => (pattern.test(section) ? section.split("\n", 1) : []));
+  expect(sectionsWith(/`--rebalance-rate/)).toEqual(["qdfs up", "qdfs datanode"]);
+  expect(sectionsWith(/the\sflags\sof\s\[`up`\]/)).toEqual(["qdfs server"]);
 });
 
 test("the reference says which operations of S3 are served, which have a fixed answer, and which are refused", () => {
   const [, served, fixed, refused] = pages.get("docs/reference/s3-operations.md")?.split("\n## ") ?? [];
-  expect(served).toMatch(/^\| PutObject \| `PUT \/bucket\/key` \|.*`if-none-match`/m);
+  expect(served).toMatch(/^\| PutObject \| `PUT \/bucket\/key` \| write options, checksums /m);
+  expect(served).toMatch(/The write options are [^.]*`if-none-match`/);
   expect(fixed).toContain("GetBucketLogging");
   expect(fixed).not.toContain("GetBucketVersioning");
   expect(refused).toContain("SelectObjectContent");
@@ -58,10 +62,13 @@ test("every metric that the source, an alert or the dashboard names is in the re
 const NOT_FOR_USERS = `QDFS_PARENT QDFS_PARENT_SECRET QDFS_CHAOS_MOVED QDFS_CHILD_OF_BENCH QDFS_MOUNT_LOG PATH BUN_TMPDIR
   QDFS_ADMIN_TOKEN QDFS_JOIN_TOKEN QDFS_RECOVERY_KEY`.split(/\s+/);
 
-test("every variable that the source names is in the reference", () => {
+test("every variable that the source names is in the reference, or belongs to a flag", async () => {
+  const servers = await Promise.all(VERBS.filter(({ name }) => SERVERS.includes(name)).map(runnablesOf));
+  const settings = servers.flat().flatMap(({ command }) => settingsOf(command));
+  const ofFlags = settings.filter(({ isOneStart }) => !isOneStart).map(({ variable }) => variable);
   const reference = [...pages.values()].join("\n");
   const names = found(/\b(?:QDFS|MINIO|AWS|OTEL)_[A-Z\d_]*[A-Z\d]\b|(?<=\benv(?:ironment)?\.)[A-Z][A-Z\d_]+\b/g);
-  const others = [...NOT_FOR_USERS, ...found(/(?<=\bconst )[A-Z][A-Z\d_]+/g)];
+  const others = [...NOT_FOR_USERS, ...ofFlags, ...found(/(?<=\bconst )[A-Z][A-Z\d_]+/g)];
   const missing = names.filter((name) => !others.includes(name) && !reference.includes(`\`${name}\``));
   expect(missing, "describe them in src/tools/reference/environment.ts").toEqual([]);
 });

@@ -12,94 +12,103 @@ interface Command {
   readonly runnable: Runnable;
   readonly usage: string;
   readonly flags: readonly Term[];
-  /** Only for servers: the variable of each flag that has one, by its long name. */
-  readonly variables: ReadonlyMap<string, string> | undefined;
 }
 
+/** A command refers to an earlier one if they share at least this many flags. Fewer are quicker to read than to look up. */
+const SHARED_FLAGS_MIN = 3;
+/** A longer description of a flag is given only once. */
+const REPEATED_CHARS_MAX = 60;
+
 export async function commandsPage(): Promise<readonly Block[]> {
-  const commands = (
-    await Promise.all(VERBS.map(async (verb) => (await runnablesOf(verb)).map((one) => describe(verb, one))))
-  ).flat();
+  const verbs = CATEGORIES.flatMap((category) => VERBS.filter((verb) => verb.category === category));
+  const commands = (await Promise.all(verbs.map(commandsOf))).flat();
   const countOf = (flag: Term) => commands.filter(({ flags }) => includes(flags, flag)).length;
   const first = commands[0]?.flags ?? [];
   const ofAll = first.filter((flag) => countOf(flag) === commands.length);
-  const ofClients = first.filter((flag) => !includes(ofAll, flag) && countOf(flag) > commands.length / 2);
-  const ofServers = sharedByServers(commands).filter((flag) => !includes([...ofAll, ...ofClients], flag));
-  const serverVariables = new Map(commands.flatMap(({ variables }) => [...(variables ?? [])]));
-  const inCategories = CATEGORIES.map((name) => ({ name, members: commands.filter(({ verb }) => verb.category === name) }));
+  const ofClients = without(first, ofAll).filter((flag) => countOf(flag) > commands.length / 2);
+  const isClient = ({ flags }: Command) => ofClients.every(({ name }) => flags.some((flag) => flag.name === name));
+  const others = commands.filter((command) => !isClient(command) && !isServer(command));
+  const specific = commands.map((command) => ({
+    ...command,
+    flags: without(command.flags, [...ofAll, ...(isClient(command) ? ofClients : [])]),
+  }));
   return [
     ["# Commands and flags"],
     wrap(`\`qdfs help COMMAND\` adds details and examples. \`qdfs help\` also has these topics:
-      ${TOPICS.map(({ name }) => code(name)).join(", ")}. Every \`ls\` subcommand is also called \`list\`. A server takes its flags from
-      [variables and a file](../operations/configuration.md), too.`),
+      ${TOPICS.map(({ name }) => code(name)).join(", ")}. Every \`ls\` subcommand is also called \`list\`.`),
     markdownTable(
       ["for", "commands"],
-      inCategories.map(({ name, members }) => [
-        name,
-        members.map(({ runnable: { name } }) => `[${name}](#qdfs-${name.replaceAll(" ", "-")})`).join(", "),
-      ]),
+      CATEGORIES.map((name) => [name, indexOf(verbs.filter((verb) => verb.category === name))]),
     ),
     ["## Flags of all commands"],
-    flagTable(ofAll, undefined),
+    flagList(ofAll),
     ["## Flags of clients"],
-    flagTable(ofClients, undefined),
-    ...inCategories.flatMap(({ name, members }) => [
+    wrap(`Every command takes these, except the servers and ${others.map(({ runnable }) => code(runnable.name)).join(", ")}.`),
+    flagList(ofClients),
+    ...CATEGORIES.flatMap((name) => [
       [`## ${name}`],
-      ...members.flatMap((command) => section(command, ofAll, ofClients, ofServers)),
+      ...(name === "Servers" ? [variablesOf(commands.filter(isServer))] : []),
+      ...specific.flatMap((command, at) => (command.verb.category === name ? section(command, specific.slice(0, at)) : [])),
     ]),
-    ["## Flags that servers share"],
-    ["The section of each [server](#servers) says which of these flags it takes."],
-    flagTable(ofServers, serverVariables),
   ];
 }
 
-function describe(verb: Verb, runnable: Runnable): Command {
-  const settings = SERVERS.includes(verb.name) ? settingsOf(runnable.command).filter(({ isOneStart }) => !isOneStart) : undefined;
-  const variables = settings && new Map(settings.map(({ flag, variable }) => [flag, variable]));
-  return { verb, runnable, ...syntaxOf(runnable), variables };
+async function commandsOf(verb: Verb): Promise<readonly Command[]> {
+  return (await runnablesOf(verb)).map((runnable) => ({ verb, runnable, ...syntaxOf(runnable) }));
 }
+
+const isServer = ({ verb }: Command): boolean => SERVERS.includes(verb.name);
+const anchorOf = (verb: Verb): string => `#qdfs-${verb.name}`;
+const linkTo = ({ runnable, verb }: Command): string => `[${code(runnable.name)}](${anchorOf(verb)})`;
+const namesOf = (flags: readonly Term[]): string => flags.map(({ name }) => code(/--[\w-]+/.exec(name)?.[0] ?? name)).join(", ");
 
 function includes(flags: readonly Term[], { name, text }: Term): boolean {
   return flags.some((flag) => flag.name === name && flag.text === text);
 }
 
-function longName({ name }: Term): string {
-  return /--[\w-]+/.exec(name)?.[0] ?? name;
+function without(flags: readonly Term[], unwanted: readonly Term[]): readonly Term[] {
+  return flags.filter((flag) => !includes(unwanted, flag));
 }
 
-/** The flags that several servers describe in the same words, sorted by name. Each name has only its first such description. */
-function sharedByServers(commands: readonly Command[]): readonly Term[] {
-  const flags = commands.filter(({ variables }) => variables !== undefined).flatMap((server) => server.flags);
-  const repeated = flags.filter((flag, at) => includes(flags.slice(0, at), flag));
-  return repeated
-    .filter((flag, at) => repeated.findIndex((other) => longName(other) === longName(flag)) === at)
-    .sort((a, b) => (longName(a) < longName(b) ? -1 : 1));
+function indexOf(verbs: readonly Verb[]): string {
+  return verbs.map((verb) => `[${verb.name}](${anchorOf(verb)})`).join(", ");
 }
 
-function section(
-  { runnable, usage, flags, variables }: Command,
-  ofAll: readonly Term[],
-  ofClients: readonly Term[],
-  ofServers: readonly Term[],
-): readonly Block[] {
-  const isClient = ofClients.every((flag) => includes(flags, flag));
-  const shared = variables === undefined ? [] : ofServers.filter((flag) => includes(flags, flag));
-  const own = flags.filter((flag) => !includes([...ofAll, ...(isClient ? ofClients : []), ...shared], flag));
-  const sharedList = `It also takes these [shared flags](#flags-that-servers-share): ${shared.map(longName).map(code).join(", ")}.`;
-  const more = isClient ? " It takes the [flags of clients](#flags-of-clients)." : "";
-  return [
-    [`### qdfs ${runnable.name}`],
-    wrap(`\`${usage}\`: ${escapeText(runnable.summary)}.${more}`),
-    ...(own.length === 0 ? [] : [flagTable(own, variables)]),
-    ...(shared.length === 0 ? [] : [wrap(sharedList)]),
-  ];
+/** The rule for the names of variables, and its exceptions. */
+function variablesOf(servers: readonly Command[]): Block {
+  const settings = servers.flatMap(({ runnable }) => settingsOf(runnable.command));
+  const irregular = settings
+    .filter(({ flag, variable }) => variable !== `QDFS_${flag.slice(2).toUpperCase().replaceAll("-", "_")}`)
+    .map(({ flag, variable }) => `That of ${code(flag)} is ${code(variable)}.`);
+  const ofOneStart = settings.filter(({ isOneStart }) => isOneStart).map(({ flag }) => code(flag));
+  return wrap(`A server also takes its flags from [variables and a file](../operations/configuration.md). The variable of
+    \`--http-port\` is \`QDFS_HTTP_PORT\`, and so on. ${[...new Set(irregular)].join(" ")} These flags apply to a single start, so
+    they are accepted only on the command line: ${[...new Set(ofOneStart)].join(", ")}.`);
 }
 
-function flagTable(flags: readonly Term[], variables: Command["variables"]): Block {
-  const rows = flags.map(({ name, text }) => {
-    const row = [code(name.replaceAll(",-", ", -")), escapeText(text)];
-    const variable = variables?.get(longName({ name, text }));
-    return variables === undefined ? row : [...row, variable === undefined ? "" : code(variable)];
+function section(command: Command, earlier: readonly Command[]): readonly Block[] {
+  const sentences = [`\`${command.usage}\`: ${escapeText(command.runnable.summary)}.`];
+  let own = command.flags;
+  for (const other of earlier.filter((one) => isServer(one) === isServer(command))) {
+    const shared = own.filter((flag) => includes(other.flags, flag));
+    if (shared.length < SHARED_FLAGS_MIN) continue;
+    sentences.push(referenceTo(other, shared));
+    own = without(own, shared);
+  }
+  const heading = earlier.at(-1)?.verb === command.verb ? [] : [[`### qdfs ${command.verb.name}`]];
+  return [...heading, wrap(sentences.join(" ")), ...(own.length === 0 ? [] : [flagList(own, earlier)])];
+}
+
+function referenceTo(other: Command, shared: readonly Term[]): string {
+  const link = linkTo(other);
+  const rest = without(other.flags, shared);
+  if (rest.length >= shared.length) return `It shares these flags with ${link}: ${namesOf(shared)}.`;
+  return `It shares the flags of ${link}${rest.length === 0 ? "" : `, apart from ${namesOf(rest)}`}.`;
+}
+
+function flagList(flags: readonly Term[], earlier: readonly Command[] = []): Block {
+  return flags.flatMap((flag) => {
+    const first = flag.text.length > REPEATED_CHARS_MAX ? earlier.find((other) => includes(other.flags, flag)) : undefined;
+    return wrap(`* ${code(flag.name.replaceAll(",-", ", -"))}: ${first ? `as for ${linkTo(first)}` : escapeText(flag.text)}`);
   });
-  return markdownTable(["flag", "meaning", ...(variables === undefined ? [] : ["variable"])], rows);
 }

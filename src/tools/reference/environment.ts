@@ -20,15 +20,14 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     TERM: "`dumb` turns off progress bars and full screens",
   },
   S3: {
-    "QDFS_S3_ACCESS_KEY QDFS_S3_SECRET_KEY": "the key that S3 clients use. `qdfs key create --access-key` reads the secret, too",
+    "QDFS_S3_ACCESS_KEY QDFS_S3_SECRET_KEY": "the root key. `qdfs key create --access-key` reads the secret, too",
     "QDFS_METRICS_TOKEN QDFS_METRICS_TOKEN_FILE":
       "the bearer token with which Prometheus reads the metrics of the cluster from a gateway, or a file with it",
     "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":
       "the token that a gateway sends to the webhook `NAME`, or a file with it",
   },
   "MinIO's variables, for `qdfs server`": {
-    "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY":
-      "the key that S3 clients use. `qdfs up` reads them, too",
+    "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY": "the root key. `qdfs up` reads them, too",
     "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that have the same",
     "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](minio-variables.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` is refused unless the cluster is encrypted",
@@ -45,7 +44,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_SITE_REGION MINIO_REGION MINIO_REGION_NAME": "the region",
     MINIO_DOMAIN: "as `--domain`",
     KUBERNETES_SERVICE_HOST: "set by Kubernetes. The host `minio.DOMAIN` is then the Service, not a bucket",
-    MINIO_API_ROOT_ACCESS: "`off` is refused, because the key that qdfs starts with always has all rights",
+    MINIO_API_ROOT_ACCESS: "`off` is refused, because the root key always has all rights",
     MINIO_WORM: "`on` is refused. Use object lock instead",
     MINIO_PROMETHEUS_AUTH_TYPE: "`public` is `--public-metrics`",
     MINIO_API_CORS_ALLOW_ORIGIN: "the web pages that may use S3 (default: all)",
@@ -76,8 +75,7 @@ export const DESCRIBED_VARIABLES: readonly string[] = Object.values(GROUPS)
 export function environmentPage(): readonly Block[] {
   return [
     ["# Environment variables"],
-    wrap(`Most flags of a server have a variable, such as \`QDFS_HTTP_PORT\` for \`--http-port\`. The tables of the
-      [servers](commands.md#servers) list them, and [configuration.md](../operations/configuration.md) has the rules. These are the others.`),
+    wrap("Most [flags of a server](commands.md#servers) have a variable. These are the others."),
     ...Object.entries(GROUPS).flatMap(([title, variables]) => [
       [`## ${title}`],
       markdownTable(

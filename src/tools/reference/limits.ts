@@ -11,16 +11,13 @@ import {
   FREE_BYTES_MIN,
   HEADERS_BYTES_MAX,
   INLINE_BYTES_MAX,
-  KEEP_VERSIONS_DEFAULT,
   MESSAGE_BYTES_MAX,
   METADATA_BYTES_MAX,
   NODE_WEIGHT_MAX,
   OPERATION_BUDGET_MS,
-  ORPHAN_AGE_DEFAULT_MS,
   PARTITIONS,
   PARTS_MAX,
   PATH_BYTES_MAX,
-  REPLACE_AFTER_MS,
   REPLICAS_MAX,
   REQUEST_MEMORY_WAIT_MS,
   S3_IDLE_MS,
@@ -28,8 +25,6 @@ import {
   S3_SILENT_MS,
   S3_SKEW_MS_MAX,
   S3_SOLE_REPLICA_MS,
-  SCRUB_PERIOD_MS,
-  TOMBSTONE_GRACE_DEFAULT_MS,
   UPLOAD_KEPT_MS,
   USERS_BYTES_MAX,
   USERS_MAX,
@@ -51,6 +46,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "its HTTP headers and tags together": size(HEADERS_BYTES_MAX),
     "changes that wait for one file; more are refused with `OVERLOADED`": count(FILE_QUEUE_MAX),
     "how long an unfinished upload is kept": time(UPLOAD_KEPT_MS),
+    "the time for an operation, by default": time(OPERATION_BUDGET_MS),
   },
   S3: {
     "an object that is uploaded in one request": size(FILE_BYTES_MAX),
@@ -80,26 +76,14 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-const DEFAULTS: Readonly<Record<string, string>> = {
-  "earlier versions that a file keeps": count(KEEP_VERSIONS_DEFAULT),
-  "how long a deleted file stays in the trash": time(TOMBSTONE_GRACE_DEFAULT_MS),
-  "how long chunks stay that no version names": time(ORPHAN_AGE_DEFAULT_MS),
-  "how long a DataNode is down before others take over its share": time(REPLACE_AFTER_MS),
-  "the time in which every stored byte is read and verified": time(SCRUB_PERIOD_MS),
-  "the time limit of an operation": time(OPERATION_BUDGET_MS),
-};
-
 export function limitsPage(): readonly Block[] {
   return [
     ["# Limits"],
-    wrap(`These are the sizes, counts and times. See also [what qdfs does not do](../../README.md#what-it-does-not-do), and the
+    wrap(`See also the [defaults of flags](commands.md), [what qdfs does not do](../../README.md#what-it-does-not-do), and the
       [known limits of a cluster](capacity.md#known-limits).`),
     ...Object.entries(GROUPS).flatMap(([title, limits]) => [
       [`## ${title}`],
       markdownTable(["what", "limit"], Object.entries(limits)),
     ]),
-    ["## Defaults"],
-    ["[Flags](commands.md) change them."],
-    markdownTable(["what", "default"], Object.entries(DEFAULTS)),
   ];
 }

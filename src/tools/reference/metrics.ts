@@ -41,9 +41,7 @@ export function metricsPage(): readonly Block[] {
     );
   return [
     ["# Metrics"],
-    wrap(`A SuperNode and a DataNode serve them for Prometheus at \`/metrics\` on their HTTP port, a gateway at \`/.metrics\`.
-      [monitoring.md](../operations/monitoring.md) says how to collect them. There are [alert rules](../monitoring/alerts.yml) and a
-      [dashboard](../monitoring/grafana.json).`),
+    wrap("[Monitoring](../operations/monitoring.md#prometheus-and-grafana) says how to collect these metrics with Prometheus."),
     ...SERVERS.flatMap(({ title, folder }) => [[`## ${title}`], table(folder)]),
     ["## Every server"],
     table(undefined),

@@ -3,6 +3,24 @@ import * as sdk from "@aws-sdk/client-s3";
 import { OPERATIONS } from "../../s3/gateway/operations.ts";
 import { type Block, code, markdownTable, wrap } from "../markdown.ts";
 
+const [GET, PUT] = [OPERATIONS.GetObject, OPERATIONS.PutObject];
+const OF_UPLOAD = OPERATIONS.CreateMultipartUpload?.headers ?? [];
+
+/** Parameters and headers that several operations take together. */
+const GROUPS: readonly (readonly [name: string, words: readonly string[]])[] = [
+  ["read options", [...(GET?.query ?? []), ...(GET?.headers ?? [])]],
+  ["write options", OF_UPLOAD.filter((header) => PUT?.headers?.includes(header))],
+  ["checksums", (PUT?.headers ?? []).filter((header) => header.startsWith("x-amz-checksum-") && !OF_UPLOAD.includes(header))],
+];
+
+const shown = (word: string): string => code(word.endsWith("-") ? `${word}*` : word);
+
+function withGroups(words: readonly string[]): string {
+  const groups = GROUPS.filter(([, members]) => members.every((word) => words.includes(word)));
+  const rest = words.filter((word) => !groups.some(([, members]) => members.includes(word)));
+  return [...groups.map(([name]) => name), ...rest.map(shown)].join(", ");
+}
+
 export function s3OperationsPage(): readonly Block[] {
   const all = Object.keys(sdk).flatMap((name) => /^([A-Z]\w+)Command$/.exec(name)?.[1] ?? []);
   const refused = all.filter((name) => !(name in OPERATIONS)).sort();
@@ -12,14 +30,15 @@ export function s3OperationsPage(): readonly Block[] {
     .map(([name, { route, query = [], headers = [] }]) => [
       name,
       code(route.replace(" from", "")),
-      [...query, ...headers].map((word) => code(word.endsWith("-") ? `${word}*` : word)).join(", "),
+      withGroups([...query, ...headers]),
     ]);
   return [
     ["# S3 operations"],
-    wrap(`A gateway honours a request in full, or refuses it. It also takes presigned URLs, uploads from forms and CORS
-      preflights. [s3.md](../guides/s3.md) says how to use it.`),
+    wrap(`A gateway also takes presigned URLs, uploads from forms and CORS preflights. [S3 compatibility](s3-compatibility.md)
+      lists the differences from Amazon S3.`),
     ["## Served"],
     markdownTable(["operation", "request", "parameters and headers that it takes"], rows),
+    GROUPS.flatMap(([name, words]) => wrap(`* The ${name} are ${words.map(shown).join(", ")}.`)),
     ["## Served with a fixed answer"],
     wrap(`These settings cannot be changed, so every bucket answers as one that has never had them:
       ${Object.keys(OPERATIONS).filter(isFixed).join(", ")}.`),
