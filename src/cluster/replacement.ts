@@ -4,6 +4,9 @@
  * An empty directory at the address of a member may be a disk that is not mounted, so `qdfs server` does not start it.
  * `qdfs replace` first *vacates* the member's address in the map. The machine sees that and starts a new DataNode there. Only
  * then is the old member declared dead (P18), because that needs N other DataNodes.
+ *
+ * The leader refuses the mark if data may be lost without the member, and removes it if the member returns. The command removes
+ * it if no new DataNode starts within a minute.
  */
 import { QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";

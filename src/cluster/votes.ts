@@ -2,6 +2,11 @@
  * How the SuperNodes choose maps (P25, P26). It is Paxos, with the whole map as its value. A *term* is a ballot: one try of one
  * member to lead. A leader proposes many maps in its term, each after the one before is in force, so they are ordered by term
  * and then by version. Each map names its term. Pure.
+ *
+ * A map in force stays (P25, P26, P29). The argument is that of a chosen value, with terms for ballots. The voters that promise
+ * to a new leader must intersect the majority that accepted the map. The voters of two neighbouring maps share a set, and a
+ * leader proposes other voters only when a map of its own term is in force. So a base with older voters leads to a voter with a
+ * later map, and is not the base after all.
  */
 import type { ClusterMap, StoredVote, Term } from "../wire/messages.ts";
 import { validateLineage } from "./lineage.ts";

@@ -4,6 +4,9 @@
  *
  * A session is a cookie that is signed with the secret of its key. So every machine of a cluster accepts it without shared
  * state, and it ends when the key is changed, disabled or removed.
+ *
+ * The cookie has the access key and an expiry time, and is signed with HMAC-SHA256. For a user, the signature also covers its ID
+ * and a counter that rises when it is disabled, so enabling or recreating the user revives no session.
  */
 
 import { createHash, createHmac } from "node:crypto";

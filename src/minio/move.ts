@@ -1,4 +1,11 @@
-/** Checks a MinIO directory, and copies its users, buckets and objects into a cluster. None of MinIO's files is changed. */
+/**
+ * Checks a MinIO directory, and copies its users, buckets and objects into a cluster. None of MinIO's files is changed.
+ *
+ * First, survey.ts writes the inventory, verifies every block and MD5, and takes damaged objects out. Memory grows only with the
+ * names in one directory and those that are left out. Then the users are stored, the code of `qdfs import` copies the inventory
+ * and verifies each block again, and the left-out objects are recorded. A last walk must find the same sizes and times of all
+ * `xl.meta` files as the first one.
+ */
 
 import { codeOf, messageOf, QdfsError, withDetails } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";

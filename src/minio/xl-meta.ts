@@ -1,6 +1,9 @@
 /**
  * Parses `xl.meta`, the file in which MinIO describes all versions of one object (docs/internals/minio-directory.md). Anything
  * that has not been seen in the files of a real MinIO is refused. Pure.
+ *
+ * Older releases drop the flag for inline content when metadata is replaced, so inline content also counts if the version has no
+ * files. Compressed content is in the format S2, which Snappy libraries cannot read.
  */
 import * as v from "valibot";
 import { DATE_MS_MAX, PARTS_MAX } from "../limits.ts";

@@ -1,6 +1,10 @@
 /**
  * Change functions (CASPaxos, Rystsov 2018). From the head that R promises showed, they compute the head to propose, or the
  * outcome to answer without a proposal. They are pure functions.
+ *
+ * An operation is applied once. The chosen heads form one chain. An operation is applied only if its id is not in the list of the
+ * head before, and its stamp is above `forgotten`. Once an id has left the list, `forgotten` is at least its stamp. So an
+ * operation that was applied can never qualify again.
  */
 
 import { textBytes } from "../base/bytes.ts";

@@ -5,6 +5,9 @@
  * One rule says how background work yields to clients. While no client is active, a worker runs at its full speed. While clients
  * are active, it runs at its `busyShare` of that speed. Full speed is the worker's rate limit (rate-limit.ts), which is low for
  * periodic work that is never urgent. A worker without a rate limit rests between pieces of work instead (`restMs`).
+ *
+ * A leader's workers stop when it steps down. The timers of failure detection and elections are not workers, because their exact
+ * timing is part of the protocol.
  */
 
 import { codeOf, messageOf } from "../base/errors.ts";

@@ -180,19 +180,19 @@ test.if(LONG)("docs/operations/backup.md keeps a copy, fails over to it, and res
   expect((await copy.run("qdfs versions /photos/a.txt --json | wc -l")).trim()).toBe("3");
 });
 
-test.if(LONG)("docs/operations/erasure-coding.md starts a cluster with a code, and changes it", async () => {
+test.if(LONG)("docs/operations/erasure-coding.md changes the code of a cluster", async () => {
   await using guide = await TypedDocument.open("docs/operations/erasure-coding.md");
-  await guide.type("up");
+  await guide.serve("qdfs up --temp --no-s3 --nodes 6 --storage 4+2");
   expect(await guide.run("head -c 2000000 /dev/urandom | qdfs put - /a; qdfs storage")).toContain("4+2: large files take 1.5");
   expect(await guide.type("set")).toMatch(/then +2\+2: large files take 2 times.*everything is stored as copies/s);
   expect(guide.left).toEqual([]);
 });
 
-test.if(LONG)("docs/operations/tracing.md leads an operator to a log in JSON and to a trace", async () => {
+test.if(LONG)("docs/operations/tracing.md leads an operator to a trace", async () => {
   using collector = new Collector();
-  const own = { "http://127.0.0.1:4318": collector.url };
+  const own = { "http://127.0.0.1:4318": collector.url, "/data": "./data --port 7000 --address 127.0.0.1:0" };
   await using guide = await TypedDocument.open("docs/operations/tracing.md");
-  for (const name of ["logs", "traced", "put"]) await guide.type(name, own);
+  for (const name of ["traced", "put"]) await guide.type(name, own);
   const services = () => new Set(collector.spans.map(({ service }) => service));
   await until(() => services().has("qdfs") && services().has("qdfs-datanode"), "the trace");
   expect(guide.left).toEqual([]);
@@ -360,12 +360,27 @@ test.if(LONG)("the demo shows what it promises", async () => {
   expect({ exit, stdout: stdout.toString() }).toEqual({ exit: 0, stdout: expect.not.stringContaining("FAILED") });
 });
 
-test.if(LONG)("docs/start/one-machine.md starts a server with its buckets", async () => {
+test.if(LONG)("docs/start/one-machine.md starts a server, and its runbook survives a crash and a change of disks", async () => {
   await using guide = await TypedDocument.open("docs/start/one-machine.md");
-  await guide.type("server", { "/data": "./data --port 7000 --address 127.0.0.1:0" });
-  await guide.run("timeout 60 sh -c 'until qdfs doctor -q; do sleep 1; done'");
-  await guide.type("check");
+  const start = async () => {
+    await guide.type("server", { "/data": "./data --port 7000 --address 127.0.0.1:0" });
+    await guide.run("timeout 60 sh -c 'until qdfs doctor -q; do sleep 1; done'");
+    await guide.type("check");
+  };
+  await start();
   expect(await guide.run("qdfs bucket ls")).toMatch(/photos.*site/s);
+  await guide.run("echo kept | qdfs put - /photos/a; qdfs rm /photos/a");
+  await guide.run(guide.inline("qdfs purge"));
+  await guide.run(`${guide.inline("qdfs restore")} /photos/a`);
+
+  await guide.kill("");
+  await start();
+  expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
+
+  await guide.stop("");
+  await guide.run(`mkdir -p mnt/new; ${guide.inline("cp ").replaceAll(" /", " ")}; rm -r data; mv mnt/new data`);
+  await start();
+  expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
   expect(guide.left).toEqual([]);
 });
 

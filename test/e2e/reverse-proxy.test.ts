@@ -62,7 +62,7 @@ for (const language of ["nginx", "caddyfile"] as const) {
     using dir = scratch();
     await using guide = await TypedDocument.open("docs/operations/reverse-proxy.md");
     const [s3Port, consolePort, port] = [freePort(), freePort(), freePort()];
-    await guide.type("up", { "--nodes 1": `--nodes 1 --s3-port ${s3Port} --console-port ${consolePort}` });
+    await guide.type("server", { "/data": "./data --port 7000", ":9000": `:${s3Port} --console-port ${consolePort}` });
     const certificate = `${dir.path}/example.crt`;
     await guide.run(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -out ${certificate} -keyout ${dir.path}/example.key \\
       -addext subjectAltName=DNS:localhost,DNS:console.example.com,DNS:tools.example.com`);

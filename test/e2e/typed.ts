@@ -58,6 +58,13 @@ export class TypedDocument implements AsyncDisposable {
     return [...this.#blocks.keys()].filter((name) => !this.#typed.has(name));
   }
 
+  /** The first command in the running text that begins like this. */
+  inline(beginning: string): string {
+    const command = this.#text.split("`").find((part) => part.startsWith(beginning));
+    if (command === undefined) throw new Error(`the document has no command that begins with ${beginning}`);
+    return command;
+  }
+
   /** All blocks in a language are one program. */
   program(language: "ts" | "python" | "nginx" | "caddyfile"): string {
     const blocks = this.#text.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\`$`, "gms"));

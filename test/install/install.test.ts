@@ -231,9 +231,23 @@ describe.if(LONG)("installation", () => {
     }
 
     const install = (server: Container, host: number) =>
-      server.run(guide("package").replace("10.0.0.1", `10.0.0.${host}`), "/release");
+      server.run(`${guide("package")}\nsed -i 's/^#host = .*/host = "10.0.0.${host}"/' /etc/qdfs/qdfs.toml`, "/release");
 
-    test("serves one machine, through a reboot, an upgrade and a purge", async () => {
+    test("serves one machine with `qdfs server`", async () => {
+      using network = new Network(1);
+      await using server = await boot(network, 1, await freshRoot());
+      await server.run(guide("package"), "/release");
+      const secrets = await server.run(guide("single"));
+      const key = { accessKey: variable(secrets, "QDFS_S3_ACCESS_KEY"), secretKey: variable(secrets, "QDFS_S3_SECRET_KEY") };
+      await server.run("qdfs bucket create photos --wait 1m");
+      await eventually(() => network.run(putObjects({ url: "http://10.0.0.1:9000/photos", ...key })));
+      expect(await server.run("journalctl")).not.toContain(key.secretKey);
+    });
+
+    test("serves one machine with the unit `qdfs`, through a reboot, an upgrade and a purge", async () => {
+      const start = `systemctl enable --now qdfs
+        until [ -s /var/lib/qdfs/single-secrets ]; do sleep 1; done
+        cat /var/lib/qdfs/single-secrets`;
       using network = new Network(1);
       const rootfs = await freshRoot();
       let bucket: Parameters<typeof getObjects>[0];
@@ -252,7 +266,7 @@ describe.if(LONG)("installation", () => {
           expect(await server.run(`mount -t ${type} home:/ /mnt 2>&1 || true`)).toMatch(/^qdfs: /);
 
         await server.run("sed -i 's/^#bucket/bucket/' /etc/qdfs/qdfs.toml");
-        const secrets = await server.run(guide("single"));
+        const secrets = await server.run(start);
         const [accessKey, secretKey] = [variable(secrets, "QDFS_S3_ACCESS_KEY"), variable(secrets, "QDFS_S3_SECRET_KEY")];
         bucket = { url: "http://10.0.0.1:9000/photos", accessKey, secretKey };
         await eventually(() => network.run(putObjects(bucket)));
@@ -275,7 +289,7 @@ describe.if(LONG)("installation", () => {
       expect(await server.run("apt-get purge -y qdfs")).toContain("the data in /var/lib/qdfs is kept");
       expect(await server.run("systemctl list-units --no-legend 'qdfs*'; find /etc/systemd -name 'qdfs*'")).toBe("");
       await install(server, 1);
-      await server.run(guide("single"));
+      await server.run(start);
       await eventually(() => network.run(getObjects(bucket)));
     });
 
@@ -285,8 +299,7 @@ describe.if(LONG)("installation", () => {
       await using second = await boot(network, 2, await freshRoot());
       await using third = await boot(network, 3, await freshRoot());
       const servers = [first, second, third];
-      const [installation = ""] = guide("package").split("\n");
-      await Promise.all(servers.map((server) => server.run(installation, "/release")));
+      await Promise.all(servers.map((server) => server.run(guide("package"), "/release")));
       const secret = await first.run(`${guide("secret")}\ncat /etc/qdfs/cluster-secret`);
       for (const server of [second, third]) await server.run(guide("secret").replace("qdfs secret", `echo ${secret.trim()}`));
       await Promise.all(servers.map((server) => server.run(guide("servers"))));

@@ -10,6 +10,8 @@
  *
  * A head that begins to name the chunk later does not depend on this file: W stores have confirmed the chunk for it (P21), and
  * a store confirms only chunks with a row.
+ *
+ * The search runs after each start, and once a day.
  */
 
 import { messageOf, QdfsError } from "../../base/errors.ts";

@@ -17,6 +17,10 @@
  * A chunk is carried over when W stores of the new set, and all that join, hold it, or when a later scan does not show it any
  * more. What the scanned replicas have `forgotten` of absent files (P14) is carried over in the same way. It is complete, because
  * whatever was erased in the old configuration was erased at all its replicas.
+ *
+ * The SuperNode prefers a replica that joins, which can store the result of its own settles. It copies many files at a time, so
+ * that they share messages and commits. A settle does the same work as a strong read, so while clients are active, the copying
+ * slows down when settles take twice their shortest time. A replica that has left deletes its data a minute later.
  */
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";

@@ -4,6 +4,10 @@
  * the start, when a peer comes back, after this process was suspended, and occasionally when there is little load.
  *
  * A DataNode that has moved catches up in the same way before its first vote (`enter`, P35).
+ *
+ * Earlier versions of the fetched files are checked afterwards. If a peer's log ends before the last entry that was read, its
+ * disk was rolled back, and the whole log is read again. The cost grows with the missed writes, not with the files: about 800
+ * bytes between DataNodes for a write of 100 bytes (catch-up-cost.test.ts).
  */
 
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";

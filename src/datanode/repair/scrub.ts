@@ -7,6 +7,9 @@
  * It verifies inline bytes and chunks by their checksums, and heads as far as FileRepair can. It has two limits. Bytes in the
  * system's cache are read from there. And promises, marks, cursors and the map have no checksum in the database; SQLite checks
  * its own structure when the database is opened.
+ *
+ * A pass is meant to take half of the period, at 1 to 32 MiB/s. It yields to clients only early in the period, so that it ends in
+ * time even under constant load. The position is stored, so a restart loses at most ten seconds of work.
  */
 
 import { messageOf } from "../../base/errors.ts";

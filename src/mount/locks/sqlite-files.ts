@@ -1,6 +1,9 @@
 /**
  * SQLite locks two files, the database and its `-shm` index, but those locks also protect the journal and the write-ahead log.
  * On a local disk, all processes see writes to those at once. Across mounts, they must be stored and read along with the lock.
+ *
+ * If another mount has changed one of these files between two opens, this mount has two nodes for it. Each lock then stores and
+ * refreshes both.
  */
 
 const SHARED_MEMORY = "-shm";

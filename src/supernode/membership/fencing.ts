@@ -3,6 +3,13 @@
  * original may only be paused. Neither silence nor a refused connection proves that it has ended. So the partitions get
  * new configuration numbers, and enough other replicas refuse the old ones. Then the DataNode fetches what the others
  * hold (CatchUp.enter), and votes.
+ *
+ * A DataNode that has moved loses nothing (P35). Let a value be chosen with the vote of the old process. Then W-1 of the N-1
+ * others accept it, too. The new process asks R others, and R + W-1 > N-1, so one of those that it asks accepts the value. That
+ * one does so before it adopts the new numbers, because it refuses the old ones afterwards. It is asked only after that, so it
+ * shows the value or a newer one, and the new process has it before its first vote. The same goes for a value that a read
+ * returned with the help of the old process: N-R others hold it, and R + N-R > N-1. The promises of the old process are not
+ * needed, because every ballot with a new number is above them.
  */
 
 import type { DetailsOf } from "../../base/error-details.ts";

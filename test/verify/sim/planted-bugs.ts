@@ -1,6 +1,10 @@
 /**
  * Typical mistakes, each a small change to the text of a production source. They measure how good the simulator is. The sources
  * know nothing of them: plant.ts applies one change while it loads the sources, in a separate process.
+ *
+ * Each bug has the text to find, the text to put in its place, a recipe and a seed. It counts as found only by a violation, or by
+ * a failed expectation in the test that it names. A crash, such as a TypeError, does not count. The type checker makes sure that
+ * no edit uses a name that does not exist.
  */
 
 import { AUTO_PURGE_BUGS } from "./planted-auto-purge-bugs.ts";
