@@ -10,6 +10,19 @@ describe("what the change logs report is listed (P20)", () => {
     expect(await cluster.shown()).toEqual(["/a@1"]);
   });
 
+  test("the sweep runs only while changes wait", async () => {
+    const cluster = await ScriptedCluster.of(3);
+    const sweepsAfter = (ms: number): number => {
+      cluster.runtime.advance(ms);
+      return Number(/done_total\{worker="catalogue-sweep".* (\d+)/.exec(cluster.superNode.metrics())?.[1]);
+    };
+    expect(sweepsAfter(2000)).toBe(0);
+    cluster.accept([1, 2], "/a", ballot(5, 1), head(1));
+    const sweeps = sweepsAfter(1000);
+    expect(sweeps).toBeGreaterThan(0);
+    expect(sweepsAfter(2000)).toBe(sweeps);
+  });
+
   test("a change is listed after exactly W reports, or after one that knows that it is chosen", async () => {
     const cluster = await ScriptedCluster.of(3);
     for (const node of cluster.nodes) node.onSettle = () => ({});

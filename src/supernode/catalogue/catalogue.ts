@@ -51,6 +51,7 @@ export class Catalogue {
   /** What disks have reported about themselves since the last transaction. */
   readonly #heard = new Map<string, Heard>();
   readonly #watchers = new Set<() => void>();
+  #onWaiting: () => void = () => undefined;
   #committedMs: number;
   /** The last map that `followMap` has seen. */
   #followed: ClusterMap;
@@ -167,6 +168,7 @@ export class Catalogue {
   erase(path: Path, ballot: Ballot): void {
     const before = this.#erased.get(path);
     if (before === undefined || compareBallots(before, ballot) < 0) this.#erased.set(path, ballot);
+    this.#onWaiting();
   }
 
   /** Adds a report. Returns false if the file is known to be listed at this ballot or above. */
@@ -177,6 +179,7 @@ export class Catalogue {
     if (pending === undefined) {
       pending = new PendingFile(path, partitionOf(this.#map(), path), this.#runtime.clock.monotonicMs());
       this.#pending.set(path, pending);
+      this.#onWaiting();
     }
     const { partition } = pending;
     const file = head.length === 0 ? undefined : this.#summary(path, partition, ballot, head);
@@ -264,6 +267,16 @@ export class Catalogue {
     pending.lookedUp = true;
     if (entry !== undefined) this.#settledThrough(pending.path, entry.ballot);
     return !this.#pending.has(pending.path);
+  }
+
+  /** True if changes or erasures wait to be listed. */
+  get hasWaiting(): boolean {
+    return this.#pending.size + this.#erased.size > 0;
+  }
+
+  /** `run` is called when a change or an erasure begins to wait. */
+  onWaiting(run: () => void): void {
+    this.#onWaiting = run;
   }
 
   get pendingFiles(): number {

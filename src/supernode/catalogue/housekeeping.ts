@@ -12,7 +12,7 @@ import type { LogFollowers } from "./log-followers.ts";
 
 /** How often the SuperNode does deferred work: storing cursors, checkpoints. */
 const SUPERNODE_MAINTENANCE_MS = 1_000;
-/** How often waiting changes are checked for overdue ones. */
+/** How often waiting changes are checked for overdue ones. Nothing runs while no change waits. */
 const SWEEP_MS = 100;
 
 export interface HousekeepingParts {
@@ -31,6 +31,7 @@ export class Housekeeping {
   readonly #parts: HousekeepingParts;
   readonly #sweeper: Worker;
   readonly #maintainer: Worker;
+  #isSweepScheduled = false;
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
@@ -38,7 +39,6 @@ export class Housekeeping {
       name: "catalogue-sweep",
       unit: "rounds",
       step: () => this.#sweep(),
-      intervalMs: () => SWEEP_MS,
     });
     this.#maintainer = parts.workers.add({
       name: "catalogue-checkpoint",
@@ -47,10 +47,10 @@ export class Housekeeping {
       intervalMs: () => SUPERNODE_MAINTENANCE_MS,
     });
     parts.listingWait.onWait(() => this.#hurry());
+    parts.catalogue.onWaiting(() => this.#scheduleSweep());
   }
 
   start(): void {
-    this.#sweeper.start();
     this.#maintainer.start();
   }
 
@@ -69,11 +69,19 @@ export class Housekeeping {
     settler.sweep(true);
   }
 
+  #scheduleSweep(): void {
+    if (this.#isSweepScheduled) return;
+    this.#isSweepScheduled = true;
+    this.#sweeper.schedule(SWEEP_MS);
+  }
+
   #sweep(): void {
+    this.#isSweepScheduled = false;
     const { catalogue, settler, listingWait } = this.#parts;
     this.#progress(this.#sweeper, () => catalogue.commitWhenDue());
     settler.sweep(listingWait.hurried);
     this.#sweeper.advance();
+    if (catalogue.hasWaiting) this.#scheduleSweep();
   }
 
   #maintain(): void {
