@@ -31,6 +31,7 @@ const FRACTIONS = {
   // DataNodes
   registerCache: 0.12,
   pathFilter: 0.06,
+  pathIndex: 0.1,
   blockChecksums: 0.04,
   commitQueue: 0.12,
   sessions: 0.1,

@@ -22,7 +22,7 @@ import { realRuntime } from "../../src/runtime/runtime.ts";
 import { NODE_MIGRATIONS } from "../../src/storage/datanode/node-schema.ts";
 import { SqliteNodeStore } from "../../src/storage/datanode/node-store.ts";
 import { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
-import { Database, PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
+import { Database, LARGE_PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
 import { MemoryBulkClient } from "../../src/transport/memory/bulk.ts";
 import { MemoryControlDialer } from "../../src/transport/memory/control.ts";
 import { type MemoryListener, MemoryNetwork } from "../../src/transport/memory/network.ts";
@@ -120,7 +120,7 @@ async function fill(): Promise<void> {
     copyFileSync(databaseOf(1), databaseOf(node));
     const database = Database.open(databaseOf(node), {
       synchronous: "FULL",
-      pageBytes: PAGE_BYTES,
+      pageBytes: LARGE_PAGE_BYTES,
       migrations: NODE_MIGRATIONS,
     });
     database.transaction(() => database.prepare("UPDATE meta SET value = ? WHERE name = 'disk'").run(diskOf(node)), 65_536);

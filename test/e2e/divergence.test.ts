@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { NODE_MIGRATIONS } from "../../src/storage/datanode/node-schema.ts";
-import { Database, PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
+import { Database, LARGE_PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
 import { LONG } from "../long.ts";
 import { putText, startCluster } from "./harness.ts";
 
@@ -11,7 +11,7 @@ setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 const LOST = "/lost";
 
 function inDatabase<T>(path: string, run: (database: Database) => T): T {
-  const database = Database.open(path, { synchronous: "FULL", pageBytes: PAGE_BYTES, migrations: NODE_MIGRATIONS });
+  const database = Database.open(path, { synchronous: "FULL", pageBytes: LARGE_PAGE_BYTES, migrations: NODE_MIGRATIONS });
   try {
     return run(database);
   } finally {
@@ -41,7 +41,7 @@ test.if(LONG)("data that one database lost is fetched from the others, and the s
   inDatabase(path, (database) =>
     database.transaction(() => {
       for (const table of ["accepted", "paths"]) database.prepare<[]>(`DELETE FROM ${table} WHERE path = ?`).run(LOST);
-    }, PAGE_BYTES),
+    }, LARGE_PAGE_BYTES),
   );
   expect(rowsOf(path)).toBe(0);
   await victim.start();

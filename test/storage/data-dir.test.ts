@@ -17,7 +17,7 @@ import { codeOf, messageOf } from "../../src/base/errors.ts";
 import { type DataDir, openDataDir } from "../../src/storage/data-dir.ts";
 import { SqliteNodeStore } from "../../src/storage/datanode/node-store.ts";
 import type { ServerRole } from "../../src/storage/files/identity.ts";
-import { PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
+import { LARGE_PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
 import { SqliteMapStore } from "../../src/storage/supernode/map-store.ts";
 import { acceptOf, writes } from "../conformance/node-writes.ts";
 import { temporaryDirs } from "../temporary-dirs.ts";
@@ -214,8 +214,8 @@ describe("an unusable directory is refused with the reason and stays unchanged:"
     const path = await member();
     SqliteNodeStore.open(join(path, "node.db"), "abababababababab").close();
     expect(existsSync(join(path, "node.db-wal"))).toBe(false);
-    damage(join(path, "node.db"), 2 * PAGE_BYTES, 2048);
-    damage(join(path, "node.db"), 3 * PAGE_BYTES, 2048);
+    damage(join(path, "node.db"), 2 * LARGE_PAGE_BYTES, 2048);
+    damage(join(path, "node.db"), 3 * LARGE_PAGE_BYTES, 2048);
     const before = contents(path);
     expect(refusal(path)).toMatchObject({
       code: "DATA_DIR_UNUSABLE",

@@ -198,11 +198,54 @@ test("maintenance writes a small batch of the path index only when the store is 
   dispose();
 });
 
+/** A store of 1,000 files whose path index has copied some of them to its table, including the first. */
+async function duringFold() {
+  const opened = inFile({ youngMax: 1000 });
+  const files = Array.from({ length: 1000 }, (_, at) => `/f${1000 + at}`);
+  await opened.store.commit(writes({ accepts: files.map((file) => acceptOf(file, 1)) }));
+  await opened.store.commit(writes({ accepts: [acceptOf("/f1000", 2)] }));
+  return { ...opened, files };
+}
+
+test("a commit waits for only a small part of a fold, and plain SQL deletes leave none of its entries behind", async () => {
+  const { dispose, path } = await duringFold();
+  const copy = Database.open(copyOf(path), { synchronous: "NORMAL", pageBytes: 4096, migrations: NODE_MIGRATIONS });
+  const count = copy.prepare("SELECT count(*) FROM paths");
+  expect(count.row()).toEqual([12]);
+  copy.prepare("DELETE FROM accepted WHERE sequence = 2").run(); // as an earlier release drops a young row
+  expect(count.row()).toEqual([11]);
+  copy.close();
+  dispose();
+});
+
+test("files that change during a fold are right after each of its steps, also after a crash", async () => {
+  const { store, dispose, path, files } = await duringFold();
+  const dropped = ["/f1001", "/f1998"];
+  const settled = ["/f1002", "/f1997"].map((file) => ({ ...acceptOf(file, 1), ballot: ballotOf(3) }));
+  await store.commit(writes({ dropped, accepts: [...settled, acceptOf("/f1999", 2)] }));
+  const check = (one: NodeStore): void => {
+    expect(one.pathsAfter("", 2000)).toEqual(files.filter((file) => !dropped.includes(file)));
+    expect(one.usage().files).toBe(998);
+    for (const file of dropped) expect(one.rowsOf(file)).toEqual([]);
+    for (const file of ["/f1000", "/f1999"])
+      expect(one.held(file)).toMatchObject({ ballot: ballotOf(2), contents: ["op-1", "op-2"] });
+    for (const { path: file, ballot } of settled) expect(one.held(file)).toMatchObject({ ballot, contents: ["op-1"] });
+  };
+  for (let step = 0; step < 4; step++) {
+    store.maintain();
+    const crashed = afterCrash(path);
+    check(store);
+    check(crashed);
+    crashed.close();
+  }
+  dispose();
+});
+
 test("a database of the first format, with an index in SQLite, is converted", async () => {
   const { store, dispose, path } = inFile();
   store.close();
   rmSync(path);
-  const first = Database.open(path, { synchronous: "NORMAL", pageBytes: 16_384, migrations: NODE_MIGRATIONS.slice(0, 1) });
+  const first = Database.open(path, { synchronous: "NORMAL", pageBytes: 4096, migrations: NODE_MIGRATIONS.slice(0, 1) });
   const insert = first.prepare<[]>("INSERT INTO accepted VALUES (?, ?, 0, ?, 1, ?, x'', ?)");
   for (const [sequence, file] of ["/b", "/a", "/b"].entries())
     insert.run(sequence + 1, file, sequence + 1, `operation-${sequence}`, Buffer.from(`bytes ${sequence}`));

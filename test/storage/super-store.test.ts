@@ -5,6 +5,7 @@ import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
 import { KEY_BYTES, SealingKey } from "../../src/storage/files/sealing-key.ts";
 import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
 import { Database } from "../../src/storage/sqlite/sqlite.ts";
+import { CATALOGUE_MIGRATIONS } from "../../src/storage/supernode/catalogue-schema.ts";
 import { SqliteCatalogueStore } from "../../src/storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../../src/storage/supernode/event-store.ts";
 import { MAP_MIGRATIONS, SqliteMapStore } from "../../src/storage/supernode/map-store.ts";
@@ -118,6 +119,24 @@ test("a damaged catalogue is rebuilt, because it is derived data", () => {
   const again = reopen();
   expect([again.entry("/a"), again.cursor("d")]).toEqual([undefined, 0]);
   dispose();
+});
+
+test("a new catalogue appends to the directory index, and one that an earlier release has filled keeps its order", () => {
+  const open = (path: string) =>
+    Database.open(path, { synchronous: "NORMAL", pageBytes: 4096, migrations: CATALOGUE_MIGRATIONS });
+  for (const isFilled of [false, true]) {
+    const path = join(temporary(), "catalogue.db");
+    const before = open(path);
+    if (isFilled) before.prepare("INSERT INTO totals VALUES (0, 1, 1, 1)").run();
+    before.close();
+    const store = SqliteCatalogueStore.open(path);
+    store.apply({ files: [fileOf("/b", 1), fileOf("/a", 1)] });
+    store.close();
+    const after = open(path);
+    const indexed = after.prepare("SELECT path FROM files INDEXED BY files_by_directory WHERE directory = 1").rows();
+    expect(indexed.flat()).toEqual(isFilled ? ["/a", "/b"] : ["/b", "/a"]);
+    after.close();
+  }
 });
 
 test.if(LONG)("the first page of a large directory costs about as much as that of a small one", () => {

@@ -24,7 +24,7 @@ import { type OwnedChunk, rowName } from "../../wire/owned-chunk.ts";
 import type { ShardName } from "../../wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import { Database, damaged, PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { Database, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
 import { ChunkIndex } from "./chunk-index.ts";
@@ -33,7 +33,7 @@ import { LoggedChanges } from "./logged-changes.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeMeta } from "./node-meta.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
-import { PathIndex } from "./path-index.ts";
+import { PATH_INDEX_TRIGGER, PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
 import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
 
@@ -44,13 +44,13 @@ import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
  */
 const CHECKPOINT_BYTES_MIN = 3 * MIB;
 const CHECKPOINT_BYTES_MAX = 7 * MIB;
-/** Recent accepts whose entries in the path index are kept in memory. They are written to disk together. */
+/** Recent accepts whose entries in the path index are kept in memory. A large store keeps more (path-index.ts). */
 const YOUNG_ROWS_MAX = 8 * KIB;
 /** With up to this many accepts between two calls of `maintain`, the store counts as idle. */
 const IDLE_ACCEPTS_MAX = 16;
 
 export interface NodeStoreOptions {
-  /** How many recent rows the path index keeps in memory; the default is YOUNG_ROWS_MAX. */
+  /** How many recent rows the path index of a small store keeps in memory; the default is YOUNG_ROWS_MAX. */
   readonly youngMax?: number | undefined;
   /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key?: SealingKey | undefined;
@@ -94,9 +94,9 @@ export class SqliteNodeStore implements NodeStore {
   static open(path: string, diskId: string, { youngMax = YOUNG_ROWS_MAX, key }: NodeStoreOptions = {}): SqliteNodeStore {
     const options = {
       synchronous: "NORMAL",
-      pageBytes: PAGE_BYTES,
+      pageBytes: LARGE_PAGE_BYTES,
       migrations: NODE_MIGRATIONS,
-      additions: STRIPE_TABLES,
+      additions: STRIPE_TABLES + PATH_INDEX_TRIGGER,
       key,
     } as const;
     const database = Database.open(path, options);
@@ -235,6 +235,7 @@ export class SqliteNodeStore implements NodeStore {
 
   async #commit(writes: NodeWrites): Promise<void> {
     if (this.#checkpointing !== undefined) await this.#checkpointing;
+    this.#foldStep(writes.accepts.length);
     const commit = this.#database.withReserve(() => this.#write(writes));
     const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
     if (writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0) this.#database.syncNow();
@@ -248,7 +249,6 @@ export class SqliteNodeStore implements NodeStore {
     for (const [path, register] of commit.registers) this.#cache.keep(path, register);
     this.#totals = commit.totals;
     this.#meta.keep(writes);
-    if (this.#checkpointing === undefined) this.#foldLate();
   }
 
   /** Called when every transaction is durable. No other transaction may run until the checkpoint has ended. */
@@ -273,11 +273,10 @@ export class SqliteNodeStore implements NodeStore {
     if (known) this.#cache.keep(path, { ...known, content: undefined });
   }
 
-  /** Moves the recent rows to the path index after a commit. The commit is already durable, so a full disk does not fail it. */
-  #foldLate(): void {
-    if (!this.#index.wantsFold(false)) return;
+  /** Moves recent rows to the path index. That can wait, so a full disk does not fail the commit that follows. */
+  #foldStep(accepts: number): void {
     try {
-      this.#index.fold(this.#totals.sequence);
+      this.#index.foldBeforeCommit(this.#totals, accepts);
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
     }
@@ -444,7 +443,7 @@ export class SqliteNodeStore implements NodeStore {
     this.#maintainedSequence = this.sequence;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
     if (this.#marks.unsaved) this.#saveMarks();
-    if (this.#index.wantsFold(isIdle)) this.#index.fold(this.#totals.sequence);
+    if (isIdle) this.#index.foldWhileIdle(this.#totals);
     if (!this.#database.logIsLonger(this.#checkpointBytes)) return;
     this.#database.syncNow();
     this.#checkpointIfDue();

@@ -3,6 +3,9 @@
  * and moved to the table many at a time, sorted: on its own, an accept of a new file would write a whole page there, as much as
  * the content itself. After a crash, the young rows are read again from `accepted`.
  *
+ * Such a move is called a fold. The more rows it has, the more of them share a page, so a larger store has larger folds. A fold
+ * copies its rows in short steps between the commits. Readers ignore the copies until the last step has raised `indexed`.
+ *
  * For a new file, a filter in memory (path-filter.ts) shows that the table has nothing. Looking there costs a tenth of the time
  * of an accept. A table that is too large for the filter does without it.
  *
@@ -10,9 +13,10 @@
  * their neighbours are trimmed as well, and whole pages become free. Deleting each row at once would write three pages. After a
  * crash, rows that were trimmed but not deleted yet are back, until their file changes or the scrub finds them.
  */
-import { assert } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
+import { budgeted } from "../../base/memory-budget.ts";
 import { compareUtf8 } from "../../base/utf8-order.ts";
+import { MIB } from "../../limits.ts";
 import { highestSequence, type VersionRow } from "../commit-rules.ts";
 import { JournaledMap } from "../journaled-map.ts";
 import type { Database } from "../sqlite/sqlite.ts";
@@ -23,6 +27,16 @@ import { PathFilter } from "./path-filter.ts";
 const INDEXED = "indexed";
 /** When the store is idle, an eighth of the young rows is enough for a move to the table. */
 const IDLE_SHARE = 8;
+/** A fold begins when there is one young row for this many files, so that about ten rows share a page of the table. */
+const FILES_PER_YOUNG_ROW = 16;
+/** The memory for young rows, and the approximate size of one. */
+const YOUNG_BYTES_MAX = 24 * MIB;
+const YOUNG_ROW_BYTES = 256;
+/** The step before a commit copies this fraction of `youngMax` files, and more for each accept, to outrun the writers. */
+const BUSY_STEPS = 128;
+const STEP_FILES_PER_ACCEPT = 4;
+/** The fraction of `youngMax` files that a step copies while the store is idle. */
+const IDLE_STEPS = 2;
 /** Trimmed rows are deleted in portions of this fraction of the young rows. A portion takes about 3 ms. */
 const TRIMMED_PORTIONS = 32;
 /** Number of paths per read when the index is opened. */
@@ -30,13 +44,34 @@ const OPENING_PATHS = 4096;
 /** Approximate size of a table row, including its share of a half-full page. */
 const ROW_BYTES = 128;
 
+/**
+ * Deletes a row's entry in `paths` together with the row. It is a trigger so that it also works in releases before 0.4.0, which
+ * do not expect the entries that an unfinished fold has left above `indexed`.
+ */
+export const PATH_INDEX_TRIGGER = `
+  CREATE TRIGGER IF NOT EXISTS unindex AFTER DELETE ON accepted BEGIN
+    DELETE FROM paths WHERE path = old.path AND sequence = old.sequence;
+  END;`;
+
+interface StoreSize {
+  /** The highest sequence in use. */
+  readonly sequence: number;
+  readonly files: number;
+}
+
+/** A fold in progress. It moves the young rows up to `sequence`. */
+interface Fold extends StoreSize {
+  /** The files that have such rows, sorted. */
+  readonly paths: readonly Path[];
+  copiedCount: number;
+}
+
 function statements(database: Database) {
   return {
     rows: database.prepare<[number, string]>("SELECT sequence, random FROM paths WHERE path = ?"),
     rowsOf: database.prepare<[number]>("SELECT sequence FROM paths WHERE path = ? AND random = ?"),
     insert: database.prepare<[]>("INSERT OR REPLACE INTO paths VALUES (?, ?, ?)"),
     drop: database.prepare<[]>("DELETE FROM accepted WHERE sequence = ?"),
-    remove: database.prepare<[]>("DELETE FROM paths WHERE path = ? AND sequence = ?"),
     pathsAfter: database.prepare<[Path]>("SELECT DISTINCT path FROM paths WHERE path > ? ORDER BY path LIMIT ?"),
     files: database.prepare<[number]>("SELECT count(DISTINCT path) FROM paths"),
     acceptedAfter: database.prepare<[number, Path, string]>("SELECT sequence, path, random FROM accepted WHERE sequence > ?"),
@@ -56,10 +91,11 @@ export class PathIndex {
   readonly #inTable = new PathFilter();
   /** Number of files when the index was opened. */
   readonly filesAtFirst: number;
-  /** The files of rows that were trimmed but are still on disk, by sequence. */
-  readonly #trimmed = new JournaledMap<number, Path>();
+  /** The sequences of rows that were trimmed but are still on disk. */
+  readonly #trimmed = new JournaledMap<number, true>();
   /** Rows up to this sequence are in the table, unless they are no longer needed. */
   #through: number;
+  #fold: Fold | undefined;
 
   /**
    * Reads the whole table. `last` is the highest sequence in use, `youngMax` the number of rows to keep in memory.
@@ -72,8 +108,8 @@ export class PathIndex {
     this.#through = Math.min(last, storedCount(this.#sql.indexed.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
     for (const [path, rows] of Map.groupBy(this.#sql.acceptedAfter.rows(this.#through), ([, file]) => file))
       this.#changeYoung(path, () => rows.map(([sequence, , operationId]) => ({ sequence, operationId })));
-    this.filesAtFirst =
-      this.#readTable() + [...this.#young.now.keys()].filter((path) => this.#tableRows(path).length === 0).length;
+    const isNew = (path: Path): boolean => !this.#inTable.mayHold(path) || this.#sql.rows.row(path) === undefined;
+    this.filesAtFirst = this.#readTable() + [...this.#young.now.keys()].filter(isNew).length;
   }
 
   /** Fills the filter, and returns the number of files in the table. SQLite counts them far faster than it returns them. */
@@ -102,7 +138,7 @@ export class PathIndex {
   rowOf(path: Path, operationId: string): VersionRow | undefined {
     const young = this.#young.now.get(path)?.find((row) => row.operationId === operationId);
     if (young !== undefined || !this.#inTable.mayHold(path)) return young;
-    const old = this.#sql.rowsOf.rows(path, operationId).find(([sequence]) => !this.#trimmed.now.has(sequence));
+    const old = this.#sql.rowsOf.rows(path, operationId).find(([sequence]) => this.#isVisible(sequence));
     return old && { sequence: old[0], operationId };
   }
 
@@ -154,14 +190,14 @@ export class PathIndex {
 
   /** Deletes the row from `accepted`, and forgets it. */
   remove(path: Path, { sequence }: VersionRow): void {
-    this.#delete(path, sequence);
+    this.#sql.drop.run(sequence);
     this.#forgetYoung(path, sequence);
   }
 
   /** Forgets a row that is not the accepted value, and deletes it later. */
   trim(path: Path, { sequence }: VersionRow): void {
     this.#forgetYoung(path, sequence);
-    this.#trimmed.set(sequence, path);
+    this.#trimmed.set(sequence, true);
   }
 
   isTrimmed(sequence: number): boolean {
@@ -182,36 +218,60 @@ export class PathIndex {
     for (const sequence of Float64Array.from(this.#trimmed.now.keys()).sort().subarray(0, most)) this.#deleteTrimmedRow(sequence);
   }
 
-  /** True if enough recent rows are in memory to move them to the table (`fold`). When the store is idle, fewer are enough. */
-  wantsFold(idle: boolean): boolean {
-    return this.#youngRows >= (idle ? this.#youngMax / IDLE_SHARE : this.#youngMax);
+  /** Does one step of a fold, if one is due. @throws QdfsError STORAGE_FULL; the next call then repeats the step */
+  foldBeforeCommit(store: StoreSize, accepts: number): void {
+    const rowsMax = Math.min(store.files / FILES_PER_YOUNG_ROW, budgeted("pathIndex", YOUNG_BYTES_MAX) / YOUNG_ROW_BYTES);
+    this.#foldStep(store, Math.max(this.#youngMax, rowsMax), this.#youngMax / BUSY_STEPS + STEP_FILES_PER_ACCEPT * accepts);
   }
 
-  /**
-   * Moves the young rows to the table, and deletes those that were trimmed. `last` is the highest sequence in use.
-   * @throws QdfsError STORAGE_FULL; then nothing has changed
-   */
-  fold(last: number): void {
-    const trimmed = [...this.#trimmed.now.keys()].filter((sequence) => sequence > this.#through);
-    this.transaction(
-      () => {
-        for (const sequence of trimmed) this.#deleteTrimmedRow(sequence);
-        for (const path of [...this.#young.now.keys()].sort()) {
-          for (const row of this.#young.now.get(path) ?? []) this.#insert(path, row);
-        }
-        this.#sql.putIndexed.run(INDEXED, last);
-      },
-      this.#youngRows * ROW_BYTES + this.#database.pageBytes,
-    );
+  /** Like `foldBeforeCommit`, but fewer rows are enough for a fold, and its steps are longer. */
+  foldWhileIdle(store: StoreSize): void {
+    this.#foldStep(store, this.#youngMax / IDLE_SHARE, this.#youngMax / IDLE_STEPS);
+  }
+
+  #foldStep({ sequence, files }: StoreSize, youngRowsMin: number, stepFiles: number): void {
+    if (this.#fold === undefined && this.#youngRows < youngRowsMin) return;
+    this.#fold ??= { sequence, files, paths: [...this.#young.now.keys()].sort(), copiedCount: 0 };
+    const fold = this.#fold;
+    const paths = fold.paths.slice(fold.copiedCount, fold.copiedCount + Math.ceil(stepFiles));
+    const { pageBytes } = this.#database;
+    // If the paths are scattered, a fold rewrites the whole table, but at most about one page for each file.
+    const logBytesPerFile = Math.min(pageBytes, (fold.files * ROW_BYTES) / fold.paths.length);
+    const copy = (): void => {
+      for (const path of paths) {
+        for (const row of this.#young.now.get(path) ?? []) if (row.sequence <= fold.sequence) this.#insert(path, row);
+      }
+    };
+    this.transaction(copy, paths.length * logBytesPerFile + pageBytes);
+    fold.copiedCount += paths.length;
+    if (fold.copiedCount === fold.paths.length) this.#finishFold(fold.sequence);
+  }
+
+  /** Trimmed rows that may not be in the table are deleted now, because nothing would find them after a crash. */
+  #finishFold(last: number): void {
+    const trimmed = [...this.#trimmed.now.keys()].filter((sequence) => sequence > this.#through && sequence <= last);
+    this.transaction(() => {
+      for (const sequence of trimmed) this.#deleteTrimmedRow(sequence);
+      this.#sql.putIndexed.run(INDEXED, last);
+    }, this.#database.pageBytes);
+    const young = this.#young.now;
+    const isLater = ({ sequence }: VersionRow): boolean => sequence > last;
     this.#young = new JournaledMap();
     this.#youngRows = 0;
+    for (const [path, rows] of young) if (rows.some(isLater)) this.#changeYoung(path, () => rows.filter(isLater));
     this.#through = last;
+    this.#fold = undefined;
   }
 
   #tableRows(path: Path): VersionRow[] {
     if (!this.#inTable.mayHold(path)) return [];
-    const rows = this.#sql.rows.rows(path).map(([sequence, operationId]) => ({ sequence, operationId }));
-    return this.#trimmed.now.size === 0 ? rows : rows.filter(({ sequence }) => !this.#trimmed.now.has(sequence));
+    const rows = this.#sql.rows.rows(path).filter(([sequence]) => this.#isVisible(sequence));
+    return rows.map(([sequence, operationId]) => ({ sequence, operationId }));
+  }
+
+  /** False for an entry of the table that is trimmed, or is only the copy of a young row. */
+  #isVisible(sequence: number): boolean {
+    return sequence <= this.#through && !this.#trimmed.now.has(sequence);
   }
 
   #insert(path: Path, { sequence, operationId }: VersionRow): void {
@@ -219,15 +279,8 @@ export class PathIndex {
     this.#sql.insert.run(path, sequence, operationId);
   }
 
-  #delete(path: Path, sequence: number): void {
-    this.#sql.drop.run(sequence);
-    if (sequence <= this.#through) this.#sql.remove.run(path, sequence);
-  }
-
   #deleteTrimmedRow(sequence: number): void {
-    const path = this.#trimmed.now.get(sequence);
-    assert(path !== undefined, "the sequences are those of the trimmed rows");
-    this.#delete(path, sequence);
+    this.#sql.drop.run(sequence);
     this.#trimmed.set(sequence, undefined);
   }
 

@@ -27,11 +27,13 @@ export const WAL_CHECKPOINT_BYTES = 32 * MIB;
 export const WAL_BYTES_MAX = 128 * MIB;
 /** SQLite's page cache. It must be small, because each commit walks its table. The operating system caches the rest. */
 const PAGE_CACHE_BYTES = 16 * MIB;
+/** The page size for small rows inserted in random order, where a commit writes nearly one page per row. */
+export const SMALL_PAGE_BYTES = 4096;
 /**
- * The page size of new databases. A row that is inserted in random order into a large table, such as an index of paths, writes
- * its whole page twice: to the log, and then to the database. Larger pages would save system calls only for large rows.
+ * The page size for rows of some KiB that arrive in key order. They would leave up to half of each small page empty, and SQLite
+ * needs the same system calls for a page, whatever its size.
  */
-export const PAGE_BYTES = 4096;
+export const LARGE_PAGE_BYTES = 16_384;
 
 export type SqlValue = string | number | Uint8Array | null;
 

@@ -1,5 +1,5 @@
 /**
- * Reads one page of a listing. Files and subdirectories are read from their own indexes, and sorted by the bytes of their paths.
+ * Reads one page of a listing. Files and subdirectories are read from their own tables, and sorted by the bytes of their paths.
  * So the cost depends on the page alone: a subdirectory is a single row, however many files are below it. Only a listing of a few
  * partitions may have to skip many files.
  */
@@ -47,14 +47,20 @@ function entriesIn(sql: Statements, query: CatalogueQuery): ListEntry[] {
   const { directory, from, deleted, oldMin, wanted } = rangeOf(query);
   const id = sql.directory.row(directory)?.[0];
   if (id === undefined) return [];
-  const files = sql.filesIn.rows(id, deleted, from, oldMin, wanted, query.limit + 1).map(fileEntry);
   const children = deleted === 1 ? sql.trashed : sql.listed;
   const directories = children.rows(id, from, wanted, wanted, query.limit + 1).map(([path]) => directoryEntry(path));
+  // Files behind a whole page of subdirectories cannot be on this page.
+  const last = directories[query.limit];
+  const end = last === undefined ? behind(directory) : `${last.path}\u0001`;
+  const isLeaf = children.row(id, "", null, null, 1) === undefined;
+  const rows = isLeaf
+    ? sql.filesBelow.rows(deleted, from, end, oldMin, wanted, query.limit + 1)
+    : sql.filesIn.rows(deleted, from, end, [...directory].length + 1, oldMin, wanted, query.limit + 1);
   // The subdirectory whose own name is empty. Its row is the first one, but its entry stands where its files do.
   const nameless = directoryEntry(`${directory}//`);
   const isNext = compareUtf8(nameless.path, query.after) > 0;
   if (isNext && sql.holds.row(deleted, nameless.path, behind(`${directory}/`), wanted) !== undefined) directories.push(nameless);
-  return [...files, ...directories].sort((a, b) => compareUtf8(a.path, b.path));
+  return [...rows.map(fileEntry), ...directories].sort((a, b) => compareUtf8(a.path, b.path));
 }
 
 /** Encodes a set of partitions for the SQL queries: one byte per partition, which is 1 if the partition is in the set. */

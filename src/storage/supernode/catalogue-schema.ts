@@ -12,7 +12,7 @@
  *                     as CatalogueFile in supernode-ports.ts
  *     sequence, steps   its place in the catalogue's own log, and how it got there (catalogue-log.ts); 0 and "": none
  *   files_by_sequence         (sequence)
- *   files_by_directory        (directory, deleted, path): the files of a directory, without its subdirectories
+ *   files_by_directory        only read by releases before 0.4.0; see APPENDED_DIRECTORY_INDEX
  *   directories       every directory that has a file somewhere below
  *     id INTEGER PRIMARY KEY, parent (id; 0 for the root), path UNIQUE ("" is the root; `/a/` is in `/a`)
  *     files, markers, deleted, size, stored    number of files, of markers and of deleted ones below, bytes of the files.
@@ -98,6 +98,16 @@ export const CATALOGUE_MIGRATIONS = [
 /** Releases before 0.3.0 ignore this table, so they can still open the catalogue. */
 export const CATALOGUE_ADDITIONS =
   "CREATE TABLE IF NOT EXISTS directory_times (marker TEXT PRIMARY KEY, changed INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
+
+/**
+ * Releases before 0.4.0 need an index with this name to list a directory. Ordered by path, it costs a page write for each file
+ * with a random name. So an empty catalogue gets one in which new files are appended to their directory. Those releases then list
+ * the same entries, but sort the directory for each page. A catalogue that they have filled keeps their index.
+ */
+export const APPENDED_DIRECTORY_INDEX = [
+  "DROP INDEX IF EXISTS files_by_directory",
+  "CREATE INDEX files_by_directory ON files (directory, deleted, sequence)",
+];
 
 /** A row of `files` with all columns. */
 export type FileRow = readonly [
@@ -209,10 +219,27 @@ export function catalogueStatements(database: Database) {
       ON files.deleted = asked.deleted AND files.path = found.path
     `),
     holds: database.prepare<[number]>(`SELECT 1 FROM files WHERE deleted = ? AND path >= ? AND path < ? AND ${WANTED} LIMIT 1`),
-    filesIn: database.prepare<ListedRow>(
-      `SELECT ${LISTED} FROM files INDEXED BY files_by_directory
-       WHERE directory = ? AND deleted = ? AND path > ? AND old >= ? AND ${WANTED} ORDER BY path LIMIT ?`,
-    ),
+    // The files of one directory. Each step finds the next name, and skips the rest of a subdirectory, so the rows are in order.
+    // `skip`: the length of the directory's marker, in characters.
+    filesIn: database.prepare<ListedRow>(`
+      WITH RECURSIVE asked(deleted, first, last, skip) AS MATERIALIZED (VALUES (?, ?, ?, ?)),
+      found(path) AS (
+        SELECT (SELECT path FROM files WHERE deleted = asked.deleted AND path > first AND path < last ORDER BY path LIMIT 1)
+        FROM asked
+        UNION ALL
+        SELECT (
+          SELECT path FROM files WHERE deleted = asked.deleted AND path < last AND path >= iif(
+            instr(substr(found.path, skip + 1), '/') = 0,
+            found.path || char(1),
+            substr(found.path, 1, skip + instr(substr(found.path, skip + 1), '/') - 1) || '0'
+          ) ORDER BY path LIMIT 1
+        )
+        FROM found CROSS JOIN asked WHERE found.path IS NOT NULL
+      )
+      SELECT ${LISTED.replace(/\w+/g, "files.$&")} FROM found CROSS JOIN asked CROSS JOIN files
+      ON files.deleted = asked.deleted AND files.path = found.path
+      WHERE instr(substr(found.path, skip + 1), '/') = 0 AND old >= ? AND ${WANTED} LIMIT ?
+    `),
     directory: database.prepare<[id: number, files: number, size: number, stored: number, old: number]>(
       "SELECT id, files, size, stored, old FROM directories WHERE path = ?",
     ),

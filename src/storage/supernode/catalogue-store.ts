@@ -40,11 +40,12 @@ import { DirectoryChanges } from "../directory-times.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { groupEntry, namePage, nameRange } from "../name-page.ts";
 import { openReplaceable } from "../sqlite/replaceable.ts";
-import { Database, damaged, PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { type Count, Counts, type DirectoryPath, directoryOf, sumOf } from "./catalogue-count.ts";
 import { listPage } from "./catalogue-list.ts";
 import {
+  APPENDED_DIRECTORY_INDEX,
   CATALOGUE_ADDITIONS,
   CATALOGUE_MIGRATIONS,
   catalogueStatements,
@@ -93,7 +94,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   private constructor(path: string, key: SealingKey | undefined) {
     this.#database = Database.open(path, {
       synchronous: "NORMAL",
-      pageBytes: PAGE_BYTES,
+      pageBytes: SMALL_PAGE_BYTES,
       migrations: CATALOGUE_MIGRATIONS,
       additions: CATALOGUE_ADDITIONS,
       key,
@@ -103,10 +104,18 @@ export class SqliteCatalogueStore implements CatalogueStore {
       this.#totals = this.#database.reading(() => this.#readTotals());
       this.#cursors = this.#database.reading(() => this.#readCursors());
       this.#log = this.#database.reading(() => this.#readLog());
+      if (this.#totals.size === 0) this.#replaceDirectoryIndex();
     } catch (error) {
       this.#database.close();
       throw error;
     }
+  }
+
+  #replaceDirectoryIndex(): void {
+    const replace = (): void => {
+      for (const sql of APPENDED_DIRECTORY_INDEX) this.#database.prepare(sql).run();
+    };
+    this.#database.withReserve(() => this.#database.transaction(replace, 0));
   }
 
   apply(writes: CatalogueWrites): void {

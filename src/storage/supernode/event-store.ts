@@ -10,7 +10,7 @@ import type { EventStore } from "../../supernode-ports.ts";
 import type { ClusterEvent, EventsRequest } from "../../wire/messages.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { openReplaceable } from "../sqlite/replaceable.ts";
-import { Database, PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { Database, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedCount } from "../stored-values.ts";
 
 const MIGRATIONS = [
@@ -51,7 +51,7 @@ export class SqliteEventStore implements EventStore {
   }
 
   private constructor(path: string, key: SealingKey | undefined) {
-    this.#database = Database.open(path, { synchronous: "NORMAL", pageBytes: PAGE_BYTES, migrations: MIGRATIONS, key });
+    this.#database = Database.open(path, { synchronous: "NORMAL", pageBytes: SMALL_PAGE_BYTES, migrations: MIGRATIONS, key });
     try {
       this.#sql = statements(this.#database);
       this.#last = storedCount(this.#database.reading(() => this.#sql.last.row())?.[0] ?? 0, "last event", path);

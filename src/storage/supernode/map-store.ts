@@ -21,7 +21,7 @@ import type { BackupSource, MapStore } from "../../supernode-ports.ts";
 import { codecOf, mapCodec } from "../../wire/codec.ts";
 import type { ClusterMap, StoredVote } from "../../wire/messages.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import { Database, damaged, PAGE_BYTES, refuseNewerFormat, rowIn, type Statement } from "../sqlite/sqlite.ts";
+import { Database, damaged, refuseNewerFormat, rowIn, SMALL_PAGE_BYTES, type Statement } from "../sqlite/sqlite.ts";
 import { storedCount, storedMap } from "../stored-values.ts";
 
 export const MAP_MIGRATIONS = [
@@ -77,7 +77,7 @@ export class SqliteMapStore implements MapStore, BackupSource {
 
   /** `key`: the directory's key, if any. @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED, STORAGE_FULL */
   constructor(path: string, key?: SealingKey) {
-    const options = { synchronous: "FULL", pageBytes: PAGE_BYTES, migrations: MAP_MIGRATIONS, key } as const;
+    const options = { synchronous: "FULL", pageBytes: SMALL_PAGE_BYTES, migrations: MAP_MIGRATIONS, key } as const;
     this.#database = Database.open(path, options);
     try {
       this.#select = this.#database.prepare(SELECT_STATE);
