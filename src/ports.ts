@@ -343,6 +343,9 @@ export interface Receipt {
   readonly checksum: string;
 }
 
+/** Fills `target` with unverified bytes, without waiting. Returns false if they are no longer in the page cache. */
+export type ReadCached = (target: Uint8Array) => boolean;
+
 export interface ChunkRequest {
   /** Bytes `start … end` (inclusive) of the chunk; undefined: all of it. */
   readonly range?: { readonly start: number; readonly end: number };
@@ -357,6 +360,8 @@ export interface ChunkRequest {
    * ends as this function does. The stripe is not validated yet.
    */
   readonly readStripe?: (stripe: Stripe) => Promise<Uint8Array>;
+  /** If the bytes are in this machine's page cache, they are not read yet. This is called instead, and the result is empty. */
+  readonly onCached?: ((read: ReadCached) => void) | undefined;
   /** See Span.context. */
   readonly trace?: string | undefined;
 }
@@ -454,6 +459,8 @@ export interface LocalChunkFiles {
   stage(bytes: Uint8Array): Promise<StagedFile | undefined>;
   /** Fills `target` from the chunk's file. The caller verifies the bytes. False: the file is missing, short or unreadable. */
   read(chunk: ChunkId, target: Uint8Array, start?: number): Promise<boolean>;
+  /** Like `read`, but it never waits. It also returns false if some of the bytes are not in the page cache. */
+  readCached(chunk: ChunkId, target: Uint8Array, start: number): boolean;
 }
 
 export interface StagedFile {

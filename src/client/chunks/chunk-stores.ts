@@ -132,7 +132,13 @@ export class ChunkStores {
    * points to. If the shards cannot be read, the replica is asked to reconstruct the chunk, because it may know their locations
    * better. Rejects as BulkClient.getChunk does.
    */
-  async get(node: NodeNumber, wanted: NamedChunk, signal: AbortSignal, allocate?: ChunkRequest["allocate"]): Promise<Uint8Array> {
+  async get(
+    node: NodeNumber,
+    wanted: NamedChunk,
+    signal: AbortSignal,
+    allocate?: ChunkRequest["allocate"],
+    onCached?: ChunkRequest["onCached"],
+  ): Promise<Uint8Array> {
     const { chunk } = wanted;
     const fromShards = async (stripe: Stripe): Promise<Uint8Array> => {
       try {
@@ -146,7 +152,7 @@ export class ChunkStores {
     const measured = this.#of(node);
     const startedMs = this.#runtime.clock.monotonicMs();
     const bytes = await this.#counted(node, signal, () =>
-      this.#fetch("fetch chunk", node, chunk, { signal, allocate, readStripe: fromShards }),
+      this.#fetch("fetch chunk", node, chunk, { signal, allocate, onCached, readStripe: fromShards }),
     );
     const tookMs = this.#runtime.clock.monotonicMs() - startedMs;
     measured.readMs = measured.readMs === 0 ? tookMs : measured.readMs + (tookMs - measured.readMs) * WEIGHT;

@@ -27,6 +27,9 @@ export interface PlacedChunk extends NamedChunk {
   readonly startByte: number;
 }
 
+/** Reads and verifies a span that is not worth reading ahead. It holds no resources, so it need not be called. */
+export type DeferredSpan = () => Promise<Uint8Array>;
+
 export interface DownloadWindowParts {
   readonly memory: DownloadMemory;
   readonly clock: Clock;
@@ -38,13 +41,15 @@ export interface DownloadWindowParts {
   /** The pool that `fetch` takes its memory from. Without one, the reader may keep the pieces. */
   readonly buffers: BufferPool | undefined;
   /** Fetches and verifies bytes start … end of a chunk. */
-  fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array>;
+  fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan>;
 }
 
 interface Span {
   readonly fetched: Promise<void>;
   /** Set from the end of the fetch until the span is released. */
   bytes?: Uint8Array | undefined;
+  /** Set instead of `bytes`, until the reader reaches the span. */
+  deferred?: DeferredSpan;
   /** What the span has taken of the shared memory. */
   takenBytes: number;
 }
@@ -134,6 +139,7 @@ export class DownloadWindow {
       const [span] = this.#spans;
       assert(span !== undefined, "a download can always fetch one span");
       await span.fetched;
+      if (span.deferred !== undefined) span.bytes = await span.deferred();
       return span;
     } finally {
       endTurn?.();
@@ -194,8 +200,9 @@ export class DownloadWindow {
   }
 
   #fetch(chunk: PlacedChunk, start: number, sizeBytes: number, takenBytes: number): void {
-    const fetched = this.#parts.fetch(chunk, start, start + sizeBytes - 1, this.#abort.signal).then((bytes) => {
-      span.bytes = bytes;
+    const fetched = this.#parts.fetch(chunk, start, start + sizeBytes - 1, this.#abort.signal).then((result) => {
+      if (typeof result === "function") span.deferred = result;
+      else span.bytes = result;
     });
     fetched.catch(() => {}); // the error of a prefetch is thrown when the reader reaches its span
     const span: Span = { fetched, takenBytes };
@@ -216,13 +223,13 @@ export class DownloadWindow {
 
   #dropSpans(): void {
     this.#plannedTo = this.#sentTo;
-    if (this.#spans.some(({ bytes }) => bytes === undefined)) {
+    if (this.#spans.some(isBeingFetched)) {
       this.#abort.abort(); // only if needed, because aborting creates an exception
       this.#abort = new AbortController();
     }
     for (const span of this.#spans.splice(0)) {
       const release = (): void => this.#release(span);
-      if (span.bytes === undefined) span.fetched.then(release, release);
+      if (isBeingFetched(span)) span.fetched.then(release, release);
       else release();
     }
   }
@@ -237,6 +244,10 @@ export class DownloadWindow {
     this.#parts.memory.give(span.takenBytes);
     span.takenBytes = 0;
   }
+}
+
+function isBeingFetched({ bytes, deferred }: Span): boolean {
+  return bytes === undefined && deferred === undefined;
 }
 
 /**

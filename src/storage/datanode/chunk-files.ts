@@ -21,8 +21,10 @@ import { freeBytes } from "../../base/free-bytes.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
 import type { ChunkBody, SealedBlob, StagedChunk } from "../../ports.ts";
+import { RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
 import { hasZerosIndex } from "../../wire/extents.ts";
 import { isShardName } from "../../wire/stripe.ts";
+import { CachedReader } from "../files/cached-read.ts";
 import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
@@ -65,6 +67,7 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #key: SealingKey | undefined;
   readonly #sealedRanges: SealedRanges | undefined;
   readonly #directories = new DirectorySync();
+  readonly #cached = new CachedReader();
   #serial = 0;
   /** The modification time of the staged file that caused the last search for leftovers. */
   #sweptMs = 0;
@@ -151,6 +154,8 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   async readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground = false): Promise<void> {
+    const isQuick = this.#key === undefined && !isBackground && target.length <= RANGE_REQUEST_BYTES_MAX;
+    if (isQuick && this.#cached.read(this.#pathOf(chunk), start, target)) return;
     const isRead = await this.#reading(chunk, async (path) => {
       if (this.#sealedRanges === undefined) return await readFileRange(path, start, target, isBackground);
       await this.#sealedRanges.read(path, nameOf(chunk), start, target);

@@ -10,6 +10,7 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { LocalChunkFiles, Log, StagedFile } from "../../ports.ts";
+import { CachedReader } from "../files/cached-read.ts";
 import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
@@ -25,10 +26,12 @@ export function localChunkFiles(dataDir: string, diskId: string, log: Log): Loca
     log.debug("a chunk file could not be used directly", { error });
     return undefined;
   };
+  const cached = new CachedReader();
   return {
     stage: (bytes) => stage(staging, bytes).catch(failed),
     read: async (chunk, target, start = 0) =>
       (await readFileRange(chunkPath(dataDir, chunk), start, target).catch(failed)) ?? false,
+    readCached: (chunk, target, start) => cached.read(chunkPath(dataDir, chunk), start, target),
   };
 }
 

@@ -87,7 +87,7 @@ export class HttpBulkClient implements BulkClient {
   }
 
   async getChunk(http: string, chunk: ChunkId, request: ChunkRequest = {}): Promise<Uint8Array> {
-    const { range, signal, allocate = fresh, trace } = request;
+    const { range, signal, allocate = fresh, onCached, trace } = request;
     const readStripe = range === undefined ? request.readStripe : undefined;
     let headers = range === undefined ? "" : `range: bytes=${range.start}-${range.end}\r\n`;
     if (readStripe !== undefined) headers += `${ACCEPT_STRIPE_HEADER}: 1\r\n`;
@@ -99,7 +99,7 @@ export class HttpBulkClient implements BulkClient {
         within(spanMs(sizeBytes));
         return isChunk ? allocate(sizeBytes) : fresh(sizeBytes);
       };
-      return await this.#connections.send(link, { target: chunkTarget(chunk), headers }, bufferFor, signal);
+      return await this.#connections.send(link, { target: chunkTarget(chunk), headers, onCached }, bufferFor, signal);
     });
     if (status === STRIPE_STATUS && readStripe !== undefined) return await readStripe(stripeCodec.decode(body));
     if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());

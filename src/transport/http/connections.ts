@@ -3,9 +3,11 @@
  * 9112) and only supports bodies with a content-length. fetch copies each body, in both directions, into new buffers. Their page
  * faults and their collection cost more than the transfer.
  */
+
 import { NO_BYTES } from "../../base/bytes.ts";
 import { messageOf, QdfsError } from "../../base/errors.ts";
 import { HTTP_HEAD_BYTES_MAX } from "../../limits.ts";
+import type { ChunkRequest } from "../../ports.ts";
 import { unlessAborted } from "../http-requests.ts";
 import type { Link } from "../links.ts";
 import { connectTcp, type TcpSocket } from "../tcp.ts";
@@ -13,7 +15,7 @@ import { connectTcp, type TcpSocket } from "../tcp.ts";
 /** Idle connections to one DataNode that are kept for the next request. */
 const HTTP_KEPT_CONNECTIONS_MAX = 32;
 
-export interface HttpRequest {
+export interface HttpRequest extends Pick<ChunkRequest, "onCached"> {
   readonly target: string;
   /** Additional lines, each ending with CRLF. */
   readonly headers: string;

@@ -19,6 +19,8 @@ export type FindLocalFiles = (http: string) => LocalChunkFiles | undefined;
 
 type Send = (request: HttpRequest) => Promise<HttpReply>;
 
+const PROBE = new Uint8Array(1);
+
 export class LocalChunkConnections extends HttpConnections {
   readonly #findFiles: FindLocalFiles;
   /** Whether the DataNode has accepted the last chunk. If not, its disk may be full, so nothing is written there unasked. */
@@ -83,6 +85,11 @@ async function get(
   if (reply.status !== FILE_STATUS) return reply;
   const [, size, start = "0"] = /^(\d{1,15})(?: (\d{1,15}))?$/.exec(Buffer.from(reply.body).toString()) ?? [];
   if (size !== undefined) {
+    // If the last byte is in the page cache, the others usually are, too.
+    if (request.onCached !== undefined && files.readCached(chunk, PROBE, Number(start) + Number(size) - 1)) {
+      request.onCached((target) => files.readCached(chunk, target, Number(start)));
+      return { status: 200, body: NO_BYTES };
+    }
     const body = allocate(200, Number(size));
     if (await unlessAborted(files.read(chunk, body, Number(start)), signal)) return { status: 200, body };
   }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { checksumOf } from "../../../src/base/checksum.ts";
 import { QdfsError } from "../../../src/base/errors.ts";
 import { CHUNK_BYTES_MAX } from "../../../src/limits.ts";
-import type { BulkHandler, LocalChunkFiles } from "../../../src/ports.ts";
+import type { BulkHandler, LocalChunkFiles, ReadCached } from "../../../src/ports.ts";
 import { realRuntime } from "../../../src/runtime/runtime.ts";
 import { chunkPath, DiskChunkFiles, stagingDirectory } from "../../../src/storage/datanode/chunk-files.ts";
 import { localChunkFiles } from "../../../src/storage/datanode/local-chunk-files.ts";
@@ -48,12 +48,12 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
   const find = (): LocalChunkFiles | undefined => {
     const real = localChunkFiles(directory, DISK, runtime.log);
     if (real === undefined) return undefined;
-    const { stage, read } = { ...real, ...change(real) };
+    const { stage, read, readCached } = { ...real, ...change(real) };
     const noted = async (chunk: string, target: Uint8Array, start?: number) => {
       seen.reads.push(await read(chunk, target, start));
       return seen.reads.at(-1) === true;
     };
-    return { stage, read: noted };
+    return { stage, read: noted, readCached };
   };
   const client = new HttpBulkClient(runtime, undefined, new LocalChunkConnections(find));
   const put = (index: number, checksum = SUM, signal?: AbortSignal) =>
@@ -80,6 +80,22 @@ test("after the first receipt, bytes go through files in both directions, also f
   expect(BYTES.subarray(1, 299_001).equals(range)).toBe(true);
   expect(node.seen).toMatchObject({ puts: ["socket", "file"], reads: [true, true] });
   expect(readdirSync(node.staging)).toEqual([]);
+});
+
+test("a chunk in the page cache is left to be read later, but only with the DataNode's permission", async () => {
+  let isCached = true;
+  using node = await started(() => ({ readCached: (_, target, start) => isCached && BYTES.copy(target, 0, start) > 0 }));
+  const reads: ReadCached[] = [];
+  const get = () => node.client.getChunk(node.http, idOf(0), { onCached: (read) => reads.push(read) });
+  expect(await get()).toHaveLength(0);
+  const target = new Uint8Array(BYTES.length);
+  expect([reads[0]?.(target), BYTES.equals(target)]).toEqual([true, true]);
+  node.seen.refusal = new QdfsError("ACCESS_DENIED", "refused");
+  expect(await codeFrom(get())).toBe("ACCESS_DENIED");
+  node.seen.refusal = undefined;
+  isCached = false;
+  expect(BYTES.equals(await get())).toBe(true);
+  expect(reads).toHaveLength(1);
 });
 
 test.each(["STORAGE_FULL", "ACCESS_DENIED"] as const)("%s holds, and nothing is staged until the next receipt", async (code) => {

@@ -1,0 +1,58 @@
+/**
+ * Reads from the page cache in the calling thread, and gives up instead of waiting for the disk (Linux's RWF_NOWAIT). Compared
+ * with the thread pool, that saves four thread switches, and leaves the bytes in the cache of the CPU core that uses them next.
+ */
+import { closeSync, constants, openSync } from "node:fs";
+import { systemCode } from "./file-failure.ts";
+
+const RWF_NOWAIT = 8;
+/** A read at this offset needs no page, so it fails only if the kernel or the file system does not support RWF_NOWAIT. */
+const BEYOND_ANY_FILE = 2 ** 40;
+
+/** Returns the number of bytes that were read, or -1. */
+type ReadNoWait = (file: number, target: Uint8Array, start: number) => number;
+
+function loadRead(): ReadNoWait | undefined {
+  if (process.platform !== "linux") return undefined;
+  try {
+    const { dlopen, ptr }: typeof import("bun:ffi") = require("bun:ffi");
+    const { preadv2 } = dlopen("libc.so.6", { preadv2: { args: ["i32", "ptr", "i32", "i64", "i32"], returns: "i32" } }).symbols;
+    const iovec = new BigUint64Array(2);
+    return (file, target, start) => {
+      // The engine may move a small array until its `buffer` has been asked for.
+      iovec[0] = BigInt(ptr(target.buffer) + target.byteOffset);
+      iovec[1] = BigInt(target.length);
+      return preadv2(file, iovec, 1, start, RWF_NOWAIT);
+    };
+  } catch {
+    return undefined; // another C library
+  }
+}
+
+/** Reads files of one file system. */
+export class CachedReader {
+  /** Undefined: such reads are not supported here. */
+  #read: ReadNoWait | "not loaded" | undefined = "not loaded";
+
+  /**
+   * Fills `target` with the bytes from `start` on. If it returns false, the caller must read in the usual way, which also reports
+   * any error. The path must have been looked up recently, so that opening it does not wait for the disk either.
+   */
+  read(path: string, start: number, target: Uint8Array): boolean {
+    if (this.#read === "not loaded") this.#read = loadRead();
+    if (this.#read === undefined || target.length === 0) return false;
+    try {
+      const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+      try {
+        const readBytes = this.#read(file, target, start);
+        if (readBytes < 0 && this.#read(file, target, BEYOND_ANY_FILE) < 0) this.#read = undefined;
+        return readBytes === target.length;
+      } finally {
+        closeSync(file);
+      }
+    } catch (error) {
+      if (systemCode(error) === "") throw error;
+      return false;
+    }
+  }
+}
