@@ -165,7 +165,7 @@ export function decide(
   const refusal = refusalOf(base, mutate, nowMs, passedMs, besides);
   if (refusal !== undefined) {
     const outcome: Outcome = { operation: mutate.operation, refusal, version: base.current.version };
-    return { kind: "refused", outcome, head: { ...base, ...remember(base, outcome) }, content: storedContent(base.current) };
+    return { kind: "refused", outcome, head: { ...base, ...recordOutcome(base, outcome) }, content: storedContent(base.current) };
   }
   if (mutate.amend) {
     const { version, headers: changed, attributes, closed } = mutate.amend;
@@ -174,29 +174,34 @@ export function decide(
       one.version === version
         ? { ...one, headers: changedHeaders(one, changed), ...attributes, ...(closed && { unclosed: undefined }) }
         : one;
-    const head = { ...base, current: amended(base.current), history: base.history.map(amended), ...remember(base, outcome) };
+    const head = { ...base, current: amended(base.current), history: base.history.map(amended), ...recordOutcome(base, outcome) };
     return { kind: "revised", outcome, head, content: storedContent(base.current) };
   }
   if (mutate.attributes || mutate.claim) {
     const { attributes, claim } = mutate;
     const current = attributes ? withAttributes(base.current, attributes) : { ...base.current, claim: claim?.claim };
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version: current.version };
-    return { kind: "revised", outcome, head: { ...base, current, ...remember(base, outcome) }, content: storedContent(current) };
+    return {
+      kind: "revised",
+      outcome,
+      head: { ...base, current, ...recordOutcome(base, outcome) },
+      content: storedContent(current),
+    };
   }
   if (mutate.lease) {
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version: base.current.version };
-    const head = { ...base, leases: leasesAfterChange(base, mutate.lease, nowMs), ...remember(base, outcome) };
+    const head = { ...base, leases: leasesAfterChange(base, mutate.lease, nowMs), ...recordOutcome(base, outcome) };
     return { kind: "revised", outcome, head, content: storedContent(base.current) };
   }
   if (mutate.leftOut && !mutate.put && !mutate.remove) {
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version: base.current.version };
-    const head = { ...base, leftOut: mutate.leftOut.next, ...remember(base, outcome) };
+    const head = { ...base, leftOut: mutate.leftOut.next, ...recordOutcome(base, outcome) };
     return { kind: "revised", outcome, head, content: storedContent(base.current) };
   }
   if (mutate.discard) {
     const { version } = mutate.discard;
     const outcome: Outcome = { operation: mutate.operation, refusal: "", version };
-    const head = { ...without(base, version, besides), ...remember(base, outcome) };
+    const head = { ...without(base, version, besides), ...recordOutcome(base, outcome) };
     const { current } = head;
     const content: ContentOrigin =
       current === besides.recalled && isInline(current) ? { from: "archive", version: current } : storedContent(current);
@@ -219,7 +224,7 @@ export function decide(
     history: isReplaced
       ? base.history
       : historyAfter(base, version, { keepVersions, keepSinceMs, nowMs: version.writtenAtMs }, besides.periods ?? [], droppedId),
-    ...remember(base, outcome),
+    ...recordOutcome(base, outcome),
     older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
     leases: leasesAfterVersion(base, mutate),
     leftOut: mutate.leftOut?.next,
@@ -448,7 +453,7 @@ function oldestSuperseded(versions: readonly Version[], next: Version, periods: 
 /**
  * Adds an outcome to the list of recent operations. If it is full, the smallest stamp goes, and `forgotten` rises to it (P12).
  */
-function remember(base: Head, outcome: Outcome): Pick<Head, "window" | "forgotten"> {
+function recordOutcome(base: Head, outcome: Outcome): Pick<Head, "window" | "forgotten"> {
   const window = [...base.window, outcome];
   let { forgotten } = base;
   while (window.length > WINDOW_OPERATIONS) {
