@@ -178,13 +178,9 @@ describe("no cluster", () => {
   const file = join(temporaryDir(), "file");
   writeFileSync(file, "x");
 
-  test.concurrent("is reported soon (within 5 s on an idle machine), with exit code 5", async () => {
-    const beginsMs = performance.now();
-    await runCli(["ls", "--frobnicate"]);
-    const beganMs = performance.now();
+  // test/client/map-holder.test.ts checks in virtual time how long this takes.
+  test.concurrent("is reported with exit code 5", async () => {
     expectRefusal(await runCli(["ls"]), Exit.UNAVAILABLE, "CLUSTER_UNREACHABLE");
-    // A slow machine also takes long to refuse a flag.
-    expect(performance.now() - beganMs).toBeLessThan(5_500 + 50 * (beganMs - beginsMs));
   });
 
   test.concurrent("has this exit code in every command, also with flags that people are used to from ls and du", async () => {

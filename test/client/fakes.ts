@@ -345,6 +345,7 @@ export interface TestCluster {
     cache?: MapCache;
     timeoutMs?: number;
     retryTimeoutMs?: number;
+    absentMs?: number;
   }): Promise<Client>;
   /** Advances virtual time and turns the event loop until the promise settles. */
   run<Result>(promise: Promise<Result>): Promise<Result>;
@@ -391,7 +392,7 @@ export function testCluster(map: () => ClusterMap = () => testMap(), seed = 1): 
       if (outcome instanceof QdfsError) return outcome;
       throw new Error(`expected a QdfsError, got ${String(outcome)}`);
     },
-    client: async ({ addresses = ["super:1"], cache = noMapCache, timeoutMs, retryTimeoutMs } = {}) =>
+    client: async ({ addresses = ["super:1"], cache = noMapCache, timeoutMs, retryTimeoutMs, absentMs } = {}) =>
       await run(
         assemble({
           addresses,
@@ -399,6 +400,7 @@ export function testCluster(map: () => ClusterMap = () => testMap(), seed = 1): 
           runtime,
           timeoutMs,
           retryTimeoutMs,
+          absentMs,
           control,
           bulk,
           sessions: (lamport) => {

@@ -17,7 +17,7 @@ const dead = failing("CLUSTER_UNREACHABLE");
 const page = (paths, more = false, incomplete = "") => ({ entries: paths.map((path) => ({ path })), more, incomplete, ageMs: 0 });
 
 /** `scripts` answer every call but the one for the map, by address. */
-async function cluster(supernodes = ALL, addresses = supernodes, retryTimeoutMs = undefined) {
+async function cluster(supernodes = ALL, addresses = supernodes, options = {}) {
   const state = { map: testMap({ supernodes, lives: [{ id: "first", from: 0 }], accounts: [ALICE] }) };
   const c = testCluster();
   const scripts = {};
@@ -31,7 +31,7 @@ async function cluster(supernodes = ALL, addresses = supernodes, retryTimeoutMs 
     };
     return { ...connect(address), list: call, watch: call, removeAccount: call, setQuorum: call };
   };
-  const client = await c.client({ addresses, retryTimeoutMs });
+  const client = await c.client({ addresses, ...options });
   const timed = async (promise) => {
     const beganMs = c.runtime.clock.monotonicMs();
     const result = await c.run(promise.catch((error) => error));
@@ -51,13 +51,24 @@ async function cluster(supernodes = ALL, addresses = supernodes, retryTimeoutMs 
 }
 
 test("a patient client waits for a SuperNode that is away for 20 s, but not for ever", async () => {
-  const c = await cluster(["a:1"], ["a:1"], 30_000);
+  const c = await cluster(["a:1"], ["a:1"], { retryTimeoutMs: 30_000 });
   c.runtime.timers.after(20_000, () => Object.assign(c.scripts, { "a:1": async () => page(["/x"]) }));
   const [paths, tookMs] = await c.timed(c.list());
   expect([paths, Math.floor(tookMs / 1_000)]).toEqual([["/x"], 20]);
   c.scripts["a:1"] = dead;
   const [error, failedMs] = await c.timed(c.list());
   expect([error.code, Math.round(failedMs / 1_000)]).toEqual(["CLUSTER_UNREACHABLE", 30]);
+});
+
+test.each([
+  ["dead", dead, 1_000],
+  ["frozen", frozen, 5_000],
+])("a listing soon fails if the only SuperNode is %s", async (_, script, withinMs) => {
+  const c = await cluster(["a:1"], ["a:1"], { absentMs: 1_000 }); // as in commands
+  c.scripts["a:1"] = script;
+  const [error, tookMs] = await c.timed(c.list());
+  expect(error.code).toBe("CLUSTER_UNREACHABLE");
+  expect(tookMs).toBeLessThanOrEqual(withinMs);
 });
 
 test("the next SuperNode is asked at once if one refuses, and first from then on", async () => {

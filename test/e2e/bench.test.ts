@@ -9,7 +9,7 @@ import { BenchCommand } from "../../src/cli/commands/bench.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../src/verify/bench/result.ts";
 import { LONG } from "../long.ts";
-import { BINARY, fails, isRunning, PATIENCE_MS, scratch, startCluster, until } from "./harness.ts";
+import { BINARY, countChanges, fails, isRunning, PATIENCE_MS, scratch, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -140,9 +140,10 @@ describe("several processes", () => {
   });
 
   test("stop at Ctrl-C with the result so far", async () => {
-    const run = startRun("--json");
+    const untilChanges = await countChanges(cluster);
+    const run = startRun("--json", "--files", "20");
     await run.children(2);
-    await Bun.sleep(1000);
+    await untilChanges(200);
     run.process.kill("SIGINT");
     expect(await run.process.exited).toBe(Exit.INTERRUPTED);
     const result: BenchResult = JSON.parse(await run.process.stdout.text());
@@ -152,13 +153,14 @@ describe("several processes", () => {
   });
 
   test.if(LONG)("continue when one of them dies early or late, and the result names it and is judged", async () => {
-    for (const afterMs of [0, 1500]) {
+    for (const changes of [0, 60]) {
       using dir = scratch();
       const history = join(dir.path, "history");
       const load = ["--operations", "get=5,put=3,rm,create,replace,restore,ls", "--files", "20", "--in-flight", "8"];
+      const untilChanges = await countChanges(cluster);
       const run = startRun("--json", "--duration", "3s", "--check", "--history", history, ...load);
       const [first = 0] = await run.children(2);
-      await Bun.sleep(afterMs);
+      await untilChanges(changes);
       process.kill(first, "SIGKILL");
       expect(await run.process.exited).toBe(Exit.INTERRUPTED);
       const result: BenchResult = JSON.parse(await run.process.stdout.text());

@@ -9,7 +9,7 @@ import type { RecordedOperation } from "../../src/verify/check/history.ts";
 import { parseHistoryLine } from "../../src/verify/check/history-file.ts";
 import type { Judgement } from "../../src/verify/check/judge.ts";
 import { LONG } from "../long.ts";
-import { fails, PATIENCE_MS, scratch, startCluster } from "./harness.ts";
+import { countChanges, fails, PATIENCE_MS, scratch, startCluster } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -82,10 +82,11 @@ test.if(LONG)(
       "--in-flight",
       "2",
     ];
+    const untilChanges = await countChanges(cluster);
     const run = checked(...load, "--duration", "3s", "--history", file);
-    await Bun.sleep(1_000);
+    await untilChanges(60);
     await cluster.node(0).stop("SIGKILL");
-    await Bun.sleep(500);
+    await Bun.sleep(500); // the length of the outage
     await cluster.node(0).start();
     const { check, operations } = await run;
     expect(check).toMatchObject({ verdict: "ok", files: 20, violations: [] });
@@ -121,8 +122,10 @@ test.if(LONG)(
 // chaos.test.ts does the same with `qdfs chaos`.
 test.if(LONG)("it stays linearizable while DataNodes are killed, frozen and started again", async () => {
   const args = ["--mix", "balanced", "--clients", "8", "--in-flight", "2", "--files", "20", "--duration", "8s"];
+  const untilChanges = await countChanges(cluster);
   const run = checked(...args);
-  await Bun.sleep(1500);
+  await untilChanges(60);
+  // The pauses are the lengths of the faults, and the time between them.
   await cluster.node(0).stop("SIGKILL");
   await Bun.sleep(1500);
   await cluster.node(0).start();

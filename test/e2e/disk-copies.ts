@@ -256,9 +256,9 @@ class Stage {
     const { dies } = this.#common;
     if (dies === "nobody") return;
     const server = dies === "a DataNode" ? this.#another() : this.#cluster.supernode;
-    await Bun.sleep(300);
+    await Bun.sleep(300); // the moment of the fault
     await server.stop("SIGKILL");
-    await Bun.sleep(700);
+    await Bun.sleep(700); // the length of the outage
     await server.start();
   }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { NODE_MIGRATIONS } from "../../src/storage/datanode/node-schema.ts";
 import { Database, LARGE_PAGE_BYTES } from "../../src/storage/sqlite/sqlite.ts";
 import { LONG } from "../long.ts";
-import { putText, startCluster } from "./harness.ts";
+import { putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -33,10 +33,16 @@ test.if(LONG)("data that one database lost is fetched from the others, and the s
   const victim = cluster.node(2);
   const path = join(cluster.dir, "dn3", "node.db");
   await victim.stop("SIGTERM");
-  await victim.start(); // it reads the others' change logs to their ends
-  await cluster.waitFor(({ state }) => state === "ok");
-  await Bun.sleep(2_000);
-  await victim.stop("SIGTERM");
+  // The victim reads the others' change logs at each start. Its database is locked while it runs.
+  await until(async () => {
+    await victim.start();
+    await cluster.waitFor(({ state }) => state === "ok");
+    await victim.stop("SIGTERM");
+    return inDatabase(
+      path,
+      (database) => database.prepare<[number]>("SELECT count(*) FROM cursors WHERE sequence >= 21").row()?.[0] === 2,
+    );
+  }, "both cursors are past the 21 writes");
   expect(rowsOf(path)).toBe(1);
   inDatabase(path, (database) =>
     database.transaction(() => {

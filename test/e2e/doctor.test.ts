@@ -129,10 +129,10 @@ describe("qdfs doctor", () => {
   test.if(LONG)("a node that dies again and again is held back for a while, however it is restarted", async () => {
     await using cluster = await startCluster();
     await putText(cluster, "/a", "x");
-    for (let times = 0; times < 3; times++) {
+    // A death counts only if the SuperNode has had a heartbeat of that process.
+    for (let times = 0; times < 30 && (await cluster.rows<{ flaps: number }>(["nodes"]))[1].flaps < 3; times++) {
       await cluster.node(1).stop("SIGKILL");
       await cluster.node(1).start();
-      await Bun.sleep(700); // long enough for the SuperNode to hear it
     }
     const { findings } = await diagnosed(cluster, ({ kinds }) => kinds.includes("node-flapping"));
     expect(findings.find(({ kind }) => kind === "node-flapping")?.what).toStartWith(

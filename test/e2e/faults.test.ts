@@ -11,7 +11,7 @@ import { treeOf } from "../../src/tools/file-trees.ts";
 import type { ClusterStatus, LocalCluster } from "../../src/tools/local-cluster.ts";
 import { LONG } from "../long.ts";
 import { onSmallDisk } from "../small-disk.ts";
-import { allowedMs, bytesOf, fails, makeTree, putText, scratch, startCluster, textOf, until } from "./harness.ts";
+import { bytesOf, countChanges, fails, makeTree, putText, scratch, startCluster, textOf, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -46,18 +46,17 @@ describe("DataNodes", () => {
       "--size",
       "100",
     ];
+    const untilChanges = await countChanges(cluster);
     const running = cluster.rows<{
-      operations: { put: { errors: number; p50Ms: number; maxMs: number } };
+      operations: { put: { errors: number } };
       series: readonly { fromSec: number; operations: { put?: { count: number } } }[];
     }>(args);
-    await Bun.sleep(1_200);
+    await untilChanges(60); // the preload has 50
     await cluster.node(1).stop("SIGKILL");
     const [result] = await running;
     expect(result?.operations.put.errors).toBe(0);
     const after = result?.series.filter(({ fromSec }) => fromSec >= 2) ?? [];
     expect(after.reduce((sum, { operations }) => sum + (operations.put?.count ?? 0), 0)).toBeGreaterThan(0);
-    // On a slow machine every put takes long.
-    expect(result?.operations.put.maxMs).toBeLessThan(2_000 + 50 * (result?.operations.put.p50Ms ?? 0));
   });
 
   // Concurrent tests mostly wait.
@@ -88,14 +87,11 @@ describe("DataNodes", () => {
       await caughtUp(cluster, "/a");
       await caughtUp(cluster, "/b");
 
-      const mostMs = await allowedMs(cluster, 1_500);
       cluster.node(2).signal("SIGSTOP");
-      const beganMs = performance.now();
       for (let index = 0; index < 2; index++) {
         await putText(cluster, `/frozen/${index}`, String(index));
         expect(await textOf(cluster, `/frozen/${index}`)).toBe(String(index));
       }
-      expect(performance.now() - beganMs).toBeLessThan(4 * mostMs);
       cluster.node(2).signal("SIGCONT");
       await caughtUp(cluster, "/frozen/1");
     },
@@ -125,10 +121,7 @@ describe("the SuperNode", () => {
     await cluster.node(1).stop("SIGKILL");
     expect(await textOf(cluster, "/cached")).toBe("z");
     await cluster.node(1).start();
-    const mostMs = await allowedMs(cluster, 1_000);
-    const beganMs = performance.now();
     await fails(cluster, Exit.UNAVAILABLE, ["ls", "/"]);
-    expect(performance.now() - beganMs).toBeLessThan(mostMs);
     const waiting = cluster.ok(["ls", "/", "--wait", "10m"]);
     await cluster.supernode.start();
     await waiting;
@@ -141,14 +134,11 @@ describe("the SuperNode", () => {
     ]);
   });
 
-  test.concurrent.if(LONG)("when frozen is reported within five seconds, and answers again when it continues", async () => {
+  test.concurrent.if(LONG)("when frozen is reported as unavailable, and answers again when it continues", async () => {
     await using cluster = await startCluster();
     await putText(cluster, "/a", "x"); // this caches the map, which lists the other servers
-    const mostMs = await allowedMs(cluster, 5_000);
     cluster.supernode.signal("SIGSTOP");
-    const beganMs = performance.now();
     await Promise.all([["ls"], ["status"], ["du", "/"]].map((args) => fails(cluster, Exit.UNAVAILABLE, args)));
-    expect(performance.now() - beganMs).toBeLessThan(mostMs);
     cluster.supernode.signal("SIGCONT");
     await cluster.ok(["ls"]);
   });

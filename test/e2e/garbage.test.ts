@@ -66,7 +66,7 @@ test.concurrent.if(LONG)(
     await using cluster = await startCluster({ superFlags: ["--keep-for", "1s"] });
     for (const text of ["one", "two"]) await putText(cluster, "/f", text);
     expect(await textOf(cluster, "/f@1")).toBe("one");
-    await Bun.sleep(1_100);
+    await Bun.sleep(1_100); // longer than --keep-for
     expect(await textOf(cluster, "/f@1")).toBe("one"); // nothing has changed
     await putText(cluster, "/f", "three");
     const versions = (await cluster.rows<Row>(["versions", "/f"])).map(({ version }) => version);

@@ -136,7 +136,7 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
     const run = async (line) => {
       const { exit, stdout } = await runCommand(BINARY, line.split(" "), { env });
       expect(exit).toBe(0);
-      await Bun.sleep(1_100);
+      await Bun.sleep(1_100); // the promised second
       return String(stdout);
     };
     const { accessKey, secretKey } = JSON.parse(await run("key create --name app --json"));
@@ -177,7 +177,7 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
       statusOf("PUT", "/data/b", "small"),
       statusOf("PUT", "/data/c", "large".repeat(100_000)),
     ]);
-    await Bun.sleep(8_000);
+    await Bun.sleep(8_000); // the length of the freeze
     process.kill(pid, "SIGCONT");
     expect(await answers).toEqual([200, 200, 200]);
   });
@@ -243,7 +243,7 @@ test.if(IS_LINUX && LONG)("all gateways finish their uploads before the server s
     return upload;
   });
   server.child.kill("SIGTERM");
-  await Bun.sleep(1_500);
+  await Bun.sleep(1_500); // the shutdown must wait this long for the bodies
   for (const { socket } of uploads) socket.write("hi");
   expect(await server.child.exited).toBe(0);
   expect(uploads.filter(({ heard }) => heard.includes("200 OK"))).toHaveLength(MANY);
@@ -262,10 +262,9 @@ test.if(IS_LINUX && LONG)(
     writeFileSync(binary, "#!/bin/sh\nexit 1\n", { mode: 0o755 });
     const [hanging, healthy] = server.gateways();
     process.kill(hanging, "SIGSTOP");
-    await Bun.sleep(30_000);
     await until(() => server.said.some((line) => line.includes("is running again")), "the restart");
     expect([hanging, healthy].map(isRunning)).toEqual([false, true]);
     expect(await distinct(async () => (await server.send("PUT", "/data/a", "x".repeat(300_000))).status)).toEqual([200]);
   },
-  30_000 + PATIENCE_MS,
+  PATIENCE_MS,
 );

@@ -137,11 +137,14 @@ export function makeTree(root: string, files: number): void {
   for (const name of names) writeFileSync(join(root, name), `content of ${name}`);
 }
 
-/** The time limit for something that must take `promisedMs` at most. It allows for a slow machine by timing a trivial command. */
-export async function allowedMs(cluster: LocalCluster, promisedMs: number): Promise<number> {
-  const beganMs = performance.now();
-  await cluster.run(["stat", "/no/such/file"]);
-  return promisedMs + 500 + 5 * (performance.now() - beganMs);
+/** Call this before a load starts. The result waits until the DataNodes have received `count` changes since then. */
+export async function countChanges(cluster: LocalCluster): Promise<(count: number) => Promise<unknown>> {
+  const received = async (): Promise<number> => {
+    const texts = await Promise.all(cluster.nodes.map(async ({ ready }) => (await fetch(`http://${ready.http}/metrics`)).text()));
+    return texts.reduce((sum, text) => sum + Number(/^qdfs_requests_total\{kind="mutate"\} (\d+)$/m.exec(text)?.[1]), 0);
+  };
+  const before = await received();
+  return (count) => until(async () => (await received()) >= before + count, `${count} changes`);
 }
 
 /** The text that `qdfs cat` prints. */

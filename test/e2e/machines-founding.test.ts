@@ -102,7 +102,7 @@ test.if(WITH_MACHINES)("a first machine that has lost its disks founds nothing, 
 
   const run = node1.start(args);
   await run.says("waiting for node2 and node3 to start");
-  await Bun.sleep(3_000);
+  await Bun.sleep(3_000); // time for a founding that must not happen
   expect(readdirSync(join(node1.disks, "data1"))).toEqual([]);
   await network.startAll(args, [node2, node3]);
   expect(await run.ready).toMatchObject({ clusterId, processes: [] });

@@ -61,7 +61,7 @@ test.if(WITH_MACHINES)("one machine grows to three, and three to four, while a c
   await checkAccess(node1);
   await node2.start(network.list(3)).ready;
   await first.says("Waiting for those of node3");
-  await Bun.sleep(6_000);
+  await Bun.sleep(6_000); // time for a migration that must not begin
   // The only copy stays where it is until three can be made.
   expect((await node2.rows(["nodes"])).map(({ leads }) => leads)).toEqual([1_024, 0]);
   await node3.start(network.list(3)).ready;

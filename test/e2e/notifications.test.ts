@@ -38,7 +38,7 @@ test.if(LONG)("a webhook learns of each acknowledged version, and in order, whoe
   gateways.push(await start());
   await more("from the second gateway");
   await receiver.stop();
-  await Bun.sleep(3_000);
+  await Bun.sleep(3_000); // the length of the webhook's outage
   await killFirst();
   await cluster.supernode.stop("SIGKILL");
   receiver.start();

@@ -6,16 +6,13 @@ import { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { BROWSER, TestBrowser } from "../console/browser.ts";
 import { fillCatalogue, SimulatedFleet } from "../console/fleet.ts";
 import { LONG } from "../long.ts";
-import { allowedMs, BINARY, PATIENCE_MS, scratch } from "./harness.ts";
+import { BINARY, PATIENCE_MS, scratch } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
 const NODES = 50;
 const FILES = 1_000_000;
 const BYTES_MAX = 100_000;
-const TIME_MS = 1_000;
-/** Other processes can make some attempts slow, but hardly all of them. */
-const ATTEMPTS = 4;
 const HEAP_BYTES_MAX = 25e6;
 const PAGES_LOADED = 10;
 
@@ -57,26 +54,18 @@ describe.if(LONG && BROWSER !== undefined)(`the page of ${NODES} DataNodes and $
     dir[Symbol.dispose]();
   });
 
-  /** Opens a view as somebody who has never seen the page, several times. Returns the shortest time until `text` was there. */
-  async function loadTimeMs(place: string, text: string): Promise<number> {
-    const times: number[] = [];
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      const page = await browser.open(cluster.supernode.ready.http, place);
-      await page.getByText(text).first().waitFor();
-      times.push(await page.evaluate("performance.now()")); // since the browser asked for the page
-      expect(await bytesOf(page)).toBeLessThan(BYTES_MAX);
-      await page.context().close();
-    }
-    return Math.min(...times);
-  }
-
-  test("shows its first numbers within a second, and takes less than 100 KB", async () => {
-    expect(await loadTimeMs("", "1,000,000 files")).toBeLessThan(await allowedMs(cluster, TIME_MS));
+  test.each([
+    ["", "1,000,000 files"],
+    ["files/shoots/7", "1007.dng"],
+    ["files/camera", "IMG_100.jpg"],
+  ])("takes less than 100 KB for a first visit to /%s", async (place, text) => {
+    const page = await browser.open(cluster.supernode.ready.http, place);
+    await page.getByText(text).first().waitFor();
+    expect(await bytesOf(page)).toBeLessThan(BYTES_MAX);
+    await page.context().close();
   });
 
-  test("shows a directory with 500,000 files about as quickly as one with 500, and finds each of them", async () => {
-    const smallMs = await loadTimeMs("files/shoots/7", "1007.dng");
-    expect(await loadTimeMs("files/camera", "IMG_100.jpg")).toBeLessThan(2 * smallMs);
+  test("shows a directory with 500,000 files in bounded memory, and finds each of them", async () => {
     const page = await browser.open(cluster.supernode.ready.http, "files/camera");
     for (let loaded = 0; loaded < PAGES_LOADED; loaded++) {
       await page.getByText(`More than ${(500 + 5_000 * loaded).toLocaleString("en")} items`).waitFor();

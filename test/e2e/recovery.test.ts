@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../src/base/errors.ts";
+import { connect } from "../../src/client/connect.ts";
 import { SqliteCatalogueStore } from "../../src/storage/supernode/catalogue-store.ts";
 import type { CatalogueFile } from "../../src/supernode-ports.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
@@ -193,7 +194,13 @@ test.if(LONG)("a backup is made under load, and the DataNodes complete it after 
   expect(told.ageMs).toBeLessThan(60_000);
   await cluster.addNode().start(); // dn-4, which the backup does not list
   await cluster.waitFor(({ nodes }) => nodes.length === 4);
-  await Bun.sleep(1_500); // time for heartbeats to bring the map to the others
+  for (const { ready } of cluster.nodes)
+    await until(async () => {
+      const client = await connect({ addresses: [ready.grpc], cacheDir: null });
+      const { nodes } = client.map;
+      await client.close();
+      return nodes.length === 4;
+    }, `${ready.grpc} has the map with dn-4`);
   going = false;
   await load;
   const before = await listed(cluster);

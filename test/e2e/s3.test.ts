@@ -79,11 +79,9 @@ test("requests need an access key, which people can choose themselves", async ()
   await using own = await S3Gateway.start(cluster, { QDFS_S3_ACCESS_KEY: "minioadmin", QDFS_S3_SECRET_KEY: "minioadmin" });
   expect(own.ready).toMatchObject({ accessKey: "minioadmin", secretKey: "minioadmin" });
   expect((await own.fetch("GET", "photos", "once")).status).toBe(200);
-  // The gateways that run already learn of it within a second.
-  await Bun.sleep(1_100);
   const { endpoint, region } = gateway.ready;
   const client = new S3Client({ endpoint, region, accessKeyId: "minioadmin", secretAccessKey: "minioadmin", bucket: "photos" });
-  expect(await client.file("once").exists()).toBe(true);
+  await until(async () => (await fetch(client.presign("once"))).status === 200, "the running gateway accepts the new key");
 });
 
 test("a header that HTTP cannot carry is left out, and the gateway goes on", async () => {

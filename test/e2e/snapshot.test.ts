@@ -35,7 +35,7 @@ test.if(LONG)("a cluster whose disks were restored from a snapshot starts again,
   expect(await textOf(cluster, "/old")).toBe("kept");
   // From now on all clients get the same answer.
   await using after = await RegisterLoad.begin([cluster.address]);
-  await Bun.sleep(500);
+  await after.moreWrites(20);
   await after.end();
   expect(after.wrong).toEqual([]);
   // Without the flag it restarts like any other cluster.

@@ -99,7 +99,7 @@ test.concurrent.if(LONG)("a server that stays stopped becomes unreachable, and i
   expect(outcome).toBe("NODE_SILENT");
   expect(tookMs).toBeWithin(SESSION_STALL_MS - 100, LONG_MS / 2);
   expect(session.state).toBe("unreachable");
-  await Bun.sleep(2500);
+  await Bun.sleep(2500); // time for reconnections, which must not count as success
   expect(session.state).toBe("unreachable");
   expect((await timed(session.call(1, readOf("/a"), LONG_MS))).tookMs).toBeLessThan(LONG_MS / 2);
   child.kill("SIGCONT");

@@ -201,7 +201,7 @@ describe("a gateway", () => {
     await using s3 = await withUsers();
     async function* body() {
       yield '{"group":';
-      await Bun.sleep(500);
+      await Bun.sleep(500); // a slow body; nothing shows when the gateway has checked the headers
       await s3.change(setPolicies({ user: "chief" }, []));
       yield '"staff"}';
     }

@@ -153,7 +153,7 @@ test("requests that never end take a limited number of slots, and others are ans
   for (const stream of streams) stream.close();
   const late = attacker.request(headers);
   late.write(Buffer.from([0, 0, 0, 0]));
-  await Bun.sleep(500);
+  await Bun.sleep(500); // this makes it a slow request
   late.end(Buffer.from([0]));
   const answer = new Promise((resolve) => late.on("response", (found) => resolve(found["grpc-status"] ?? "0")));
   expect(Number(await answer)).toBe(status.OK);
@@ -193,7 +193,7 @@ describe("a stranger's session", () => {
       stream.write(batchCodec.encode({ counter: 1, requests }));
     }
     await until(() => asked > 100);
-    await Bun.sleep(500);
+    await Bun.sleep(500); // time for requests that the server must not read
     expect(asked).toBeLessThan(2000);
     await sessionTo(address).call(1, readOf("/other"), 5000);
     stream.cancel();

@@ -84,7 +84,7 @@ describe("a stranger's session", () => {
     closing.push(() => socket.destroy());
     for (let index = 0; index < 100; index += 1) send(reads(1 + 100 * index));
     await until(() => asked > 100);
-    await Bun.sleep(500);
+    await Bun.sleep(500); // time for requests that the server must not read
     expect(asked).toBeLessThan(2000);
     await sessionTo(address).call(1, readOf("/other"), 5000);
   });

@@ -34,7 +34,7 @@ test("clients that read nothing cost a server of encrypted chunks only so much m
   const greedy = Array.from({ length: most }, ask);
   await until(() => opened === most);
   const honest = fetch(`http://${server.address}${TARGET}`);
-  await Bun.sleep(200);
+  await Bun.sleep(200); // time for an answer that must not begin
   expect(opened).toBe(most);
   greedy[0]?.destroy();
   expect((await (await honest).bytes()).length).toBe(BODY.size);

@@ -130,7 +130,7 @@ test("if much data is held back, it is not all read into memory, and all of it a
   const over = links.cut(toServer);
   const sent = "b".repeat(20 * 2 ** 20);
   socket.write(sent);
-  await Bun.sleep(200);
+  await Bun.sleep(200); // time for data that the proxy must not read
   expect(socket.writableLength).toBeGreaterThan(0);
   over();
   await until(() => heard().length === sent.length + 1);
