@@ -49,6 +49,8 @@ const TOMBSTONES_WATCHED_MAX = 64 * KIB;
 const TOMBSTONE_WATCH_MS = 3_600_000;
 /** Files that one DataNode erases per second. Collecting garbage is a background job. */
 const ERASE_FILES_PER_SEC = 200;
+/** The share of the time for reading the change log while clients are active. The first round after a start reads all of it. */
+const GATHER_BUSY_SHARE = 0.25;
 
 export interface TombstoneCollectorParts {
   readonly runtime: Runtime;
@@ -95,9 +97,10 @@ export class TombstoneCollector {
       unit: "files",
       step: () => this.#round(),
       intervalMs: () => roundIntervalMs(tombstoneGraceMs(parts.maps.map.policy)),
+      busyShare: () => GATHER_BUSY_SHARE,
       remaining: () => this.waiting,
     });
-    this.#rate = new RateLimit(this.worker, ERASE_FILES_PER_SEC);
+    this.#rate = new RateLimit(this.worker, ERASE_FILES_PER_SEC, () => 1);
   }
 
   /** Tombstones here that are not erased yet. */
@@ -143,14 +146,18 @@ export class TombstoneCollector {
 
   /** Reads the changes since the last round. If many tombstones are watched already, the rest waits in the log. */
   async #gather(): Promise<void> {
-    const { store, replica } = this.#parts;
+    const { store, replica, runtime } = this.#parts;
     while (!this.worker.isStopped && this.#watched.size < TOMBSTONES_WATCHED_MAX) {
-      const changes = await replica.readBetweenCommits(() => store.changesAfter(this.#through, CATCH_UP_BATCH));
+      const { beganMs, changes } = await replica.readBetweenCommits(() => ({
+        beganMs: runtime.clock.monotonicMs(),
+        changes: store.changesAfter(this.#through, CATCH_UP_BATCH),
+      }));
       for (const change of changes) this.#note(change);
       const last = changes.at(-1);
       if (last === undefined) return;
       this.#through = last.sequence;
       if (changes.length < CATCH_UP_BATCH && this.#through >= store.sequence) return;
+      if (changes.length === CATCH_UP_BATCH) await this.worker.pause(this.worker.restMs(runtime.clock.monotonicMs() - beganMs));
     }
   }
 

@@ -100,9 +100,9 @@ export class UnownedDataSweep {
 
   async #sweep(): Promise<void> {
     const { maps, replica, chunks, runtime } = this.#parts;
-    if (maps.map.partitions.length === 0) return;
+    const left = (partition: number): boolean => maps.numberOfPartition(partition) === undefined;
+    if (![...maps.map.partitions.keys()].some(left)) return;
     try {
-      const left = (partition: number): boolean => maps.numberOfPartition(partition) === undefined;
       const held = { paths: await this.#filesIn(maps.map, left), chunks: await this.#chunksIn(maps.map, left) };
       for (let at = 0; at < Math.max(held.paths.length, held.chunks.length) && !this.#worker.isStopped; ) {
         const beganMs = runtime.clock.monotonicMs();

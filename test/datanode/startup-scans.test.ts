@@ -1,0 +1,56 @@
+/** The background scans that would read all files of a DataNode after each start. */
+import { expect, test } from "bun:test";
+import { TombstoneCollector } from "../../src/datanode/garbage/tombstone-collector.ts";
+import { UnownedDataSweep } from "../../src/datanode/migration/unowned-data-sweep.ts";
+import { CATCH_UP_BATCH, LEFT_PARTITION_MS } from "../../src/limits.ts";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { Workers } from "../../src/workers/workers.ts";
+import { NODE_MAP } from "../conformance/node-writes.ts";
+
+function partsOf(hasClients: boolean) {
+  const runtime = new FakeRuntime();
+  const onFatal = (error: unknown): never => {
+    throw error;
+  };
+  const workers = new Workers({ runtime, hasClients: () => hasClients, onFatal });
+  return { runtime, workers, replica: { readBetweenCommits: async (read) => read() } };
+}
+
+test("only a DataNode that lacks a partition scans for data of other nodes", () => {
+  const scansWithout = (lacking?: number): number => {
+    const parts = partsOf(false);
+    let scans = 0;
+    const pathsAfter = () => {
+      scans += 1;
+      return [];
+    };
+    const maps = { map: NODE_MAP, numberOfPartition: (partition) => (partition === lacking ? undefined : 1) };
+    new UnownedDataSweep({ ...parts, maps, store: { pathsAfter, chunksAfter: () => [] } }).later();
+    parts.runtime.advance(LEFT_PARTITION_MS + 1);
+    return scans;
+  };
+  expect([scansWithout(), scansWithout(7)]).toEqual([0, 1]);
+});
+
+test("the search for tombstones rests between batches only while clients are active", () => {
+  const batchesIn100Ms = (hasClients: boolean): number => {
+    const parts = partsOf(hasClients);
+    let batches = 0;
+    const changesAfter = (after: number) => {
+      if (batches === 20) return [];
+      batches += 1;
+      return Array.from({ length: CATCH_UP_BATCH }, (_, at) => ({ path: "/a", sequence: after + at + 1, erased: true }));
+    };
+    const collector = new TombstoneCollector({
+      ...parts,
+      runtime: { clock: { monotonicMs: () => 10 * batches } }, // each batch takes 10 ms, so the rest after it takes 30 ms
+      store: { changesAfter },
+      maps: { map: NODE_MAP },
+      clusterTime: { passedMs: () => 0 },
+    });
+    collector.worker.wake();
+    parts.runtime.advance(100);
+    return batches;
+  };
+  expect([batchesIn100Ms(false), batchesIn100Ms(true)]).toEqual([20, 4]);
+});
