@@ -261,6 +261,8 @@ export interface NodeStore {
   shardUsage(): { readonly shards: number; readonly sizeBytes: number };
   /** Rows with a sequence number above `after` and up to `through`, in this order, read from disk. */
   rowsAfter(after: number, through: number, limit: number): readonly StoredRow[];
+  /** Like `rowsAfter`, but it reads neither content nor an index, and may return trimmed rows. Call it only between commits. */
+  headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[];
   /** All rows of a file, read from disk, in any order. Call it only while no accept of the file is being committed. */
   rowsOf(path: Path): readonly StoredRow[];
   /** How long flushes of commits took, in ms. A store in memory has none. */

@@ -102,6 +102,8 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         ]);
         expect(all.map(({ held }) => held && [...held].sort())).toEqual([undefined, ["op-2"], ["x", "y"]]);
         expect(all.map(({ content }) => text(content))).toEqual(["bytes of x", "bytes of op-2", "bytes of y"]);
+        const heads = all.map(({ sequence, path, head }) => ({ sequence, path, head }));
+        expect([store.headsAfter(0, 2), store.headsAfter(2, 2)]).toMatchObject([heads.slice(0, 2), heads.slice(2)]);
         expect(store.rowsAfter(1, 2, 10).map(({ sequence }) => sequence)).toEqual([2]);
         expect(store.rowsAfter(BEFORE_ALL_ROWS, 3, 2).map(({ sequence }) => sequence)).toEqual([1, 2]);
         expect(

@@ -1,6 +1,7 @@
 /** Space can be had back: purges, discarded versions, and buckets without a trash. */
 import { expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { QdfsError } from "../../src/base/errors.ts";
 import { bucketName } from "../../src/base/register-name.ts";
 import { sleep } from "../../src/base/sleep.ts";
 import { requirePurged } from "../../src/cli/output/purged.ts";
@@ -8,6 +9,7 @@ import { MapHolder } from "../../src/client/cluster/map-holder.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
 import { isReplica } from "../../src/cluster/map.ts";
 import { ChunkCollector } from "../../src/datanode/garbage/chunk-collector.ts";
+import { FOUND_CHARACTERS_MAX } from "../../src/datanode/garbage/purge-scan.ts";
 import { PurgeService } from "../../src/datanode/garbage/purge-service.ts";
 import { SETTINGS_KNOWN_MS } from "../../src/limits.ts";
 import { absentHead } from "../../src/register/head.ts";
@@ -363,4 +365,30 @@ test("a tombstone loses its versions before it is erased, so it names no bytes t
   const isErased = () => cluster.members.every(({ store }) => store.register("/a") === undefined);
   expect(cluster.runtime.advanceUntil(isErased, 120_000)).toBe(true);
   expect(headCodec.decode(cluster.accepts.at(-1).head)).toMatchObject({ current: { tombstone: true }, history: [] });
+});
+
+const fullPage = (after: number, limit: number, nameOf: (at: number) => string) =>
+  Array.from({ length: limit }, (_, at) => ({ sequence: after, path: nameOf(at), head: new Uint8Array() }));
+
+test.each([
+  ["reads no file by name", undefined],
+  ["scans by name if writes outrun it", (after, limit) => fullPage(after + limit, limit, () => "/live")],
+  ["scans by name if it finds too much", (_, limit) => fullPage(0, limit, (at) => `/${at}`.padEnd(FOUND_CHARACTERS_MAX / 32))],
+  [
+    "scans by name if a row is unreadable",
+    () => {
+      throw new QdfsError("DATA_DIR_UNUSABLE", "damaged");
+    },
+  ],
+])("a purge of everything %s, and counts each file once", async (_, headsAfter) => {
+  const { cluster, client, until, put } = await start();
+  await put("/live", SMALL);
+  await put("/replaced", SMALL, SMALL, SMALL);
+  await put("/gone", SMALL, SMALL);
+  await until(client.remove("/gone"));
+  const reads = cluster.members.map(({ store }) => spyOn(store, "held"));
+  if (headsAfter) for (const { store } of cluster.members) spyOn(store, "headsAfter").mockImplementation(headsAfter);
+  for (const dryRun of [true, false])
+    expect(await until(client.purge("/", { ...ALL, dryRun }))).toMatchObject({ trashFiles: 1, oldVersions: 2, failures: 0 });
+  expect(reads.some(({ mock }) => mock.calls.flat().includes("/live"))).toBe(headsAfter !== undefined);
 });

@@ -9,7 +9,7 @@
 import { codeOf, messageOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { inParallel } from "../../base/parallel.ts";
-import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, markerOf, uploadOfPart } from "../../base/register-name.ts";
+import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, uploadOfPart } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { isLocked } from "../../cluster/locks.ts";
 import { replicasOf } from "../../cluster/map.ts";
@@ -24,6 +24,7 @@ import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { pathPages } from "../replica/store-pages.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";
 import type { ChunkRelease } from "./chunk-release.ts";
+import { purgeCandidates } from "./purge-scan.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
 
 export interface PurgeParts extends ChunkCollectorParts {
@@ -33,8 +34,6 @@ export interface PurgeParts extends ChunkCollectorParts {
 }
 
 const FILES_AT_ONCE = 16;
-/** Names whose heads are examined in one turn of the event loop, which takes a few milliseconds. */
-const FILES_PER_PAGE = 256;
 const CAUSES_MAX = 5;
 const SKIPPED_MAX = 1_000;
 /** The accept of a put follows the confirmation of its chunks within this time, or they are confirmed again. */
@@ -223,25 +222,10 @@ export class Purge {
   // ------------------------------------------------------------------------------------------------------------ scans
 
   /** The files that this node works on, without most of those that have nothing to purge. */
-  async *#files(absent: readonly NodeNumber[]): AsyncGenerator<Path, undefined> {
-    const { prefix } = this.#scope;
-    if (prefix !== "/") yield* new Set([prefix, markerOf(prefix)]);
-    const options = { prefix: markerOf(prefix), pageRows: FILES_PER_PAGE, isStopped: this.#isStopped };
-    const isWanted = (name: Path): boolean => this.#isOurs(name, absent) && !this.#hasOnlyLiveVersion(name);
-    for await (const names of pathPages(this.#parts, options))
-      yield* await this.#parts.replica.readBetweenCommits(() => names.filter(isWanted));
-  }
-
-  /** Reads past the cache of heads. A scan of all files would replace what clients need there, and gain nothing from it. */
-  #hasOnlyLiveVersion(name: Path): boolean {
-    try {
-      const stored = this.#parts.store.held(name);
-      const head = stored && readableHead(stored.head);
-      return head !== undefined && !head.current.tombstone && head.history.length === 0 && newestArchived(head) === 0;
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-      return false; // the work on the file reports the failure
-    }
+  #files(absent: readonly NodeNumber[]): AsyncIterable<Path> {
+    const { store, replica } = this.#parts;
+    const isOurs = (name: Path): boolean => this.#isOurs(name, absent);
+    return purgeCandidates({ store, replica, isOurs, isStopped: this.#isStopped }, this.#scope.prefix);
   }
 
   /** Whether this node is the first replica of the register that takes part. */

@@ -106,6 +106,9 @@ export function nodeStatements(database: Database) {
     rowsAfter: database.prepare<[number, Path, string, Buffer, Buffer | null]>(
       "SELECT sequence, path, random, head, content FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
     ),
+    headsAfter: database.prepare<[number, Path, Buffer]>(
+      "SELECT sequence, path, head FROM accepted WHERE sequence > ? ORDER BY sequence LIMIT ?",
+    ),
     row: database.prepare<[string, Buffer, Buffer | null]>("SELECT random, head, content FROM accepted WHERE sequence = ?"),
     rewrite: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),
     firstSequence: database.prepare<[number | null]>("SELECT min(sequence) FROM accepted"),

@@ -401,6 +401,12 @@ export class SqliteNodeStore implements NodeStore {
     });
   }
 
+  headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[] {
+    assert(this.#committing === undefined, "files are only scanned between commits");
+    const rows = this.#database.reading(() => this.#sql.headsAfter.rows(after, limit));
+    return rows.map(([sequence, path, head]) => ({ sequence, path, head }));
+  }
+
   rowsOf(path: Path): readonly StoredRow[] {
     assert(!this.#committing?.before.has(path), "a file's rows are not read while an accept of it is being flushed (P1)");
     return this.#database.reading(() => {

@@ -275,6 +275,10 @@ export class MemoryNodeStore implements NodeStore {
     return rows.slice(0, limit).map((row) => this.#stored(row));
   }
 
+  headsAfter(after: number, limit: number): readonly StoredRow[] {
+    return this.rowsAfter(after, this.sequence, limit);
+  }
+
   rowsOf(path: Path): readonly StoredRow[] {
     assert(!this.#isChanging(path), "a file's rows are not read while an accept of it is being flushed (P1)");
     return this.rows.of(path).map((row) => this.#stored(row));

@@ -112,6 +112,7 @@ export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
     shardBytes: (shard) => store.shardBytes(shard),
     shardsAfter: (after, limit) => store.shardsAfter(after, limit),
     shardUsage: () => store.shardUsage(),
+    headsAfter: (after, limit) => store.headsAfter(after, limit),
     rowsAfter: (after, through, limit) => store.rowsAfter(after, through, limit),
     rowsOf: (path) => store.rowsOf(path),
     chunksAfter: (after, limit) => store.chunksAfter(after, limit),
