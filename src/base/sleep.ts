@@ -3,6 +3,16 @@ export function sleep(timers: { after(delayMs: number, run: () => void): unknown
   return new Promise((resolve) => void timers.after(delayMs, resolve));
 }
 
+const TICK_MS = 200;
+
+/**
+ * The delay until the next tick, for checks that run five times a second. Waking an idle process costs more CPU time than such a
+ * check, so they all run at the same moments. A tick that is less than half a period away is skipped, as timers may fire early.
+ */
+export function untilNextTickMs(monotonicMs: number): number {
+  return (Math.round(monotonicMs / TICK_MS) + 1) * TICK_MS - Math.floor(monotonicMs);
+}
+
 /** Waits for this long, or until the signal fires. */
 export async function pause(
   timers: { after(delayMs: number, run: () => void): () => void },

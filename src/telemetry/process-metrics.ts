@@ -2,12 +2,12 @@
 import { readdirSync } from "node:fs";
 import { durations, metric } from "../base/exposition.ts";
 import { Histogram } from "../base/histogram.ts";
+import { untilNextTickMs } from "../base/sleep.ts";
 import { VERSION } from "../base/version.ts";
 import type { Cancel, Runtime, Tracer } from "../ports.ts";
 import { traffic } from "./traffic.ts";
 
 const startedSec = Date.now() / 1_000 - process.uptime();
-const LOOK_MS = 200;
 
 /** Measures event loop delay. A server does nearly all its work in one thread, so blocking that thread delays all requests. */
 export class EventLoopWatch {
@@ -22,8 +22,9 @@ export class EventLoopWatch {
 
   #arm(): void {
     const { clock, timers } = this.#runtime;
-    const dueMs = clock.monotonicMs() + LOOK_MS;
-    this.#cancel = timers.after(LOOK_MS, () => {
+    const delayMs = untilNextTickMs(clock.monotonicMs());
+    const dueMs = clock.monotonicMs() + delayMs;
+    this.#cancel = timers.after(delayMs, () => {
       this.#delays.observe(Math.max(0, clock.monotonicMs() - dueMs));
       this.#arm();
     });

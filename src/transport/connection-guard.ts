@@ -4,11 +4,11 @@
  * connections through the OS and closes unauthenticated ones, starting with the addresses that have the most. Linux only.
  */
 import { messageOf } from "../base/errors.ts";
+import { untilNextTickMs } from "../base/sleep.ts";
 import type { Cancel, Runtime } from "../ports.ts";
 import { type Accepted, acceptedAt, descriptorLimit, lowestFreeDescriptor } from "./descriptors.ts";
 import { OpenLimit } from "./open-limit.ts";
 
-const LOOK_MS = 250;
 const WARN_MS = 60_000;
 /** Descriptors count as scarce at half of the process limit, or at this many, because each connection also costs memory. */
 const SCARCE_MAX = 16_384;
@@ -41,7 +41,7 @@ export class ConnectionGuard {
 
   #arm(limit: number): void {
     const scarce = Math.min(Math.floor(limit / 2), SCARCE_MAX);
-    this.#cancel = this.#runtime.timers.after(LOOK_MS, () => {
+    this.#cancel = this.#runtime.timers.after(untilNextTickMs(this.#runtime.clock.monotonicMs()), () => {
       try {
         if (lowestFreeDescriptor() >= scarce) this.#shed(acceptedAt(this.#port, limit), scarce / 2);
         this.#arm(limit);

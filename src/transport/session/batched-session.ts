@@ -96,7 +96,7 @@ export class BatchedSession implements Session {
       const longPollMs = body.changes?.waitMs ?? 0;
       const call = { request, sizeBytes, calledAtMs, deadlineMs, longPollMs, resolve, reject, sent: false, done: false };
       this.#pending.add(call);
-      this.#watch.expect(deadlineMs);
+      this.#watch.expect(call);
       this.#outbox.add(call);
     });
   }

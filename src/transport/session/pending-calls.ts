@@ -47,11 +47,11 @@ export class PendingCalls {
     return call;
   }
 
-  /** When the oldest sent call should have been answered. Infinity if no call is waiting. */
-  oldestDueMs(): number {
+  /** When the oldest call should have been answered. Infinity if no call is waiting. */
+  oldestDueMs(which: "all" | "sent" = "sent"): number {
     let oldest = Number.POSITIVE_INFINITY;
     for (const call of this.#calls.values()) {
-      if (!call.sent) break;
+      if (!call.sent && which === "sent") break;
       oldest = Math.min(oldest, call.calledAtMs + call.longPollMs);
       if (call.longPollMs === 0) break;
     }

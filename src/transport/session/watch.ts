@@ -36,10 +36,10 @@ export class SessionWatch {
     this.#watched = watched;
   }
 
-  /** Called for each new call, with its deadline. */
-  expect(deadlineMs: number): void {
-    if (this.#wakeAtMs === Number.POSITIVE_INFINITY) this.#wakeIn(Math.min(SESSION_PING_MS, deadlineMs - this.#nowMs()));
-    else if (deadlineMs < this.#wakeAtMs) this.#wakeIn(deadlineMs - this.#nowMs());
+  /** Called for each new call. */
+  expect({ calledAtMs, deadlineMs }: PendingCall): void {
+    const delayMs = Math.min(SESSION_PING_MS, deadlineMs - calledAtMs);
+    if (calledAtMs + delayMs < this.#wakeAtMs) this.#wakeIn(delayMs);
   }
 
   /** Called when something is received. Returns the time. */
@@ -86,7 +86,9 @@ export class SessionWatch {
     if (waitedMs >= SESSION_STALL_MS) this.#watched.stalled();
     else if (waitedMs >= SESSION_PING_MS) this.#watched.ping();
     // Wake exactly when a ping is due, not up to SESSION_PING_MS later, because SILENT_MS is close.
-    const untilPingMs = waitedMs < SESSION_PING_MS ? Math.min(SESSION_PING_MS, SESSION_PING_MS - waitedMs) : SESSION_PING_MS;
+    let untilPingMs = waitedMs < SESSION_PING_MS ? Math.min(SESSION_PING_MS, SESSION_PING_MS - waitedMs) : SESSION_PING_MS;
+    // There is nothing to check while the server may still hold every call as a long poll.
+    if (waitedMs < 0) untilPingMs += Math.max(0, this.#pending.oldestDueMs("all") - nowMs);
     if (this.#pending.size > 0) this.#wakeIn(Math.max(1, Math.min(untilPingMs, nextDeadlineMs - nowMs)));
   }
 }

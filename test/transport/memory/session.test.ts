@@ -4,8 +4,9 @@ import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
 import { MemoryNetwork } from "../../../src/transport/memory/network.ts";
 import { MemorySessionDialer } from "../../../src/transport/memory/session.ts";
 import { SILENT_MS } from "../../../src/transport/session/batched-session.ts";
+import { PendingCalls } from "../../../src/transport/session/pending-calls.ts";
 import { SessionPool } from "../../../src/transport/session/pool.ts";
-import { SESSION_STALL_MS } from "../../../src/transport/session/watch.ts";
+import { SESSION_STALL_MS, SessionWatch } from "../../../src/transport/session/watch.ts";
 import { readOf, type SessionWorld, serviceOf, sessionConformance, TestCounter } from "../../conformance/session.ts";
 
 async function memoryWorld(): Promise<SessionWorld> {
@@ -53,6 +54,38 @@ test("a peer that answers nothing is given up, even if every call to it ends soo
     expect(await runtime.until(session.call(1, readOf("/a"), 1500).then(() => "answered", codeOf))).toBe("NODE_SILENT");
   expect(runtime.clock.monotonicMs() - startMs).toBeLessThan(SESSION_STALL_MS + 2_000);
   expect(session.state).toBe("unreachable");
+});
+
+test("a long poll needs few timers, and a call during it is watched as closely as any other", () => {
+  const runtime = new FakeRuntime();
+  const pending = new PendingCalls();
+  const pingsMs: number[] = [];
+  const ping = () => void pingsMs.push(runtime.clock.monotonicMs());
+  const watch = new SessionWatch(runtime, pending, { ping, stalled() {}, timedOut: () => new QdfsError("NODE_SILENT", "") });
+  const begin = (id: number, longPollMs: number) => {
+    const times = { calledAtMs: runtime.clock.monotonicMs(), deadlineMs: 9_000, longPollMs };
+    const call = {
+      request: { id, configuration: 0 },
+      ...times,
+      sizeBytes: 0,
+      resolve() {},
+      reject() {},
+      sent: true,
+      done: false,
+    };
+    pending.add(call);
+    watch.expect(call);
+  };
+  const timers = spyOn(runtime.timers, "after");
+  begin(1, 1_000);
+  runtime.advance(700);
+  expect(timers).toHaveBeenCalledTimes(2);
+  begin(2, 0);
+  runtime.advance(150);
+  pending.take(2);
+  watch.heard();
+  runtime.advance(300);
+  expect(pingsMs).toEqual([800, 1_100]);
 });
 
 test("a peer that is cut off becomes silent, then unreachable, and is found again when the link is back", async () => {
