@@ -115,7 +115,9 @@ export function parseXlMeta(file: Buffer, hasFile: HasFile = () => false): reado
   if (file.length < 8 || file.toString("latin1", 0, 4) !== MAGIC) throw damaged("xl.meta does not begin with XL2");
   const format = `${file.readUInt16LE(4)}.${file.readUInt16LE(6)}`;
   if (format !== FILE_FORMAT) throw unknownFormat(format);
-  const [list, hash, inlineFormat = INLINE_FORMAT, inline] = decodeAll(file.subarray(8));
+  // The decoder makes many views, and those of a Buffer are slower to make.
+  const body = new Uint8Array(file.buffer, file.byteOffset + 8, file.length - 8);
+  const [list, hash, inlineFormat = INLINE_FORMAT, inline] = decodeAll(body);
   if (!(list instanceof Uint8Array) || hash !== Number(BigInt.asUintN(32, Bun.hash.xxHash64(list))))
     throw damaged("the hash of xl.meta is wrong");
   if (inlineFormat !== INLINE_FORMAT) throw damaged("the content in xl.meta has an unknown format");
@@ -139,14 +141,12 @@ function versionOf(encoded: Uint8Array, contents: Readonly<Record<string, Uint8A
   const { DDir, EcBSize: blockBytes, PartNums, PartSizes, Size: sizeBytes, MetaUsr } = entry.V2Obj;
   if (PartNums.length !== PartSizes.length || PartSizes.reduce((sum, size) => sum + size, 0) !== sizeBytes)
     throw damaged("the sizes of its parts do not add up");
-  const files = PartNums.map((number, index) => ({
-    file: `${formatUuid(DDir)}/part.${number}`,
-    sizeBytes: PartSizes[index] ?? 0,
-  }));
+  const files = (): readonly Part[] =>
+    PartNums.map((number, index) => ({ file: `${formatUuid(DDir)}/part.${number}`, sizeBytes: PartSizes[index] ?? 0 }));
   // Older releases drop the inline flag when a client replaces the metadata. If there are files, the inline content is outdated.
-  const isInline = internal.has(INLINE) || (id in contents && !files.some(hasFile));
+  const isInline = internal.has(INLINE) || (id in contents && !files().some(hasFile));
   const inline = isInline ? (contents[id] ?? new Uint8Array()) : undefined;
-  const parts = isInline ? [] : files;
+  const parts = isInline ? [] : files();
   const headers = inLowerCase(Object.values(MetaUsr).some((value) => /\P{ASCII}/u.test(value)) ? headersIn(encoded) : MetaUsr);
   const content = { sizeBytes, blockBytes, inline, parts, headers, checksum: internal.get(CHECKSUM) };
   return { id, modifiedAtMs, content };
