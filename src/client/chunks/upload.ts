@@ -189,8 +189,10 @@ class Uploading {
     signal?.addEventListener("abort", onAbort);
     if (signal?.aborted) onAbort();
     try {
-      const { sizeBytes, checksum } = await this.#sendAll(filler);
+      const { sizeBytes, checksum: whole } = await this.#sendAll(filler);
       await Promise.all(this.#durable);
+      const checksum = whole ?? this.#chunks[0]?.checksum;
+      assert(checksum !== undefined, "an upload has at least one chunk");
       return { sizeBytes, checksum, inline: NO_BYTES, extents: extentsOf(this.#chunks, this.#chunkSizeBytes) };
     } catch (error) {
       this.#fail(error);
@@ -211,9 +213,9 @@ class Uploading {
     if (holder.map.policy.autoPurge && !isResumable) stores.release(this.#owner, this.#sent);
   }
 
-  async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string }> {
+  /** The checksum is undefined if it is that of the only chunk. */
+  async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string | undefined }> {
     let whole: StreamingChecksum | undefined;
-    let checksum = "";
     const { needsChecksum = true } = this.#request;
     let sizeBytes = 0;
     for (let index = 0; ; index += 1) {
@@ -224,9 +226,7 @@ class Uploading {
       this.#taken.add(buffer);
       if (index >= CHUNKS_MAX) throw this.#tooLarge();
       const isLast = bytes.length < this.#chunkSizeBytes;
-      if (needsChecksum && index === 0 && isLast)
-        checksum = checksumOf(bytes); // several times as fast as a stream
-      else if (needsChecksum) {
+      if (needsChecksum && !(index === 0 && isLast)) {
         whole ??= await streamingChecksum();
         whole.update(bytes);
       }
@@ -234,7 +234,7 @@ class Uploading {
       this.#note(this.#store(index, bytes, buffer), bytes.length);
       if (isLast) break;
     }
-    return { sizeBytes, checksum: whole?.digest() ?? checksum };
+    return { sizeBytes, checksum: needsChecksum ? whole?.digest() : "" };
   }
 
   /** Stores a chunk, unless it is stored already. */
