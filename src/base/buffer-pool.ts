@@ -14,6 +14,8 @@ export function copyOf(bytes: Uint8Array, allocate = newBytes): Uint8Array {
 
 /** The maximum number of pooled buffers. It is small because `take` searches them linearly. */
 const BUFFERS_MAX = 256;
+/** A larger buffer is freed as soon as it leaves the pool, because a few of them would exceed the memory budget. */
+const GARBAGE_BYTES_MAX = 2 ** 24;
 
 /**
  * Reuses memory for chunks. Fresh memory for each chunk would cost more than moving the bytes, because the
@@ -44,8 +46,11 @@ export class BufferPool {
     if (!(buffer instanceof ArrayBuffer) || buffer.byteLength !== capacityFor(buffer.byteLength)) return;
     this.#free.push(buffer);
     this.#keptBytes += buffer.byteLength;
-    while (this.#free.length > BUFFERS_MAX || (this.#keptBytes > this.#keptBytesMax && this.#free.length > 1))
-      this.#keptBytes -= this.#free.shift()?.byteLength ?? 0;
+    while (this.#free.length > BUFFERS_MAX || (this.#keptBytes > this.#keptBytesMax && this.#free.length > 1)) {
+      const oldest = new Uint8Array(this.#free.shift() ?? new ArrayBuffer(0));
+      this.#keptBytes -= oldest.length;
+      if (oldest.length > GARBAGE_BYTES_MAX) freeBytes(oldest);
+    }
   }
 
   /** Frees the oldest idle buffers at once, without waiting for a garbage collection, until at most this much is left. */

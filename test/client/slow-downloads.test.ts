@@ -20,7 +20,7 @@ const VERSION = { sizeBytes: BYTES.length, extents: extentsOf([CHUNK], 32 * MIB)
 const MEMORY_BYTES = 12 * MIB;
 
 /** Two replicas that refuse ranges above `rangeBytesMax`. Over HTTP, the replica `damaged` sends a wrong byte. */
-function served({ rangeBytesMax = Number.POSITIVE_INFINITY, damaged = 0 } = {}) {
+function served({ rangeBytesMax = Number.POSITIVE_INFINITY, damaged = 0, memoryBytes = MEMORY_BYTES } = {}) {
   const { runtime } = testCluster();
   const seen = { sentBytes: 0, wholeChunks: 0, longestDiskRead: 0, reported: new Set() };
   const readRange = async (_, start, target) => {
@@ -49,7 +49,7 @@ function served({ rangeBytesMax = Number.POSITIVE_INFINITY, damaged = 0 } = {}) 
       return target;
     },
   };
-  const memory = new DownloadMemory(runtime, MEMORY_BYTES);
+  const memory = new DownloadMemory(runtime, memoryBytes);
   const limits = {
     ...new TransferLimits(runtime),
     downloads: memory,
@@ -98,6 +98,20 @@ test("without ranges, a download fetches its chunk once, and a stalled one does 
   await read();
   await stalled.finish();
   expect(seen.wholeChunks).toBe(4);
+});
+
+test("with memory to spare, a large chunk is fetched whole, and is taken back from a reader that stalls", async () => {
+  const { runtime, seen, memory, begin, read } = served({ memoryBytes: 32 * MIB });
+  await read();
+  expect([seen.wholeChunks, seen.sentBytes, memory.usedBytes]).toEqual([1, 0, 0]);
+  await (await begin()).leave();
+  expect(memory.usedBytes).toBe(0);
+  const stalled = await begin();
+  runtime.advance(1_000);
+  await read();
+  expect([seen.wholeChunks, memory.usedBytes, stalled.first.buffer.byteLength]).toEqual([3, MIB, MIB]);
+  await stalled.finish();
+  expect([seen.wholeChunks, memory.usedBytes]).toEqual([3, 0]);
 });
 
 test("stalled downloads hold little memory, do not hold up a fast one, and continue with the right bytes", async () => {

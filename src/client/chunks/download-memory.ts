@@ -94,6 +94,11 @@ export class DownloadMemory {
     return true;
   }
 
+  /** Like `take`, but only if nobody else is short of memory. It reclaims nothing. */
+  takeSpare(sizeBytes: number): boolean {
+    return !this.isContended && this.#usedBytes + sizeBytes <= this.bytesMax * FULLNESS_MAX.slow && this.take(sizeBytes, "slow");
+  }
+
   give(sizeBytes: number): void {
     this.#usedBytes -= sizeBytes;
   }

@@ -3,6 +3,9 @@
  * *window* limits the total size of the span that the reader is taking and those that are fetched ahead. The window shrinks when
  * the memory of a slow reader is reclaimed (download-memory.ts), and grows again while the reader is fast.
  *
+ * While memory is plentiful, a chunk that is larger than any window is also fetched whole. Its ranges would take up to twice the
+ * CPU time, because the DataNode has to derive their checksums first.
+ *
  * A download may always hold one piece of DOWNLOAD_PIECE_BYTES outside the shared memory, so it can always continue.
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
@@ -20,6 +23,8 @@ const SHRINK_FACTOR = 16;
 const SMALL_DOWNLOAD_BYTES = MIB;
 /** While the memory is contended, a download of unknown speed begins with this window. */
 const FIRST_WINDOW_BYTES = 256 * KIB;
+/** A chunk that is larger than any window is never lent. The reader gets copies of this size. */
+const LARGE_PIECE_BYTES = MIB;
 
 /** A chunk, and its place in the content. */
 export interface PlacedChunk extends NamedChunk {
@@ -40,6 +45,8 @@ export interface DownloadWindowParts {
   readonly chunks: Iterator<PlacedChunk, undefined>;
   /** The pool that `fetch` takes its memory from. Without one, the reader may keep the pieces. */
   readonly buffers: BufferPool | undefined;
+  /** Whether a chunk that is larger than any window may be fetched whole. */
+  readonly mayExceedWindow: boolean;
   /** Fetches and verifies bytes start … end of a chunk. */
   fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan>;
 }
@@ -91,8 +98,10 @@ export class DownloadWindow {
         memory.beginWait(this);
         if (buffers === undefined) this.#giveMemory(span); // the bytes now belong to the reader
         const isFast = windowBytes >= RANGE_BYTES_MAX;
-        const isLent = span.takenBytes === 0 || (isFast && memory.lend(span.takenBytes, this.#isSmall));
-        yield* isLent ? this.#lent(span) : this.#copied(span);
+        const isLarge = span.takenBytes > TRANSFER_BUFFER_BYTES_MAX;
+        const loanBytes = isLarge ? LARGE_PIECE_BYTES : span.takenBytes;
+        if (loanBytes > 0 && !(isFast && memory.lend(loanBytes, this.#isSmall))) yield* this.#copied(span, DOWNLOAD_PIECE_BYTES);
+        else yield* isLarge ? this.#lentInPieces(span) : this.#lent(span);
         memory.endWait(this);
         if (windowBytes === this.#windowBytes) this.#adapt(clock.monotonicMs() - beganMs);
       }
@@ -161,22 +170,32 @@ export class DownloadWindow {
     }
   }
 
+  /** Lends only the memory for one piece, which the span has taken in addition to its own. */
+  async *#lentInPieces(span: Span): AsyncGenerator<Uint8Array, undefined> {
+    span.takenBytes -= LARGE_PIECE_BYTES;
+    try {
+      yield* this.#copied(span, LARGE_PIECE_BYTES);
+    } finally {
+      this.#parts.memory.endLoan(LARGE_PIECE_BYTES);
+      this.#parts.memory.give(LARGE_PIECE_BYTES);
+    }
+  }
+
   /** Gives the reader small copies, so that the span can be dropped at any time. */
-  async *#copied(span: Span): AsyncGenerator<Uint8Array, undefined> {
+  async *#copied(span: Span, pieceBytes: number): AsyncGenerator<Uint8Array, undefined> {
     const { buffers } = this.#parts.memory;
-    const piece = buffers.take(DOWNLOAD_PIECE_BYTES);
-    for (let at = 0; span.bytes !== undefined; ) {
+    const piece = buffers.take(pieceBytes);
+    for (let at = 0; span.bytes !== undefined && at < span.bytes.length; ) {
       const sizeBytes = Math.min(piece.length, span.bytes.length - at);
       piece.set(span.bytes.subarray(at, at + sizeBytes));
       at += sizeBytes;
       this.#sentTo += sizeBytes;
-      if (at === span.bytes.length) {
-        this.#spans.shift();
-        this.#release(span);
-      }
       yield piece.subarray(0, sizeBytes);
     }
     buffers.give(piece);
+    if (span.bytes === undefined) return; // it has been dropped
+    this.#spans.shift();
+    this.#release(span); // after the piece, which would push a large buffer out of the pool
   }
 
   /** Starts to fetch the next span. Returns false if that would be a prefetch for which there is no room. */
@@ -186,6 +205,10 @@ export class DownloadWindow {
     const start = this.#plannedTo - chunk.startByte;
     const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo);
     const isPrefetch = this.#spans.length > 0;
+    if (this.#wantsWhole(chunk, restBytes) && memory.takeSpare(chunk.sizeBytes + LARGE_PIECE_BYTES)) {
+      this.#fetch(chunk, start, restBytes, chunk.sizeBytes + LARGE_PIECE_BYTES);
+      return true;
+    }
     for (let bytesMax = this.#windowBytes; ; bytesMax /= 2) {
       const { sizeBytes, memoryBytes } = spanOf(chunk.sizeBytes, start, restBytes, bytesMax);
       if (isPrefetch && this.#plannedTo - this.#sentTo + sizeBytes > this.#windowBytes) return false;
@@ -197,6 +220,12 @@ export class DownloadWindow {
       }
       if (isPrefetch) return false;
     }
+  }
+
+  /** Whether this is a chunk larger than any window, of which a fast reader will soon need every byte. */
+  #wantsWhole({ sizeBytes }: PlacedChunk, restBytes: number): boolean {
+    if (!this.#parts.mayExceedWindow || sizeBytes <= TRANSFER_BUFFER_BYTES_MAX || restBytes < sizeBytes) return false;
+    return !this.#wasSlow && this.#plannedTo - this.#sentTo < this.#windowBytes;
   }
 
   #fetch(chunk: PlacedChunk, start: number, sizeBytes: number, takenBytes: number): void {

@@ -12,7 +12,7 @@ import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { replicasOf } from "../../cluster/map.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
 import type { CacheUse, ChunkRequest, ReadCached } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
 import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
@@ -76,17 +76,19 @@ export async function* download(
   const end = range?.end ?? version.sizeBytes - 1;
   const { downloads: memory, wholeChunks } = ports.limits;
   const buffers = passing ? memory.buffers : undefined;
+  const isDirect = buffers !== undefined && ports.chunkCache === undefined;
   const window: DownloadWindow = new DownloadWindow({
     memory,
     buffers,
     start,
     end,
     clock: ports.runtime.clock,
+    mayExceedWindow: isDirect,
     chunks: chunksFrom(version, start),
     fetch: (chunk, start, end, signal) => {
       const what = `chunk ${chunk.index} of ${path}`;
       const wanted = { ...chunk, start, end, isIsolated: true, owner: path, what, download: window };
-      const mayDefer = buffers !== undefined && ports.chunkCache === undefined && !isWorthRanging(wanted);
+      const mayDefer = isDirect && chunk.sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && !isWorthRanging(wanted);
       return mayDefer ? getOrDefer(ports, wanted, signal, buffers) : getChunk(ports, wanted, signal, buffers);
     },
   });
@@ -279,7 +281,8 @@ class ChunkGet {
 
   #hedgeMs(): number {
     const latest = this.#order[this.#next - 1];
-    return Math.max(CHUNK_HEDGE_MS, latest === undefined ? 0 : 4 * this.#ports.stores.readMs(latest));
+    const leastMs = CHUNK_HEDGE_MS * Math.ceil(this.#wanted.sizeBytes / TRANSFER_BUFFER_BYTES_MAX);
+    return Math.max(leastMs, latest === undefined ? 0 : 4 * this.#ports.stores.readMs(latest));
   }
 
   #askNext(): void {
