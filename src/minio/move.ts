@@ -39,6 +39,7 @@ import { type Survey, type SurveyedBucket, type SurveyParts, surveyMetadata, ver
 const VERSION_OVERHEAD_BYTES = 2_048;
 /** Each setting of a bucket waits a second for all servers, so small buckets are copied together. The weight is in ms. */
 const BUCKET_BOUNDS = { count: 16, weight: 1_000 };
+const IN_FLIGHT = { inFlight: FILES_IN_FLIGHT, smallInFlight: 8 * FILES_IN_FLIGHT };
 const KEEP = { times: true, versionIds: true, quota: true, tags: true };
 
 export interface MoveParts extends SurveyParts {
@@ -210,7 +211,7 @@ export class Move {
     const remote = new DirectoryBucket({ root, record, items, pace, onRead });
     const scope = { bucket: name, prefix: "", directory: `/${name}` };
     const keep = { ...KEEP, policy: record.policy !== undefined };
-    const how = { deletes: false, dryRun: false, keep, inFlight: FILES_IN_FLIGHT, policyAuthor };
+    const how = { deletes: false, dryRun: false, keep, ...IN_FLIGHT, policyAuthor };
     await copyBucket(
       client,
       { remote, runtime, ...scope, ...how },

@@ -1,6 +1,6 @@
 /** The rules of a move out of a MinIO directory, with a cluster in this process. */
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bucketName } from "../../src/base/register-name.ts";
@@ -408,4 +408,24 @@ test("a bucket that stays behind as a whole gets its own advice", async () => {
   const output = { ...partsOf().output, notice: (text) => notices.push(text) };
   await copy(s3, minio, partsOf([], { leavesOut: true, output }));
   expect(notices).toContainEqual(advice);
+});
+
+test.if(LONG).each([
+  [512, 1_024],
+  [64, 9_000],
+])("%d objects of %d bytes are copied at a time", async (count, sizeBytes) => {
+  await using s3 = await ServedS3.start();
+  const minio = new MinioWriter(newDir());
+  for (let at = 0; at < count + 20; at += 1) minio.object(`many/object-${at}`, { body: Buffer.alloc(sizeBytes) });
+  const put = s3.client.put.bind(s3.client);
+  const full = Promise.withResolvers<void>();
+  let [running, most] = [0, 0];
+  spyOn(s3.client, "put").mockImplementation(async (path, ...rest) => {
+    if (!path.includes("object-")) return await put(path, ...rest);
+    most = Math.max(most, ++running);
+    if (running === count) full.resolve();
+    return await full.promise.then(() => put(path, ...rest)).finally(() => running--);
+  });
+  await copy(s3, minio);
+  expect(most).toBe(count);
 });

@@ -20,6 +20,7 @@ import { whyUnlisted } from "./unlisted.ts";
 
 /** Limits for the objects in flight: their number, and the sum of their bytes. */
 export const BOUNDS = { count: 16, weight: 256 * 1024 * 1024 };
+const SMALL_BYTES_MAX = 8 * 1024;
 
 export interface Source {
   readonly remote: SourceBucket;
@@ -36,6 +37,8 @@ export interface ImportOptions extends Source, Scope {
   readonly policyAuthor?: PolicyAuthor;
   /** The number of objects that are copied at a time. */
   readonly inFlight?: number;
+  /** The same for small objects, if that is higher. Their puts then share fewer and larger commits. */
+  readonly smallInFlight?: number;
 }
 
 /** Where an import reports to, and whom it records as the author. */
@@ -69,7 +72,7 @@ interface Job extends ImportOptions, ImportContext {
 /** An object that fails is reported, and the others continue; nothing is deleted then. */
 export async function copyBucket(client: Client, options: ImportOptions, context: ImportContext): Promise<ImportCounts> {
   const { output, report, by } = context;
-  const { remote, inFlight = BOUNDS.count } = options;
+  const { remote, inFlight = BOUNDS.count, smallInFlight = inFlight } = options;
   const onSkipped = (why: string, setting: ImportedSetting): void => {
     if (context.onSkipped !== undefined) context.onSkipped(setting, why);
     else if (setting === "policy") report.fail(options.directory, new QdfsError("NOT_ALLOWED", why));
@@ -82,8 +85,10 @@ export async function copyBucket(client: Client, options: ImportOptions, context
   const job = { ...options, ...context, client, isFirstCopy, counts: { copied: 0, copiedBytes: 0, same: 0, deleted: 0 } };
   const unlisted = options.deletes ? new Map<Path, number>() : undefined;
   const pairs = pairsOf(client, remote.list(options.prefix, hasVersions), options, unlisted);
-  const bounds = { ...BOUNDS, count: inFlight };
-  await inParallel(pairs, bounds, weigh, (pair) => report.attempt(pair.path, () => copyObject(job, pair)));
+  const bounds = { ...BOUNDS, count: smallInFlight };
+  const weightOf = (pair: Pair): number =>
+    weigh(pair) * pair.versions.length <= SMALL_BYTES_MAX ? 0 : Math.max(weigh(pair), BOUNDS.weight / inFlight);
+  await inParallel(pairs, bounds, weightOf, (pair) => report.attempt(pair.path, () => copyObject(job, pair)));
   if (hasVersions && !remote.isListingExact && report.failed === 0 && !options.dryRun) await copyOmitted(job, unlisted);
   if (unlisted !== undefined && unlisted.size > 0) await deleteUnlisted(job, unlisted);
   await settings.finish();
