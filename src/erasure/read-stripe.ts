@@ -1,7 +1,7 @@
 /**
  * Reads a chunk from its shards, for clients and DataNodes. The data shards are fetched straight into the chunk's memory, so
- * usually nothing is decoded or copied. For each one that is late, missing or damaged, a parity shard is fetched. Every shard is
- * verified against the stripe, and so is the chunk (P44).
+ * usually nothing is decoded or copied. For each one that is late, missing or damaged, a parity shard is fetched. The chunk is
+ * verified against the stripe (P44). Single shards are verified only to find a damaged one, and before they are decoded.
  */
 import { checksumOf } from "../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
@@ -48,6 +48,8 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
   const abort = new AbortController();
   const pending = new Set<number>();
   const good = new Map<number, Uint8Array>();
+  /** The shards that have arrived, and have not been compared with their checksums. */
+  const unverified = new Map<number, Uint8Array>();
   const failures = new Map<number, unknown>();
 
   const ask = (count: number): void => {
@@ -68,6 +70,13 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
     if (isCertain(error)) source.onBad(place);
     if (!abort.signal.aborted) ask(1);
   };
+  const verifyShards = (): void => {
+    for (const [place, bytes] of unverified) {
+      if (isIntact(stripe, place, bytes)) good.set(place, bytes);
+      else failed(place, new QdfsError("CORRUPT", "the bytes do not match their checksum"));
+    }
+    unverified.clear();
+  };
   const cancel = (): void => abort.abort();
 
   try {
@@ -77,13 +86,16 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
     while (good.size < k && pending.size > 0) {
       const event = await events.next(source.hedgeMs);
       if (event === undefined) {
-        ask(k - good.size);
+        ask(k - good.size - unverified.size);
         continue;
       }
       pending.delete(event.place);
       if ("error" in event) failed(event.place, event.error);
-      else if (isIntact(stripe, event.place, event.bytes)) good.set(event.place, event.bytes);
-      else failed(event.place, new QdfsError("CORRUPT", "the bytes do not match their checksum"));
+      else unverified.set(event.place, event.bytes);
+      if (good.size + unverified.size < k && pending.size > 0) continue;
+      const joined = areDataShards(stripe, unverified) ? assemble(stripe, unverified, whole) : undefined;
+      if (joined !== undefined) return joined;
+      verifyShards();
     }
   } finally {
     source.signal?.removeEventListener("abort", cancel);
@@ -154,6 +166,13 @@ function assemble(stripe: Stripe, shards: ReadonlyMap<number, Uint8Array>, whole
 function subsetsOf<T>(items: readonly T[], count: number): readonly (readonly T[])[] {
   if (count === 0) return [[]];
   return items.flatMap((item, at) => subsetsOf(items.slice(at + 1), count - 1).map((rest) => [item, ...rest]));
+}
+
+/** Whether these are exactly the k data shards, each with the right size. */
+function areDataShards(stripe: Stripe, shards: ReadonlyMap<number, Uint8Array>): boolean {
+  return (
+    shards.size === stripe.k && [...shards].every(([place, { length }]) => place < stripe.k && length === shardBytesOf(stripe))
+  );
 }
 
 function isIntact(stripe: Stripe, place: number, bytes: Uint8Array): boolean {

@@ -67,6 +67,15 @@ test("a put writes no copies, and its bytes count as unchecked until the parity 
   expect(await read()).toEqual(BYTES);
 });
 
+test("a get hashes each byte of a coded chunk once", async () => {
+  await start();
+  await cluster.until(client.put("/f", BYTES));
+  using hash = spyOn(Bun.hash, "xxHash3");
+  expect(await read()).toEqual(BYTES);
+  const sizes = hash.mock.calls.map(([bytes]) => bytes.length);
+  expect(sizes.filter((size) => size >= 4096 / CODE.k)).toEqual([4096, 4096, 4096]);
+});
+
 test("checks that have begun on an idle cluster stop when a client uploads again", async () => {
   await start();
   const checks = cluster.members.map(({ node }) =>

@@ -1,5 +1,5 @@
 /** Transfers chunks to and from DataNodes, and measures each node to decide which to read from first and which to avoid. */
-import { sha256 } from "../../base/checksum.ts";
+import { checksumOf, sha256 } from "../../base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { fileOf } from "../../base/register-name.ts";
@@ -128,9 +128,9 @@ export class ChunkStores {
   }
 
   /**
-   * Reads a whole chunk into memory from `allocate`, without verifying it: from one replica, or from the shards that the replica
+   * Reads a whole chunk into memory from `allocate`, and verifies it (I10): from one replica, or from the shards that the replica
    * points to. If the shards cannot be read, the replica is asked to reconstruct the chunk, because it may know their locations
-   * better. Rejects as BulkClient.getChunk does.
+   * better. Rejects as BulkClient.getChunk does, and with CORRUPT if the bytes are wrong.
    */
   async get(
     node: NodeNumber,
@@ -140,9 +140,11 @@ export class ChunkStores {
     onCached?: ChunkRequest["onCached"],
   ): Promise<Uint8Array> {
     const { chunk } = wanted;
+    let verified: Uint8Array | undefined;
     const fromShards = async (stripe: Stripe): Promise<Uint8Array> => {
       try {
-        return await this.#readShards(node, wanted, stripe, signal, allocate);
+        verified = await this.#readShards(node, wanted, stripe, signal, allocate);
+        return verified;
       } catch (error) {
         if (codeOf(error) === undefined || signal.aborted) throw error;
         this.#runtime.log.debug("the shards of a chunk could not be read", { node, chunk, why: messageOf(error) });
@@ -156,6 +158,8 @@ export class ChunkStores {
     );
     const tookMs = this.#runtime.clock.monotonicMs() - startedMs;
     measured.readMs = measured.readMs === 0 ? tookMs : measured.readMs + (tookMs - measured.readMs) * WEIGHT;
+    const isDeferred = onCached !== undefined && bytes.length === 0; // the caller reads and verifies the cached chunk later
+    if (bytes !== verified && !isDeferred) requireIntact(wanted, bytes);
     return bytes;
   }
 
@@ -169,7 +173,7 @@ export class ChunkStores {
     return this.#fetch("fetch range", node, name, { range, allocate });
   }
 
-  /** Reconstructs a chunk from its shards (P44). @throws as readStripe; CORRUPT also if the stripe belongs to another chunk */
+  /** The verified chunk, from its shards (P44). @throws as readStripe; CORRUPT also if the stripe belongs to another chunk */
   async #readShards(
     replica: NodeNumber,
     { chunk, sizeBytes, checksum }: NamedChunk,
@@ -310,4 +314,10 @@ export class ChunkStores {
     }
     return measured;
   }
+}
+
+/** @throws QdfsError CORRUPT unless the bytes have the size and the checksum that the head gives for the chunk */
+function requireIntact({ sizeBytes, checksum }: NamedChunk, bytes: Uint8Array): void {
+  if (bytes.length !== sizeBytes) throw new QdfsError("CORRUPT", `it sent ${bytes.length} of ${sizeBytes} bytes`);
+  if (checksumOf(bytes) !== checksum) throw new QdfsError("CORRUPT", "the bytes do not match their checksum");
 }

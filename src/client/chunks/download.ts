@@ -249,8 +249,8 @@ class ChunkGet {
         const event = await this.#events.next(this.#hedgeMs());
         if (event !== undefined) this.#underWay -= 1;
         if (event === undefined) this.#askNext();
-        else if ("bytes" in event && this.#isValid(event.node, event.bytes)) return event.bytes;
-        else if ("error" in event) this.#failed(event.node, event.error);
+        else if ("bytes" in event) return event.bytes;
+        else this.#failed(event.node, event.error);
       }
       return undefined;
     } finally {
@@ -297,16 +297,6 @@ class ChunkGet {
       (bytes) => this.#events.push({ node, bytes }),
       (error: unknown) => this.#events.push({ node, error }),
     );
-  }
-
-  #isValid(node: NodeNumber, bytes: Uint8Array): boolean {
-    const { sizeBytes, checksum, onCached } = this.#wanted;
-    if (onCached !== undefined && bytes.length === 0) return true; // getOrDefer reads and verifies the chunk later
-    if (bytes.length === sizeBytes && checksumOf(bytes) === checksum) return true;
-    const what =
-      bytes.length === sizeBytes ? "the bytes do not match their checksum" : `it sent ${bytes.length} of ${sizeBytes} bytes`;
-    this.#failed(node, new QdfsError("CORRUPT", what));
-    return false;
   }
 
   #failed(node: NodeNumber, error: unknown): void {
