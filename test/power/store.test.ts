@@ -159,7 +159,7 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
     }
   }
 
-  return { chance: 0.0013, live, check };
+  return { chance: 0.004, live, check };
 }
 
 function newKeyFile(): KeyFiles {
