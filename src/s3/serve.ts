@@ -211,8 +211,8 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       }
       const noteProof = () => response.statusCode < 400 && guard.proved(remoteAddress, remotePort);
       respond(gateway, meter, runtime, request, response, begin).then(noteProof, (error: unknown) => {
-        // A destroyed response or stream means that the client has disconnected.
-        const hasLeft = response.destroyed || systemCode(error) === "ERR_STREAM_DESTROYED";
+        // When a client disconnects, a write may fail before the response is marked as destroyed.
+        const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));
         if (!hasLeft) runtime.log.warn("an answer was not sent completely", { error });
         // The status has been sent, so only a broken connection can report the failure. If it has not, response.destroy() would
         // send status 200.
