@@ -110,6 +110,7 @@ test("an encrypted chunk that was changed, cut, or put in the place of another o
     expect(await codeFrom(files.read(one))).toBe("CORRUPT");
     const blob = files.blob(one);
     expect(blob instanceof Blob).toBe(false);
+    expect(blob?.size).toBeGreaterThanOrEqual(0);
     if (blob !== undefined && !(blob instanceof Blob)) expect(await codeFrom(blob.open())).toBe("CORRUPT");
   }
   writeFileSync(pathOf(one), good);

@@ -197,7 +197,7 @@ export class DiskChunkFiles implements ChunkFiles {
       if (blob === undefined) throw new QdfsError("NOT_FOUND", `chunk ${chunk} was deleted in the meantime`);
       return blob;
     };
-    return { size: size - SEAL_BYTES, open };
+    return { size: Math.max(0, size - SEAL_BYTES), open };
   }
 
   async quarantine(chunk: ChunkId): Promise<void> {
