@@ -160,7 +160,7 @@ test.if(WITH_MACHINES)("six encrypted disks of one machine use 4+2, take a seven
 });
 
 test.if(WITH_MACHINES)(
-  "a cluster that was copied from MinIO grows to two machines and then three, and keeps its root key",
+  "a cluster that was copied from MinIO grows to two machines and then three, keeps its root key, and removes MinIO's files",
   async () => {
     await using network = await TestNetwork.create(3);
     const [node1, node2, node3] = network.machines;
@@ -178,14 +178,18 @@ test.if(WITH_MACHINES)(
 
     await Promise.all([node1, node2].map((machine) => machine.start(network.list(2), {}).ready));
     await until(async () => (await node2.rows(["status"]))[0].quorum.n === 2, "there are two copies");
-    const third = node3.start(network.list(3), {});
+    const removing = [...network.list(3), "--remove-minio"];
+    const third = node3.start(removing, {});
     await third.says("node1 still runs with a shorter list");
     for (const machine of [node1, node2]) {
       await machine.stop();
       await machine.start(network.list(3), {}).ready;
     }
-    await third.ready;
+    await third.says("--remove-minio has no effect");
     await untilSettled(node3, 3);
+    await node1.stop();
+    await node1.start(removing, {}).says("--remove-minio deleted 1 object");
+    expect(existsSync(join(minio.root, BUCKET))).toBe(false);
     await node1.crash();
     await objects.compare(node3);
     const anna = { accessKey: "anna", secretKey: "anna-secret" };

@@ -106,7 +106,6 @@ export class MinioServerCommand extends UpCommand {
       minioWebhooks: minio.webhooks,
     };
     if (isDirectoryList(volumes)) {
-      if (this.removeMinio) throw new QdfsError("BAD_USAGE", "--remove-minio needs the single directory that MinIO had");
       const { runMachine } = await import("../machines/run-machine.ts");
       const onEndpoint = (endpoint: string): void => this.noteHealth(output, endpoint, CLUSTER_HEALTH_ROUTE);
       return await runMachine(output, {

@@ -3,6 +3,8 @@ import { resolve } from "node:path";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { formatAddress, formatMany } from "../../base/units.ts";
 import type { Client } from "../../client/client.ts";
+import { hasMoveRecord } from "../../minio/move-record.ts";
+import type { VolumeFlags } from "../../minio/volume.ts";
 import { MACHINE_PORT_OFFSET } from "../../supervisor/machine-route.ts";
 import { DiskHelper } from "../../supervisor/machines/disk-helper.ts";
 import { Disks } from "../../supervisor/machines/disks.ts";
@@ -27,6 +29,7 @@ import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
+import type { StartedCluster } from "../serve/startup-hooks.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
 import { setStorage } from "../storage.ts";
@@ -43,8 +46,7 @@ import {
 import { MachineFront, type OpenFront } from "./machine-front.ts";
 
 export interface MachineCommand {
-  readonly flags: UpCommand &
-    Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & { readonly ignoreMinio: boolean };
+  readonly flags: UpCommand & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & VolumeFlags;
   /** The list, as it was typed. */
   readonly volumes: readonly string[];
   /** Without `s3Port`, the port comes from this machine's URLs. */
@@ -123,6 +125,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   for (const notice of command.notices) say(notice);
   warnAboutEncryption(output, encryption);
   const stopped = stopSignal(() => machine.kill());
+  const stopping = new AbortController();
   const serve = async (): Promise<void> => {
     await machine.opened;
     const opened = await front.open(() => machine.record?.token ?? "");
@@ -132,15 +135,28 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     if (isKeyGenerated && flags.secretsFile !== undefined) writeSecrets(flags.secretsFile, opened.s3);
     printReady(output, { machine, list, own, ...opened }, isKeyGenerated && flags.secretsFile === undefined);
     await output.flush();
+    const cluster = { address: machine.record?.token ?? "", front: wanted, runtime, signal: stopping.signal };
+    if (flags.removeMinio) await removeMinioFiles(disks, cluster, flags, output);
   };
   try {
     await Promise.race([Promise.all([machine.run(), serve()]), stopped]);
   } finally {
+    stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping"));
     await front.drain();
     await mirror?.stop();
     await machine.stop();
   }
   return Exit.DONE;
+}
+
+/** All machines may have the same command, so it is no error if MinIO's volume is on another one. */
+async function removeMinioFiles(disks: Disks, cluster: StartedCluster, flags: VolumeFlags, output: Output): Promise<void> {
+  const volume = disks.directories.find(({ path, root, fault }) => !fault && root !== path && hasMoveRecord(root));
+  if (volume === undefined)
+    return output.notice("--remove-minio has no effect: no usable directory of this machine was copied from MinIO");
+  const { MinioTakeover } = await import("../serve/minio-takeover.ts");
+  const takeover = await MinioTakeover.open(volume.path, { ...flags, leaveOut: false, kmsKey: undefined }, output);
+  await takeover.whileServing(cluster);
 }
 
 async function applyStorage(
