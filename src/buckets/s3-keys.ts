@@ -76,7 +76,7 @@ export class S3Keys {
         "WRONG_STATE",
         "this cluster is open, so each S3 key may read and write all buckets until it is revoked",
         {
-          hint: "`qdfs key create --role writer` makes such a key. Keys with limits need a secure cluster (docs/operations/security.md)",
+          hint: "`qdfs key create --role writer` makes such a key. To limit a client, give it a user instead (docs/guides/users.md)",
         },
       );
     validateAccountName(name);

@@ -231,7 +231,7 @@ function exposed(
       return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];
     }
     const what = `this quorum (n=${n}, w=${w}, r=${r}) does not tolerate the loss of a DataNode, even when all of them are up`;
-    return [finding("exposed", "note", what, { examples, fix: [shellCommand`qdfs quorum set majority,n=${Math.max(3, n)}`] })];
+    return [finding("exposed", "note", what, { examples, fix: toleranceHints(observations) })];
   }
   const last = lacksShards || bad.some(({ exposure }) => exposure.lost.length > 0);
   const fix = [
@@ -246,6 +246,20 @@ function exposed(
       fix,
     }),
   ];
+}
+
+/** `qdfs server DIR` grows with a list of directories, and then raises the number of copies by itself. */
+function singleDiskHints({ map }: Observations): readonly string[] | undefined {
+  if (isListed(map) || map.launch?.supervisedNodes !== 1 || map.nodes.length !== 1) return undefined;
+  return ["qdfs server LIST   # grow to three disks or machines: see docs/start/cluster.md"];
+}
+
+/** How the cluster gets a quorum that tolerates the loss of a DataNode. */
+function toleranceHints(observations: Observations): readonly string[] {
+  const { map } = observations;
+  const n = Math.max(3, map.policy.n);
+  const first = placeable(map).length < n ? [addition(map, `until there are ${n}`)] : [];
+  return singleDiskHints(observations) ?? [...first, shellCommand`qdfs quorum set majority,n=${n}`];
 }
 
 /** Only machines with several DataNodes: `exposed` covers those with one. */
@@ -271,12 +285,13 @@ function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>)
   ];
 }
 
-function noSpare({ map }: Observations): readonly DoctorFinding[] {
+function noSpare(observations: Observations): readonly DoctorFinding[] {
+  const { map } = observations;
   const { n } = map.policy;
   const nodes = placeable(map).length;
   const shards = map.storage ? map.storage.k + map.storage.m : 0;
   if (nodes > Math.max(n, shards)) return [];
   const parts = nodes > n ? `${shards} shards of each large chunk, lost shards` : `${formatCopies(n)} of each file, lost copies`;
   const what = `there is no spare DataNode: with ${formatMany(nodes, "DataNode")} and ${parts} cannot be re-created elsewhere`;
-  return [finding("no-spare", "note", what, { fix: [addition(map)] })];
+  return [finding("no-spare", "note", what, { fix: singleDiskHints(observations) ?? [addition(map)] })];
 }

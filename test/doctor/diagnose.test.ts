@@ -136,6 +136,18 @@ describe("the diagnosis", () => {
     expect(isHealthy(findings({ nodes: 3 }))).toBe(true);
   });
 
+  test("a single DataNode is told to grow, because a larger quorum would be refused", () => {
+    const world = { nodes: 1, n: 1, w: 1, r: 1 };
+    expect(found(world, "exposed").fix).toEqual([
+      expect.stringMatching(/^qdfs datanode .* until there are 3$/),
+      "qdfs quorum set majority,n=3",
+    ]);
+    const seen = observationsOf(world);
+    const map = { ...seen.map, launch: { listed: false, unit: "", supervisedNodes: 1 } };
+    const commands = diagnose({ ...seen, map }).flatMap(({ fix }) => fix.map((line) => line.split("   #")[0]));
+    expect(commands).toEqual(["qdfs server LIST", "qdfs server LIST"]);
+  });
+
   test("a dead node: files with fewer than N copies, the cost of the next death, and how to restart or replace the node", () => {
     const world = { dead: [2] };
     expect(kinds(world)).toEqual(["warning below-n", "warning exposed", "warning node-down"]);
