@@ -175,7 +175,9 @@ test.if(LONG)("docs/operations/backup.md keeps a copy, fails over to it, and res
   await restored.run(complete);
   await restored.type("mirror-end");
   expect(await restored.run("for version in 1 2 3; do qdfs cat /photos/a.txt@$version; done")).toContain("onetwothree");
-  await copy.type("mirror", from("https://home.example:9000", restored.ready("s3")[0]?.endpoint));
+  const [, secret] = /AWS_SECRET_ACCESS_KEY=(\S+)/.exec(await restored.type("mirror-user")) ?? [];
+  const asUser = { "=KEY": "=mirror", "=SECRET": `=${secret}` };
+  await copy.type("mirror", { ...from("https://home.example:9000", restored.ready("s3")[0]?.endpoint), ...asUser });
   await copy.run(complete);
   expect((await copy.run("qdfs versions /photos/a.txt --json | wc -l")).trim()).toBe("3");
 });
@@ -368,7 +370,8 @@ test.if(LONG)("docs/start/one-machine.md starts a server, and its runbook surviv
     await guide.type("check");
   };
   await start();
-  expect(await guide.run("qdfs bucket ls")).toMatch(/photos.*site/s);
+  // The guide for S3 clients comes next, and creates these.
+  await guide.run("qdfs bucket create photos && qdfs mkdir /site");
   await guide.run("echo kept | qdfs put - /photos/a; qdfs rm /photos/a");
   await guide.run(guide.inline("qdfs purge"));
   await guide.run(`${guide.inline("qdfs restore")} /photos/a`);
