@@ -1,7 +1,8 @@
 /** `patch` and `readChunkAt`, in the cluster in memory. */
 import { expect, test } from "bun:test";
 import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
-import { CHUNK_BYTES_MAX, CHUNKS_MAX } from "../../src/limits.ts";
+import { memorySpace } from "../../src/client/files/draft-space.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX } from "../../src/limits.ts";
 import { fileIdOf } from "../../src/register/file-id.ts";
 import { seededRandom } from "../../src/runtime/seeded-random.ts";
 import { chunksOf } from "../../src/wire/extents.ts";
@@ -191,4 +192,35 @@ test("no bytes are read of another version that has the same number", async () =
   const { client, until, read } = await made();
   for (const path of ["/a", "/b"]) await until(client.put(path, Buffer.from(path)));
   expect(await until(codeFrom(client.readChunkAt("/b", (await read("/a")).version, 0)))).toBe("NOT_FOUND");
+});
+
+test("scattered edits download several chunks at a time, each once, and none that is overwritten", async () => {
+  const { cluster, client, until, read } = await made();
+  const before = Buffer.from(someBytes(12 * CHUNK_BYTES));
+  await until(client.put("/a", before));
+  const downloads = { total: 0, running: 0, most: 0 };
+  const countingCache = {
+    put() {},
+    async read({ fetch }) {
+      downloads.total += 1;
+      downloads.running += 1;
+      downloads.most = Math.max(downloads.most, downloads.running);
+      const bytes = await fetch(undefined);
+      downloads.running -= 1;
+      return bytes;
+    },
+  };
+  const patcher = await cluster.client("patcher", undefined, countingCache);
+  const edits = Array.from({ length: 20 }, (_, at) => ({ offset: (at % 10) * CHUNK_BYTES + at, bytes: someBytes(5, at + 1) }));
+  edits.push({ offset: 3 * CHUNK_BYTES, bytes: someBytes(CHUNK_BYTES, 99) });
+  await until(patcher.patch("/a", edits));
+  expect((await read("/a")).bytes.equals(patched(before, edits, undefined))).toBe(true);
+  expect(downloads).toEqual({ total: 9, running: 0, most: CHUNKS_IN_FLIGHT });
+});
+
+test("a patch holds only one very large chunk in memory", () => {
+  const space = memorySpace(CHUNK_BYTES_MAX, 10 * CHUNK_BYTES_MAX);
+  const [first, second] = [{ evict: async () => {} }, { evict: async () => {} }];
+  space.use(first, 1);
+  expect([space.fits(first, CHUNK_BYTES_MAX), space.fits(second, 1)]).toEqual([true, false]);
 });

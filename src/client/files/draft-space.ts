@@ -1,4 +1,5 @@
 /** The spool space that all drafts share for dirty chunks. When it is full, the oldest are uploaded early, and writers wait. */
+import { TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
 import type { Spool, SpoolFile } from "../../ports.ts";
 
 /** A changed chunk in the spool. */
@@ -12,7 +13,10 @@ const EVICTED_AT_ONCE = 4;
 
 type SpoolSpace = Pick<Spool, "sizeBytesMax" | "create">;
 
-/** Space in memory for one file that is written in order. It is so large that the chunk being written is not evicted. */
+/**
+ * Space in memory for one file that is written in order. It holds as many chunks as are evicted at once, or only one if they are
+ * very large. With any size in between, the chunk that is being written could be evicted.
+ */
 export function memorySpace(chunkSizeBytes: number, fileBytesMax: number): DraftSpace {
   const create = (capacityBytes: number): SpoolFile => {
     const content = new Uint8Array(Math.min(capacityBytes, fileBytesMax));
@@ -23,7 +27,10 @@ export function memorySpace(chunkSizeBytes: number, fileBytesMax: number): Draft
       remove: () => {},
     };
   };
-  return new DraftSpace({ sizeBytesMax: EVICTED_AT_ONCE * chunkSizeBytes, create });
+  return new DraftSpace({
+    sizeBytesMax: chunkSizeBytes < TRANSFER_BUFFER_BYTES_MAX ? EVICTED_AT_ONCE * chunkSizeBytes : 0,
+    create,
+  });
 }
 
 export class DraftSpace {

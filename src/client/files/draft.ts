@@ -145,12 +145,13 @@ export class Draft {
     }
   }
 
-  /** The index and the greatest end of the chunk of a plain draft that holds `offset`, or will after an append. */
-  chunkAt(offset: number): { readonly index: number; readonly end: number } {
+  /** The chunk of a plain draft that holds `offset`, or will after an append. It can grow up to `end`. */
+  chunkAt(offset: number): { index: number; start: number; end: number; stored?: NamedChunk | undefined } {
     const index = this.#indexAt(offset);
-    const { start = 0, capacityBytes = this.#chunkSizeBytes } = this.#blocks[index] ?? {};
+    const { start = 0, capacityBytes = this.#chunkSizeBytes, chunk } = this.#blocks[index] ?? {};
     const added = Math.max(0, Math.ceil((offset + 1 - start - capacityBytes) / this.#chunkSizeBytes));
-    return { index: index + added, end: start + capacityBytes + added * this.#chunkSizeBytes };
+    const end = start + capacityBytes + added * this.#chunkSizeBytes;
+    return added === 0 ? { index, start, end, stored: chunk } : { index: index + added, start: end - this.#chunkSizeBytes, end };
   }
 
   /**

@@ -11,11 +11,13 @@ import { hasFeature } from "../../cluster/features.ts";
 import { CHUNKS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { lastingHeaders } from "../../register/file-attributes.ts";
 import { fileIdOf } from "../../register/file-id.ts";
+import type { NamedChunk } from "../../wire/extents.ts";
 import { Kind, type Version } from "../../wire/messages.ts";
 import { readChunk } from "../chunks/download.ts";
 import { chunkSizeFor } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { Edit, PatchOptions, PutResult } from "../types.ts";
+import { ChunkPrefetcher } from "./chunk-prefetcher.ts";
 import { ChunkUpload, type ChunkUploadPorts, tooManyChunks } from "./chunk-upload.ts";
 import { type Base, Draft, type DraftClient } from "./draft.ts";
 import { memorySpace } from "./draft-space.ts";
@@ -27,6 +29,13 @@ import { findVersion } from "./versions.ts";
 interface PlacedEdit {
   readonly offset: number;
   readonly bytes: Uint8Array;
+}
+
+interface ChunkEdits {
+  readonly index: number;
+  /** The stored chunk, unless one edit overwrites all of it. */
+  needed: NamedChunk | undefined;
+  readonly edits: PlacedEdit[];
 }
 
 /** See FileClient.patch. */
@@ -95,9 +104,12 @@ async function patchVersion(
     return { ...keptAttributes(ports, version), by, modifiedAtMs, modifiedNs, signal, timeoutMs: leftMs };
   };
   const upload = new ChunkUpload(ports, path, {});
-  const draft = plainDraft(ports, path, base, sizeBytes, upload);
+  const oldChunks = new ChunkPrefetcher((chunk) => readChunk(ports, path, chunk));
+  const draft = plainDraft(ports, path, base, sizeBytes, { upload, oldChunks });
   const edit = async (): Promise<void> => {
-    for (const { offset, bytes } of byChunk(draft, placed)) {
+    const groups = byChunk(draft, placed);
+    for (const { needed } of groups) if (needed !== undefined) oldChunks.announce(needed);
+    for (const { offset, bytes } of groups.flatMap((group) => group.edits)) {
       upload.checkOpen();
       await draft.write(offset, bytes);
     }
@@ -118,12 +130,18 @@ async function patchVersion(
   }
 }
 
-function plainDraft(ports: ChunkUploadPorts, path: Path, base: Base, sizeBytes: number, upload: ChunkUpload): Draft {
+function plainDraft(
+  ports: ChunkUploadPorts,
+  path: Path,
+  base: Base,
+  sizeBytes: number,
+  { upload, oldChunks }: { readonly upload: ChunkUpload; readonly oldChunks: ChunkPrefetcher },
+): Draft {
   const client: DraftClient = {
     map: ports.holder.map,
     head: (_, options) => findVersion(ports, path, options),
     put: (_, content, options) => put(ports, path, content, options),
-    readChunk: (_, chunk, read) => readChunk(ports, path, chunk, { ...read, mayBorrow: false }),
+    readChunk: async (_, chunk, { start, end }) => (await oldChunks.read(chunk)).subarray(start, end + 1),
     chunkUpload: () => upload,
   };
   const plainChunkBytes = chunkSizeFor(sizeBytes, client.map.policy.chunkSizeBytes);
@@ -167,16 +185,24 @@ function place(path: Path, edits: readonly Edit[], oldBytes: number, wantedBytes
   return { placed, sizeBytes: wantedBytes ?? sizeBytes };
 }
 
-/** Splits the edits at chunk boundaries and sorts them by chunk, so that each chunk is sent once. The sort is stable. */
-function byChunk(draft: Draft, edits: readonly PlacedEdit[]): readonly PlacedEdit[] {
-  const pieces: (PlacedEdit & { readonly index: number })[] = [];
+/** Splits the edits at chunk boundaries and groups them by rising chunk index, so that each chunk is sent once. */
+function byChunk(draft: Draft, edits: readonly PlacedEdit[]): readonly ChunkEdits[] {
+  const groups = new Map<number, ChunkEdits>();
   for (const { offset, bytes } of edits)
     for (let at = offset; at < offset + bytes.length; ) {
-      const { index, end } = draft.chunkAt(at);
-      pieces.push({ index, offset: at, bytes: bytes.subarray(at - offset, end - offset) });
+      const { index, start, end, stored } = draft.chunkAt(at);
+      const piece = { offset: at, bytes: bytes.subarray(at - offset, end - offset) };
+      const group = groups.get(index) ?? { index, needed: stored, edits: [] };
+      if (group.needed !== undefined && at === start && piece.bytes.length >= group.needed.sizeBytes) {
+        // Writing this piece first as well saves the download. It hides the earlier edits within it either way.
+        if (group.edits.length > 0) group.edits.unshift(piece);
+        group.needed = undefined;
+      }
+      group.edits.push(piece);
+      groups.set(index, group);
       at = end;
     }
-  return pieces.sort((a, b) => a.index - b.index);
+  return [...groups.values()].sort((a, b) => a.index - b.index);
 }
 
 /** Runs `work`, and closes the upload if the signal fires meanwhile. */
