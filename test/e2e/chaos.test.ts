@@ -57,10 +57,13 @@ function processesOf(dir: string): readonly string[] {
     });
 }
 
-/** Resolves when the cluster has been running for a while. */
-async function underWay(dir: string): Promise<void> {
-  while (processesOf(dir).length <= 3) await Bun.sleep(100);
-  await Bun.sleep(8_000); // at first, a DataNode still looks for its SuperNode
+/** Resolves when a run has reported some faults. */
+async function untilFaults(stderr: ReadableStream): Promise<void> {
+  let said = "";
+  void (async () => {
+    for await (const text of stderr.pipeThrough(new TextDecoderStream())) said += text;
+  })();
+  await until(() => said.split("\n").length > LINES_MIN, "some faults");
 }
 
 describe("qdfs chaos", () => {
@@ -162,11 +165,7 @@ describe("qdfs chaos", () => {
       const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
       const args = ["chaos", "--duration", "10m", "--seed", SEED, "--keep", "--json"];
       await using child = Bun.spawn([BINARY, ...args], { env, stdout: "pipe", stderr: "pipe" });
-      let said = "";
-      void (async () => {
-        for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) said += text;
-      })();
-      await until(() => said.split("\n").length > LINES_MIN, "some faults");
+      await untilFaults(child.stderr);
       child.kill("SIGINT");
       const result: ChaosResult = JSON.parse(await new Response(child.stdout).text());
       expect(await child.exited).toBe(Exit.INTERRUPTED);
@@ -191,8 +190,9 @@ describe("qdfs chaos", () => {
       const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
       // No faults that mount something: with proxies, nobody would be left to unmount it.
       const args = ["chaos", "--duration", "10m", "--faults", "freeze,kill,cut", "--json"];
-      await using child = Bun.spawn([BINARY, ...args], { env, stdout: "ignore", stderr: "ignore" });
-      await underWay(dir.path);
+      await using child = Bun.spawn([BINARY, ...args], { env, stdout: "ignore", stderr: "pipe" });
+      await untilFaults(child.stderr);
+      expect(processesOf(dir.path).length).toBeGreaterThan(1);
       child.kill("SIGKILL");
       await child.exited;
       await until(() => processesOf(dir.path).length === 0, "the end of all servers");

@@ -1,4 +1,7 @@
 import { describe, expect, test } from "bun:test";
+import { once } from "node:events";
+import { request as httpRequest } from "node:http";
+import { json } from "node:stream/consumers";
 import { RequestSigner } from "aws4";
 import { QdfsError } from "../../../src/base/errors.ts";
 import { usersAccountKey } from "../../../src/buckets/users/account.ts";
@@ -199,13 +202,17 @@ describe("a gateway", () => {
 
   test.if(LONG)("refuses the change of a manager who loses its rights while it sends the body", async () => {
     await using s3 = await withUsers();
-    async function* body() {
-      yield '{"group":';
-      await Bun.sleep(500); // a slow body; nothing shows when the gateway has checked the headers
-      await s3.change(setPolicies({ user: "chief" }, []));
-      yield '"staff"}';
-    }
-    expect(await outcomeOf(signed(s3.gateway, CHIEF, "PUT update-group-members"), body())).toBe("403 AccessDenied");
+    const { url, method, headers } = signed(s3.gateway, CHIEF, "PUT update-group-members");
+    const body = '{"group":"staff"}';
+    const request = httpRequest(url, {
+      method,
+      headers: { ...Object.fromEntries(headers), expect: "100-continue", "content-length": body.length },
+    });
+    request.flushHeaders();
+    await once(request, "continue"); // the gateway asks for the body after it has authorized the headers
+    await s3.change(setPolicies({ user: "chief" }, []));
+    const [response] = await once(request.end(body), "response");
+    expect([response.statusCode, (await json(response)).Code]).toEqual([403, "AccessDenied"]);
   });
 
   test.if(LONG)("bounds the queue for Argon2, and keeps room in it for managers", async () => {
