@@ -5,7 +5,7 @@
  * of the file, it is not tried again with this state.
  *
  * Three things make it fast here:
- * - An observation that fits is placed at once, for good. It changes nothing, and no unplaced operation had returned before it.
+ * - An observation that fits is placed at once and stays. It changes nothing, and no unplaced operation had returned before it.
  *   So it would fit here whatever follows.
  * - Versions have no gaps. So after version v only the change that reported version v + 1 can follow, and not before all answers
  *   that belong to version v are placed (`claims.ts`). Without unknown outcomes, there is nothing to choose.
