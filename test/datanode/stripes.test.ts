@@ -2,6 +2,7 @@
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { once } from "../../src/base/bytes.ts";
 import { checksumOf, sha256, warmUpChecksums } from "../../src/base/checksum.ts";
+import { sleep } from "../../src/base/sleep.ts";
 import type { Client } from "../../src/client/client.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../src/cluster/map.ts";
 import { MIGRATION_BYTES_PER_SEC } from "../../src/limits.ts";
@@ -153,6 +154,27 @@ test.if(LONG)("moves of shards keep to the rebalancing rate", async () => {
   cluster.runtime.advanceUntil(() => movers.size > 0, 30_000);
   cluster.runtime.advance(10_000);
   expect([...movers][0].metrics()).toMatch(/qdfs_worker_state\{.*stripe-keeper.*running.*\} 1/);
+});
+
+test.if(LONG)("while clients are active, all encoding steps of a node together take a tenth of the time", async () => {
+  const [stepMs, measuredMs] = [100, 20_000];
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 3 });
+  client = await cluster.client();
+  await cluster.until(client.put("/f", BYTES));
+  await cluster.until(client.put("/g", BYTES.toReversed()));
+  const { chunks, stripes } = cluster.member(1).node;
+  const take = spyOn(stripes.steps, "take").mockImplementation(() => sleep(cluster.runtime.timers, stepMs));
+  const transferFor = (durationMs: number): void => {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += 1_000) {
+      chunks.transfers += 1;
+      cluster.runtime.advance(1_000);
+    }
+  };
+  await set(TWO_ONE, 3_600_000);
+  transferFor(65_000);
+  take.mockClear();
+  transferFor(measuredMs);
+  expect((take.mock.calls.length * stepMs) / measuredMs).toBeCloseTo(0.1, 1);
 });
 
 test("the scrub finds a damaged shard, and ends its alarm when the shard is back", async () => {

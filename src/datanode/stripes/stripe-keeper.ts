@@ -273,8 +273,11 @@ export class StripeKeeper {
       task.failures += 1;
     }
     this.#dueMs = Math.min(this.#dueMs, task.retryAtMs);
-    if (rank >= 0 && step !== "rebuild" && !this.worker.isStopped)
-      await this.worker.pause(Math.min(stripeTiming.workMsMin, this.worker.restMs(runtime.clock.monotonicMs() - beganMs)));
+    if (rank >= 0 && step !== "rebuild" && !this.worker.isStopped) {
+      // Encoding takes much CPU time and is not urgent, so its concurrent steps divide one share of the time between them.
+      const workedMs = (runtime.clock.monotonicMs() - beganMs) * (step === "code" ? STEPS_IN_FLIGHT : 1);
+      await this.worker.pause(Math.min(stripeTiming.workMsMin, this.worker.restMs(workedMs)));
+    }
     // A stripe that lacks shards is rebuilt without this limit.
     if (step === "move" && stripeSteps.movedBytes > this.#limitedBytes) {
       const sizeBytes = stripeSteps.movedBytes - this.#limitedBytes;
