@@ -218,6 +218,25 @@ test("a commit waits for only a small part of a fold, and plain SQL deletes leav
   dispose();
 });
 
+test("a start reads the stored number of files, which the statements of earlier releases keep right", async () => {
+  const { dispose, path } = await duringFold();
+  const filesAfter = (sql: string): number => {
+    const copy = copyOf(path);
+    const database = Database.open(copy, { synchronous: "NORMAL", pageBytes: 4096, migrations: NODE_MIGRATIONS });
+    database.prepare(sql).run();
+    const store = afterCrash(copy);
+    const { files } = store.usage();
+    store.close();
+    database.close();
+    return files;
+  };
+  expect(filesAfter("INSERT OR REPLACE INTO paths SELECT path, sequence, random FROM accepted")).toBe(1000);
+  expect(filesAfter("DELETE FROM accepted WHERE path IN ('/f1000', '/f1001', '/f1999')")).toBe(997);
+  expect(filesAfter("DELETE FROM meta WHERE name = 'indexed-files'")).toBe(1000);
+  expect(filesAfter("UPDATE meta SET value = value + 5 WHERE name = 'indexed-files'")).toBe(1005); // it does not count again
+  dispose();
+});
+
 test("files that change during a fold are right after each of its steps, also after a crash", async () => {
   const { store, dispose, path, files } = await duringFold();
   const dropped = ["/f1001", "/f1998"];

@@ -33,7 +33,7 @@ import { LoggedChanges } from "./logged-changes.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeMeta } from "./node-meta.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
-import { PATH_INDEX_TRIGGER, PathIndex } from "./path-index.ts";
+import { PATH_INDEX_TRIGGERS, PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
 import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
 
@@ -96,7 +96,7 @@ export class SqliteNodeStore implements NodeStore {
       synchronous: "NORMAL",
       pageBytes: LARGE_PAGE_BYTES,
       migrations: NODE_MIGRATIONS,
-      additions: STRIPE_TABLES + PATH_INDEX_TRIGGER,
+      additions: STRIPE_TABLES + PATH_INDEX_TRIGGERS,
       key,
     } as const;
     const database = Database.open(path, options);

@@ -25,6 +25,8 @@ import { PathFilter } from "./path-filter.ts";
 
 /** The key in the `meta` table that stores the sequence up to which rows are in the `paths` table. */
 const INDEXED = "indexed";
+/** The key in the `meta` table that stores the number of files in the `paths` table. */
+const INDEXED_FILES = "indexed-files";
 /** When the store is idle, an eighth of the young rows is enough for a move to the table. */
 const IDLE_SHARE = 8;
 /** A fold begins when there is one young row for this many files, so that about ten rows share a page of the table. */
@@ -45,12 +47,23 @@ const OPENING_PATHS = 4096;
 const ROW_BYTES = 128;
 
 /**
- * Deletes a row's entry in `paths` together with the row. It is a trigger so that it also works in releases before 0.4.0, which
- * do not expect the entries that an unfinished fold has left above `indexed`.
+ * These are triggers so that they also work in releases before 0.4.0. The first deletes a row's entry in `paths` together with
+ * the row, because those releases do not expect the entries that an unfinished fold has left above `indexed`. The others count
+ * the files in `paths`, so that a start need not read the whole table. REPLACE fires no delete trigger.
  */
-export const PATH_INDEX_TRIGGER = `
+export const PATH_INDEX_TRIGGERS = `
   CREATE TRIGGER IF NOT EXISTS unindex AFTER DELETE ON accepted BEGIN
     DELETE FROM paths WHERE path = old.path AND sequence = old.sequence;
+  END;
+  INSERT INTO meta SELECT '${INDEXED_FILES}', (SELECT count(DISTINCT path) FROM paths)
+  WHERE NOT EXISTS (SELECT 1 FROM meta WHERE name = '${INDEXED_FILES}');
+  CREATE TRIGGER IF NOT EXISTS count_file BEFORE INSERT ON paths
+  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = new.path) BEGIN
+    UPDATE meta SET value = value + 1 WHERE name = '${INDEXED_FILES}';
+  END;
+  CREATE TRIGGER IF NOT EXISTS uncount_file AFTER DELETE ON paths
+  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = old.path) BEGIN
+    UPDATE meta SET value = value - 1 WHERE name = '${INDEXED_FILES}';
   END;`;
 
 interface StoreSize {
@@ -73,9 +86,8 @@ function statements(database: Database) {
     insert: database.prepare<[]>("INSERT OR REPLACE INTO paths VALUES (?, ?, ?)"),
     drop: database.prepare<[]>("DELETE FROM accepted WHERE sequence = ?"),
     pathsAfter: database.prepare<[Path]>("SELECT DISTINCT path FROM paths WHERE path > ? ORDER BY path LIMIT ?"),
-    files: database.prepare<[number]>("SELECT count(DISTINCT path) FROM paths"),
     acceptedAfter: database.prepare<[number, Path, string]>("SELECT sequence, path, random FROM accepted WHERE sequence > ?"),
-    indexed: database.prepare<[number]>("SELECT value FROM meta WHERE name = ?"),
+    meta: database.prepare<[number]>("SELECT value FROM meta WHERE name = ?"),
     putIndexed: database.prepare<[]>("INSERT OR REPLACE INTO meta VALUES (?, ?)"),
   };
 }
@@ -98,23 +110,23 @@ export class PathIndex {
   #fold: Fold | undefined;
 
   /**
-   * Reads the whole table. `last` is the highest sequence in use, `youngMax` the number of rows to keep in memory.
+   * `last` is the highest sequence in use, `youngMax` the number of rows to keep in memory.
    * @throws QdfsError DATA_DIR_UNUSABLE
    */
   constructor(database: Database, last: number, youngMax: number) {
     this.#database = database;
     this.#youngMax = youngMax;
     this.#sql = statements(database);
-    this.#through = Math.min(last, storedCount(this.#sql.indexed.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
+    this.#through = Math.min(last, storedCount(this.#sql.meta.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
     for (const [path, rows] of Map.groupBy(this.#sql.acceptedAfter.rows(this.#through), ([, file]) => file))
       this.#changeYoung(path, () => rows.map(([sequence, , operationId]) => ({ sequence, operationId })));
     const isNew = (path: Path): boolean => !this.#inTable.mayHold(path) || this.#sql.rows.row(path) === undefined;
-    this.filesAtFirst = this.#readTable() + [...this.#young.now.keys()].filter(isNew).length;
+    this.filesAtFirst = this.#readTable() + [...this.#young.now.keys()].sort().filter(isNew).length;
   }
 
-  /** Fills the filter, and returns the number of files in the table. SQLite counts them far faster than it returns them. */
+  /** Fills the filter if the table fits into it, and returns the number of files in the table. */
   #readTable(): number {
-    const files = this.#sql.files.row()?.[0] ?? 0;
+    const files = storedCount(this.#sql.meta.row(INDEXED_FILES)?.[0] ?? 0, "count of files", this.#database.path);
     this.#inTable.expect(files);
     if (this.#inTable.isFull) return files;
     let after: Path = "";
