@@ -31,9 +31,9 @@ const INDEXED_FILES = "indexed-files";
 const IDLE_SHARE = 8;
 /** A fold begins when there is one young row for this many files, so that about ten rows share a page of the table. */
 const FILES_PER_YOUNG_ROW = 16;
-/** The memory for young rows, and the approximate size of one. */
+/** The memory for young rows, and the approximate size of one without its path. */
 const YOUNG_BYTES_MAX = 24 * MIB;
-const YOUNG_ROW_BYTES = 256;
+const YOUNG_ROW_BYTES = 216;
 /** The step before a commit copies this fraction of `youngMax` files, and more for each accept, to outrun the writers. */
 const BUSY_STEPS = 128;
 const STEP_FILES_PER_ACCEPT = 4;
@@ -99,6 +99,7 @@ export class PathIndex {
   /** The rows above `#through`, by file. */
   #young = new JournaledMap<Path, readonly VersionRow[]>();
   #youngRows = 0;
+  #youngBytes = 0;
   /** A Bloom filter that contains every path in the table, and some that were removed from it. */
   readonly #inTable = new PathFilter();
   /** Number of files when the index was opened. */
@@ -180,6 +181,7 @@ export class PathIndex {
    */
   transaction(work: () => void, logBytes: number): void {
     const youngRows = this.#youngRows;
+    const youngBytes = this.#youngBytes;
     this.#young.begin();
     this.#trimmed.begin();
     try {
@@ -190,6 +192,7 @@ export class PathIndex {
       this.#young.rollback();
       this.#trimmed.rollback();
       this.#youngRows = youngRows;
+      this.#youngBytes = youngBytes;
       throw error;
     }
   }
@@ -232,7 +235,7 @@ export class PathIndex {
 
   /** Does one step of a fold, if one is due. @throws QdfsError STORAGE_FULL; the next call then repeats the step */
   foldBeforeCommit(store: StoreSize, accepts: number): void {
-    const rowsMax = Math.min(store.files / FILES_PER_YOUNG_ROW, budgeted("pathIndex", YOUNG_BYTES_MAX) / YOUNG_ROW_BYTES);
+    const rowsMax = this.#youngBytes < budgeted("pathIndex", YOUNG_BYTES_MAX) ? store.files / FILES_PER_YOUNG_ROW : 0;
     this.#foldStep(store, Math.max(this.#youngMax, rowsMax), this.#youngMax / BUSY_STEPS + STEP_FILES_PER_ACCEPT * accepts);
   }
 
@@ -270,6 +273,7 @@ export class PathIndex {
     const isLater = ({ sequence }: VersionRow): boolean => sequence > last;
     this.#young = new JournaledMap();
     this.#youngRows = 0;
+    this.#youngBytes = 0;
     for (const [path, rows] of young) if (rows.some(isLater)) this.#changeYoung(path, () => rows.filter(isLater));
     this.#through = last;
     this.#fold = undefined;
@@ -305,6 +309,7 @@ export class PathIndex {
     const after = change(before);
     this.#young.set(path, after.length > 0 ? after : undefined);
     this.#youngRows += after.length - before.length;
+    this.#youngBytes += (after.length - before.length) * (YOUNG_ROW_BYTES + path.length);
   }
 }
 
