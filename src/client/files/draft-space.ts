@@ -67,7 +67,7 @@ export class DraftSpace {
         throw error;
       }
     };
-    const evictions = [...this.#tenants.keys().take(EVICTED_AT_ONCE)].map(evict);
+    const evictions = [...this.#tenants.keys()].slice(0, EVICTED_AT_ONCE).map(evict);
     await Promise.any(evictions).catch(() => Promise.all(evictions));
   }
 
