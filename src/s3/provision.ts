@@ -43,6 +43,8 @@ export interface ProvisionOptions {
   readonly buckets?: readonly WantedBucket[] | undefined;
   /** Replaces the previous root key, and takes over its bucket policies. Undefined: no key or account is changed. */
   readonly rootKey?: AccessKey | undefined;
+  /** The gateway has no token. It then uses the keys of an open cluster, even if the cluster is in mixed mode. */
+  readonly isOpenGateway?: boolean;
   /** The root key in force, if the caller can read its secret. The same key is then not stored again. */
   readonly storedKey?: AccessKey | undefined;
   /** Tells the operator about policies that have got a new author, and about rights that the key lacks. */
@@ -56,14 +58,14 @@ export interface ProvisionOptions {
  */
 export async function provision(
   admin: Administrator,
-  { buckets = [], rootKey, storedKey, notice }: ProvisionOptions,
+  { buckets = [], rootKey, isOpenGateway, storedKey, notice }: ProvisionOptions,
 ): Promise<void> {
   for (const bucket of buckets)
     await ensureBucket(admin, bucket).catch((error: unknown) => {
       throw asQdfsError(error, bucket.name);
     });
   if (rootKey === undefined) return;
-  const isSecure = !isOpen(await admin.client.refreshMap());
+  const isSecure = !isOpenGateway && !isOpen(await admin.client.refreshMap());
   const isLimited = isSecure && (await keepsOldRights(admin, rootKey));
   if (isLimited) notice?.("the key cannot store policies or manage users at store level 0. A new access key raises the level");
   // A gateway cannot create this account, and the root key must be able to add the first user through a gateway.

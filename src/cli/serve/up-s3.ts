@@ -61,7 +61,7 @@ async function provisionUp(
   const token = tokenIn([address]);
   if (token === undefined) {
     const { provision } = await import("../../s3/provision.ts");
-    await provision(admin, { buckets, notice, rootKey: keyUse === "replacing" ? key : undefined });
+    await provision(admin, { buckets, notice, rootKey: keyUse === "replacing" ? key : undefined, isOpenGateway: true });
     return undefined;
   }
   const rootKey = key ?? drawnPair(token.seed);
