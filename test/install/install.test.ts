@@ -120,8 +120,9 @@ describe.if(LONG)("installation", () => {
   describe("with npm", () => {
     test("npm start runs a cluster in a fresh clone, keeps its data, and builds only once", async () => {
       const user = await userWithClone();
+      const command = block("README.md", "start").replace(/#.*/, "").trim();
       const start = async (commands: string) => {
-        await using up = user.start(`exec ${guide("clone").trim()} -- --port 0 --s3-port 0 --json`, "qdfs");
+        await using up = user.start(`exec ${command} -- --port 0 --s3-port 0 --json`, "qdfs");
         await user.run(`export QDFS_SUPERNODE=${(await up.ready()).supernode}\n${commands}`);
         await up.stop();
         return up.stderr;
