@@ -126,8 +126,13 @@ export class Copy {
       throw new QdfsError("WRONG_STATE", "it was written at the copy, and is not overwritten. Move or delete it there");
     const versions = depth === "all" ? await this.#withOrigins(listed, stored) : listed;
     const plan = planFor(versions, stored);
-    if (plan.removes && top !== undefined && (await this.#isHiddenOriginal(key, top)))
-      return { missing: [], removes: false, isLoss: false, versions, stored, amendments: [], newOrigins: [] };
+    if (plan.removes && top !== undefined && (await this.#mayBeHidden(key, top))) {
+      // An object that was written again after the listing looks the same. A hidden one exists before and after a listing.
+      const relisted = await source.versionsOf(key, this.hasVersions);
+      if (relisted.length > 0) return await this.compare({ key, versions: relisted }, depth);
+      if (await source.has(key))
+        return { missing: [], removes: false, isLoss: false, versions, stored, amendments: [], newOrigins: [] };
+    }
     const indexOf = originMatcher(versions);
     if (isPartial && stored.every((version) => indexOf(version) === -1)) return await this.compare({ key }, depth);
     const { hasOtherMetadata, ...changes } = await this.#compareHeaders(versions, stored, depth);
@@ -148,10 +153,15 @@ export class Copy {
     return versions;
   }
 
-  /** Whether the source still has this version's content, but cannot list it: MinIO hides `a/b` while there is an object `a`. */
-  async #isHiddenOriginal(key: string, { headers, sizeBytes }: FileVersion): Promise<boolean> {
+  /**
+   * Whether the source seems to have this version still, and has a reason not to list it. Services that keep objects in
+   * directories answer for a directory, too, and MinIO hides `a/b` while there is an object `a`.
+   */
+  async #mayBeHidden(key: string, { headers, sizeBytes }: FileVersion): Promise<boolean> {
     const { source } = this.#parts;
-    if (!key.includes("/") || !(await source.has(key)) || (await hidingKeyOf(source, key)) === undefined) return false;
+    if (!key.includes("/") || !(await source.has(key))) return false;
+    if (isMarker(this.pathOf(key))) return true;
+    if ((await hidingKeyOf(source, key)) === undefined) return false;
     const object = { key, sizeBytes, etag: "" };
     return isCopy(headers.etag, sizeBytes, { ...object, etag: parseEtag((await source.headers(object)).get("etag")) });
   }
@@ -254,9 +264,9 @@ export class Copy {
       condition = { ifVersion: { version: number, random } };
     }
     if (!removes) return;
-    // A listing can look whole and still lack objects. Services that keep objects in directories answer for a directory, too.
-    if (!(await source.has(key))) await client.remove(path, { ifVersion: condition.ifVersion, by });
-    else if (!isMarker(path)) throw changedMeanwhile(`the source ${await whyUnlisted(source, key)}`);
+    // A listing can look whole and still lack objects.
+    if (await source.has(key)) throw changedMeanwhile(`the source ${await whyUnlisted(source, key)}`);
+    await client.remove(path, { ifVersion: condition.ifVersion, by });
   }
 }
 

@@ -29,7 +29,7 @@ export async function verifyCopy(parts: CopyParts, onDifferent: (key: string, wh
   const differenceOf = async (item: Item): Promise<string | undefined> => {
     try {
       const { versions, stored, missing, removes, amendments } = await copy.compare(item, "all");
-      if (removes) return (await source.has(item.key)) && item.key.endsWith("/") ? undefined : "only the copy has it";
+      if (removes) return "only the copy has it";
       if (missing.at(-1)?.isDeleteMarker) return "it is deleted at the source";
       if (missing.length > 0) return stored[0]?.tombstone === false ? "the source has another version" : "the copy lacks it";
       if (amendments.length > 0)

@@ -371,3 +371,27 @@ test("directory markers count neither as objects nor as losses", async () => {
   site.wait(2 * EVERY_MS);
   expect(JSON.stringify(await site.status())).toContain("3 of 3 objects are gone");
 });
+
+for (const [key, request] of [
+  ["d/", 3],
+  ["a/b", 1],
+])
+  test(`a deleted ${key} that is written again before existence check ${request} is copied by the same pass`, async () => {
+    const site = await following(["a", key], { hasFeed: false, hasVersions: false });
+    const { source } = site;
+    let checks = 0;
+    source.write(key);
+    source.onRequest = async (what) => {
+      if (what === "has" && ++checks === request) source.write(key, "old", { "x-amz-meta-is": "new" });
+      if (what === "changes" && checks > 0) source.isCut = true;
+    };
+    site.wait(2 * EVERY_MS);
+    expect((await site.versions(key)).at(-1).metadata).toEqual({ is: "new" });
+  });
+
+test("a marker is kept while the source answers for its directory without listing it", async () => {
+  const site = await following(["d/"], { hasFeed: false, hasVersions: false });
+  site.source.unlisted.add("d/");
+  await site.caughtUp();
+  expect([await site.contents("d/"), await site.differences()]).toEqual([["old"], {}]);
+});
