@@ -18,6 +18,11 @@ function failDisk(machine, { processes }, disk) {
   return { name: id, others: processes.filter((one) => !isOnDisk(one)) };
 }
 
+async function untilThreeCopies(machine) {
+  const belowN = async () => JSON.parse((await machine.run(["doctor", "--json"])).stdout.toString()).files.belowN;
+  await until(async () => (await belowN()) === 0, "three copies of everything");
+}
+
 test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client writes", async () => {
   await using network = await TestNetwork.create(3);
   const [node1, node2, node3] = network.machines;
@@ -52,7 +57,9 @@ test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client wr
   expect(await type(node3, "replace-machine")).toEndWith("every file has 3 copies\n");
   await untilSettled(node2, 6);
   expect(await writer.stop()).toBeGreaterThan(10);
-  expect((await node1.rows(["doctor"]))[0]).toMatchObject({ healthy: true, files: { belowN: 0 } });
+  // A put is acknowledged with two copies, so repair may still have to bring the third to the writer's last objects.
+  await untilThreeCopies(node1);
+  expect((await node1.rows(["doctor"]))[0]).toMatchObject({ healthy: true });
 
   // Without node1, every file is read from a disk that has been replaced.
   await node1.crash();
@@ -67,7 +74,7 @@ test.if(WITH_MACHINES)(
     const args = [...network.list(3, 2), "--bucket", BUCKET];
     const { objects } = await startedCluster(network, args);
     // A put is acknowledged with two copies. Whatever has not reached the survivor may be lost.
-    await until(async () => (await node2.rows(["doctor"]))[0].files.belowN === 0, "three copies of everything");
+    await untilThreeCopies(node2);
 
     await node1.crash();
     expect(await refused(node2, ["recover", "--accept-loss"])).toContain("are a majority");
