@@ -16,6 +16,7 @@ import { Admission } from "./membership/admission.ts";
 import { JoinChecks } from "./membership/join-checks.ts";
 import { MapInForce } from "./membership/map-in-force.ts";
 import { Membership, requireCluster } from "./membership/membership.ts";
+import { isOutdatedBy } from "./membership/node-liveness.ts";
 import { EventLog } from "./monitoring/event-log.ts";
 import { Monitoring } from "./monitoring/monitoring.ts";
 import { ChangeAges } from "./rebalancing/change-ages.ts";
@@ -146,6 +147,10 @@ export class Leader {
   async heartbeat(request: HeartbeatRequest, caller?: Caller): Promise<HeartbeatReply> {
     requireCluster(this.maps.map, request.clusterId);
     const { number } = request.load;
+    // When a network partition ends, TCP delivers heartbeats that were sent long ago, even those of a process that has died since.
+    const newest = this.membership.liveness(number)?.heartbeat;
+    if (newest && isOutdatedBy(request, newest))
+      return { map: null, loads: this.membership.loads(), newestSerial: newest.serial };
     this.accounts.heard(number, { ...request, hasProved: enrolledAs(caller, number) === number });
     this.#shared.generationGuard.claimed(request.mapGeneration, request.mapVersion, request.life);
     const reply = await this.#unlessReplaced(() => this.membership.heartbeat(request));

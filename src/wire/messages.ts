@@ -1743,6 +1743,8 @@ export interface HeartbeatRequest {
   readonly version: string;
   /** the current incarnation of its disk (P33) */
   readonly run: string;
+  /** counts the heartbeats of this incarnation, from 1; 0: an older release */
+  readonly serial?: number;
   /** the commit count of its disk (P34) */
   readonly commits: number;
   /** the SuperNode's incarnation that it follows (P36) */
@@ -1873,6 +1875,8 @@ export interface HeartbeatReply {
   /** only if it is newer than the node's map */
   readonly map: ClusterMap | null;
   readonly loads: readonly NodeLoad[];
+  /** set if the heartbeat was ignored, because one with this serial had arrived before */
+  readonly newestSerial?: number;
 }
 
 /** What a listing shows. */

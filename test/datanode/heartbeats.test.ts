@@ -36,7 +36,7 @@ function setUp(changes: Partial<JoinRequest>) {
   const supernodes = new SuperNodes(runtime, control, ["super:1"], []);
   const onRefused = (error: QdfsError) => superNode.refused.push(error.code);
   const beats = new Heartbeats(runtime, supernodes, maps, joined, () => heartbeat(own.number), onRefused);
-  return { superNode, beats };
+  return { superNode, beats, control };
 }
 
 test("a DataNode reports its host once to a SuperNode that has returned and does not know it", async () => {
@@ -64,4 +64,15 @@ test("a DataNode ends when its SuperNode no longer knows its key, but not when a
   superNode.refusal = new QdfsError("ACCESS_DENIED", "this cluster does not know the key");
   await beats.send(false);
   expect(superNode.refused).toEqual(["ACCESS_DENIED"]);
+});
+
+test("a DataNode numbers its heartbeats, and continues after the newest that the SuperNode has seen", async () => {
+  const { beats, control } = setUp({});
+  const serials = [];
+  control.others.heartbeat = async ({ serial }) => {
+    serials.push(serial);
+    return { map: null, loads: [], newestSerial: serial === 2 ? 900 : 0 };
+  };
+  for (let beat = 0; beat < 4; beat++) await beats.send(false);
+  expect(serials).toEqual([1, 2, 901, 902]);
 });

@@ -356,6 +356,31 @@ describe("heartbeats", () => {
     expect(stateOf(cluster.superNode.map, 2)).toBe(NodeState.DOWN);
   });
 
+  test("a delayed or repeated heartbeat neither revives a dead node, nor gives a full one room", async () => {
+    const cluster = await ScriptedCluster.of(3);
+    const send = (serial, changes = {}) => cluster.superNode.heartbeat(heartbeat(2, { serial, ...changes }));
+    cluster.node(2).reach = "silent";
+    await send(50, { freeBytes: 0 });
+    cluster.runtime.advance(7_000);
+    for (const serial of [10, 50]) expect(await send(serial)).toMatchObject({ newestSerial: 50 });
+    cluster.runtime.advance(600);
+    expect(cluster.superNode.map.nodes[1]).toMatchObject({ state: NodeState.DOWN, full: true });
+    await send(51);
+    expect(cluster.superNode.map.nodes[1]).toMatchObject({ state: NodeState.UP, full: false });
+  });
+
+  test("heartbeats of a new process count from 1 again, and those of an older release have no numbers", async () => {
+    const cluster = await ScriptedCluster.of(3);
+    const isFullAfter = async (changes) => {
+      await cluster.superNode.heartbeat(heartbeat(2, changes));
+      return cluster.superNode.map.nodes[1]?.full;
+    };
+    expect(await isFullAfter({ run: "first", serial: 50, freeBytes: 0 })).toBe(true);
+    expect(await isFullAfter({ run: "second", serial: 1 })).toBe(false);
+    expect(await isFullAfter({ run: "older", freeBytes: 0 })).toBe(true);
+    expect(await isFullAfter({ run: "older" })).toBe(false);
+  });
+
   test("if the SuperNode itself was paused, no node is blamed", async () => {
     const cluster = await ScriptedCluster.of(3);
     const { clock } = cluster.runtime;

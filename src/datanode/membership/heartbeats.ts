@@ -32,6 +32,7 @@ export class Heartbeats {
   readonly #onFatal: (error: unknown) => void;
   /** This worker is not stopped with the DataNode's other workers, because heartbeats go on while operations drain. */
   readonly #worker: Worker;
+  #serial = 0;
   #lost = false;
   #askingPeer = false;
   /** The loads of the other nodes, from the last heartbeat. */
@@ -88,6 +89,7 @@ export class Heartbeats {
       mapStoreLevel: storeLevelOf(map),
     };
     const { format, storeLevel, encrypted } = this.#joined;
+    this.#serial += 1;
     const request = {
       ...this.#report(!this.#lost),
       ...held,
@@ -96,10 +98,13 @@ export class Heartbeats {
       encrypted,
       mapEncrypted: map.encrypted,
       leaving,
+      serial: this.#serial,
     };
     try {
       const answer = await this.#supernodes.call((supernode) => supernode.heartbeat(request), SUPERNODE_HEDGE_MS);
       this.loads = answer.loads;
+      // The count goes back if a virtual machine is restored with its memory.
+      this.#serial = Math.max(this.#serial, answer.newestSerial ?? 0);
       if (answer.map !== null) await this.#maps.adopt(answer.map);
       if (!leaving && this.#hasWrongAddressInMap()) await this.#joinAgain();
       else if (!leaving && this.#lost && this.#isWithoutHost()) await this.#joinAgain();

@@ -18,6 +18,11 @@ export interface NodeLiveness {
   readonly isFull: boolean;
 }
 
+/** Whether `newest` is the same heartbeat, or a later one of the same process. Older releases do not number their heartbeats. */
+export function isOutdatedBy({ run, serial = 0 }: HeartbeatRequest, newest: HeartbeatRequest): boolean {
+  return serial > 0 && run === newest.run && serial <= (newest.serial ?? 0);
+}
+
 export class LivenessWatch {
   readonly #detector: PhiDetector;
   readonly #damping: FlapDamping;

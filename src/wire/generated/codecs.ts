@@ -3268,7 +3268,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3289,6 +3289,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 178: m.alarms.push(readAlarm(r, r.enter())); break;
       case 186: m.version = r.string(); break;
       case 194: m.run = r.string(); break;
+      case 648: m.serial = r.uint64(); break;
       case 200: m.commits = r.uint64(); break;
       case 210: m.life = r.string(); break;
       case 216: m.format = r.uint32(); break;
@@ -3348,6 +3349,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.health != null) { w.uint32(562).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
   if (m.copyBytes != null) w.uint32(568).uint64(m.copyBytes);
   if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
+  if (m.serial != null) w.uint32(648).uint64(m.serial);
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0 };
@@ -3513,12 +3515,13 @@ function writePeerTimes(w: DirectWriter, m: Message): void {
   if (m.acceptDeviationMs != null) w.uint32(41).double(m.acceptDeviationMs);
 }
 function readHeartbeatReply(r: StrictReader, outer: number): Message {
-  const m: Message = { map: null, loads: [] };
+  const m: Message = { map: null, loads: [], newestSerial: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.map = m.map == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.map, ClusterMap.read); break;
       case 18: m.loads.push(readNodeLoad(r, r.enter())); break;
+      case 24: m.newestSerial = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -3528,6 +3531,7 @@ function readHeartbeatReply(r: StrictReader, outer: number): Message {
 function writeHeartbeatReply(w: DirectWriter, m: Message): void {
   if (m.map != null) { w.uint32(10).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
   if (m.loads != null) for (const value of m.loads) { w.uint32(18).fork(); writeNodeLoad(w, value); w.ldelim(); }
+  if (m.newestSerial != null) w.uint32(24).uint64(m.newestSerial);
 }
 function readListRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, known: "" };
