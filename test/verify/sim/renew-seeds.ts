@@ -2,7 +2,9 @@
  * `npm run renew-seeds -- [NAME…]` searches for a seed that exposes each of these planted bugs, or all of them, and writes it
  * into the bug's entry. Exits with 1 if a bug is not found.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { several } from "../../../src/base/parallel.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { findSeed, isViolation } from "./seed-search.ts";
@@ -28,7 +30,8 @@ async function renew(names: readonly string[]): Promise<number> {
     return 2;
   }
   let exitCode = 0;
-  for (const bug of PLANTED_BUGS.filter(({ name }) => names.length === 0 || names.includes(name))) {
+  const bugs = PLANTED_BUGS.filter(({ name }) => names.length === 0 || names.includes(name));
+  await several(bugs, availableParallelism(), async (bug) => {
     const found = await findSeed(bug);
     if (found.seed === undefined || !isViolation(found)) {
       process.stderr.write(`${bug.name}: not found: ${found.what ?? "no seed causes a violation"}\n`);
@@ -36,10 +39,11 @@ async function renew(names: readonly string[]): Promise<number> {
     } else if (found.seed === bug.seed) process.stdout.write(`${bug.name}: seed ${bug.seed} still finds it\n`);
     else {
       const { file, text } = withSeed(bug, found.seed);
-      writeFileSync(file, text);
+      writeFileSync(`${file}.new`, text);
+      renameSync(`${file}.new`, file); // another search may be loading the file
       process.stdout.write(`${bug.name}: seed ${bug.seed} is now ${found.seed}\n`);
     }
-  }
+  });
   return exitCode;
 }
 
