@@ -14,7 +14,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "wrong-clocks",
-    seed: 1,
+    seed: 3,
   },
   {
     name: "version-dated-by-own-clock",

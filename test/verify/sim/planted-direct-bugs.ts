@@ -47,7 +47,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     wrong: "a writer's stripe counts as checked whatever its parity is (P58)",
     edits: [writers("&& stored.every(isSame)", "&& stored.slice(0, stripe.k).every(isSame)")],
     recipe,
-    seed: 56_000_022,
+    seed: 56_000_023,
   },
   {
     name: "two-stripes-stay",

@@ -41,7 +41,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_076,
+    seed: 50_087,
   },
   {
     name: "chunks-deleted-without-a-settle",
@@ -68,7 +68,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_353,
+    seed: 50_054,
   },
   {
     name: "kept-versions-collected",
@@ -107,6 +107,6 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 1,
+    seed: 2,
   },
 ];

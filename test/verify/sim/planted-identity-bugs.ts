@@ -52,7 +52,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "copies",
-    seed: 50_021,
+    seed: 50_022,
   },
   {
     name: "two-lives",

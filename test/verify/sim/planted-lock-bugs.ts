@@ -9,7 +9,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "lease-conflict-overlooked",
     "a coordinator grants a lease that conflicts with another (P50)",
-    9,
+    50_009,
     "register/leases.ts",
     "if (rivals.some((rival) => holdingsConflict(rival, lease)))",
     "if (false)",
@@ -49,7 +49,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "unlock-before-store",
     "a lock ends before the file's changes are stored (P54)",
-    15,
+    50_001,
     "mount/file-locks.ts",
     "try { await this.#storeBeforeUnlock(held); } finally {",
     "try { } finally {",

@@ -37,7 +37,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow",
-    seed: 50_036,
+    seed: 50_043,
   },
   {
     name: "chunks-left-behind",
@@ -182,7 +182,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "flap",
-    seed: 50_072,
+    seed: 50_086,
   },
   {
     name: "no-barrier",

@@ -9,7 +9,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "open-without-head",
     "an open trusts what the mount knows of the file",
-    2,
+    4,
     "mount/open-files.ts",
     "let inline = await tree.refresh(node, calledMs, true);",
     "let inline = node.file?.draft.inline;",
@@ -25,7 +25,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "pinned-file-follows",
     "a file that is being written moves on to another writer's version",
-    78,
+    50_086,
     "mount/tree.ts",
     "if (node.isPinned || fileIdOf(version)",
     "if (fileIdOf(version)",
@@ -107,7 +107,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rename-always-replaces",
     "RENAME_NOREPLACE relies on the look-up before it",
-    25,
+    35,
     "mount/rename.ts",
     'if (codeOf(error) !== "ALREADY_EXISTS" || !this.#mayReplace) throw error;',
     'if (codeOf(error) !== "ALREADY_EXISTS") throw error;',
@@ -131,7 +131,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "short-listing-accepted",
     "a listing that may lack files is taken for complete",
-    50_015,
+    50_073,
     "mount/catalogue.ts",
     'if (page.incomplete === "") return page;',
     "if (page.entries.length >= 0) return page;",

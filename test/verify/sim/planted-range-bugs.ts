@@ -15,7 +15,7 @@ export const RANGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "ranges",
-    seed: 57_000_002,
+    seed: 57_000_004,
   },
   {
     name: "range-from-the-wrong-shard",

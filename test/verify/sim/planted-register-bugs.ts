@@ -14,7 +14,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       { file: "src/register/counter.ts", find: "Math.max(counter, this.#current) + CEILING_STEP", replace: "CEILING_STEP * 4" },
     ],
     recipe: "crashes",
-    seed: 50_139,
+    seed: 50_070,
   },
   {
     name: "eviction-without-floor",
@@ -41,7 +41,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_120,
+    seed: 50_047,
   },
   {
     name: "old-ballots-decide-reads",
@@ -50,7 +50,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       { file: "src/register/reader.ts", find: "return ballot.configuration + 1 >= number;", replace: "return number > 0;" },
     ],
     recipe: "rift",
-    seed: 50_201,
+    seed: 50_019,
   },
   {
     name: "r-plus-w-equals-n",
@@ -63,7 +63,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 1,
+    seed: 3,
   },
   {
     name: "retried-under-a-new-id",
@@ -102,7 +102,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_003,
+    seed: 50_007,
   },
   {
     name: "answer-before-fsync",
@@ -179,7 +179,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 50_014,
+    seed: 50_009,
   },
   {
     name: "settle-kept-for-ever",
@@ -192,7 +192,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_051,
+    seed: 50_016,
   },
   {
     name: "listing-without-wait",
@@ -243,7 +243,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 3,
+    seed: 4,
   },
   {
     name: "any-promise-will-do",
@@ -256,7 +256,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 1,
+    seed: 2,
   },
   {
     name: "chosen-by-another-w",
@@ -293,7 +293,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       { file: "src/register/head.ts", find: "forgotten = Math.max(forgotten, evicted?.operation.stamp ?? 0);", replace: "" },
     ],
     recipe: "lossy",
-    seed: 1,
+    seed: 4,
   },
   {
     name: "one-ack-is-enough",
@@ -311,7 +311,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_012,
+    seed: 50_047,
   },
   {
     name: "settled-without-its-bytes",
@@ -324,7 +324,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "rift",
-    seed: 50_064,
+    seed: 50_065,
   },
   {
     name: "settled-and-changed-at-one-ballot",
@@ -363,7 +363,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 8,
+    seed: 11,
   },
   {
     name: "stale-stamp-applied",
@@ -377,6 +377,6 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "lossy",
-    seed: 18,
+    seed: 20,
   },
 ];

@@ -13,7 +13,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "recovery",
-    seed: 50_055,
+    seed: 50_012,
   },
   {
     name: "older-generation-adopted",
@@ -63,7 +63,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 25,
+    seed: 27,
   },
   {
     name: "scrub-skips-chunks",
@@ -76,7 +76,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 9,
+    seed: 13,
   },
   {
     name: "kept-versions-left-out",
@@ -94,7 +94,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 3,
+    seed: 6,
   },
   {
     name: "joined-again",
@@ -121,7 +121,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "divergence",
-    seed: 19,
+    seed: 21,
   },
   {
     name: "values-not-compared",
@@ -150,7 +150,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     wrong: "files are compared, but chunks are not",
     edits: [{ file: "src/datanode/repair/anti-entropy.ts", find: "if (position.chunks) break;", replace: "break;" }],
     recipe: "divergence",
-    seed: 4,
+    seed: 7,
   },
   {
     name: "lateness-is-an-alarm",
@@ -163,6 +163,6 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "crashes",
-    seed: 10,
+    seed: 13,
   },
 ];

@@ -16,7 +16,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_114,
+    seed: 50_116,
   },
   {
     name: "folded-base-unchecked",
@@ -29,7 +29,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_131,
+    seed: 50_132,
   },
   {
     name: "folded-on-unchosen",
@@ -42,7 +42,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_044,
+    seed: 50_016,
   },
   {
     name: "next-not-promised",
@@ -55,14 +55,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_016,
+    seed: 50_022,
   },
   {
     name: "next-used-twice",
     wrong: "the next promise serves more than one value (P7)",
     edits: [{ file: "src/datanode/coordinator/file-queue.ts", find: "this.#handed.delete(path);", replace: "" }],
     recipe: "duels",
-    seed: 8,
+    seed: 10,
   },
   {
     name: "next-before-chosen",
@@ -76,14 +76,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 47,
+    seed: 50_016,
   },
   {
     name: "folded-with-three-promises",
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_064,
+    seed: 50_097,
   },
   {
     name: "combined-before-chosen",
@@ -96,6 +96,6 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_057,
+    seed: 50_027,
   },
 ];

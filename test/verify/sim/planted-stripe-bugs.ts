@@ -54,7 +54,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     wrong: "a replica that does not answer is taken to need no shard (P42)",
     edits: [collector("this.waitsFor.add(node); return shards;", "return [];")],
     recipe: "three-shards",
-    seed: 3,
+    seed: 4,
   },
   {
     name: "shards-deleted-with-the-code",
@@ -103,7 +103,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
       editIn("datanode/stripes/stripe-timing")("auditIntervalMs: 3_600_000", "auditIntervalMs: 3_600_000_000"),
     ],
     recipe: "shard-loss",
-    seed: 4,
+    seed: 50_032,
   },
 ];
 
