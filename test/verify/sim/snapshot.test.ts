@@ -164,16 +164,23 @@ class RestoredCluster {
   }
 }
 
-/** A head may be on a late disk, and its chunks on none. Then the doctor names the version, and its advice helps. */
+/** A head may be on a late disk, and its chunks on none. Then the doctor names the lost versions, and its advice helps. */
 async function expectWholeOrReported(client: Client, safe: number): Promise<void> {
   for (;;) {
-    const { version, operation } = (await client.stat(CHUNKED)).version;
+    const { version } = (await client.stat(CHUNKED)).version;
     expect(version).toBeGreaterThanOrEqual(safe);
     const lost = diagnose(await client.examine(PATHS.length)).find(({ kind }) => kind === "lost-chunks");
     if (lost === undefined) return expect(writerOf((await client.read(CHUNKED)).bytes)).toBe(version);
     expect(await codeFrom(client.read(CHUNKED))).toBe("CORRUPT");
-    expect(lost.fix[0]).toStartWith(`qdfs rm --discard ${version} ${CHUNKED} `);
-    await client.removeVersion(CHUNKED, { version, random: operation.random });
+    expect(lost.fix).not.toBeEmpty();
+    for (const command of lost.fix) {
+      const [, number, path] = /^qdfs rm --discard (\d+) (\S+) /.exec(command) ?? [];
+      const named = { version: Number(number) };
+      expect([path, named.version > safe]).toEqual([CHUNKED, true]);
+      expect(await codeFrom(client.read(CHUNKED, named))).toBe("CORRUPT");
+      const { operation } = (await client.stat(CHUNKED, named)).version;
+      await client.removeVersion(CHUNKED, { ...named, random: operation.random });
+    }
   }
 }
 
