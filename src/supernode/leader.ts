@@ -147,7 +147,7 @@ export class Leader {
   async heartbeat(request: HeartbeatRequest, caller?: Caller): Promise<HeartbeatReply> {
     requireCluster(this.maps.map, request.clusterId);
     const { number } = request.load;
-    // When a network partition ends, TCP delivers heartbeats that were sent long ago, even those of a process that has died since.
+    // When a network partition ends, TCP delivers old heartbeats, even those of a process that has died since.
     const newest = this.membership.liveness(number)?.heartbeat;
     if (newest && isOutdatedBy(request, newest))
       return { map: null, loads: this.membership.loads(), newestSerial: newest.serial };

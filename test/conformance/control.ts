@@ -101,7 +101,7 @@ function superNode(overrides: Partial<Handlers<SuperNodeCall>> = {}): Handlers<S
       version: "v",
     }),
     join: async (request) => ({ number: request.number + 1, map: MAP }),
-    heartbeat: async () => ({ map: null, loads: [] }),
+    heartbeat: async () => ({ map: null, loads: [], newestSerial: 2 ** 40 }),
     usage: async () => ({ files: 1, sizeBytes: 2 ** 52, storedBytes: 3, incomplete: "" }),
     status: () => new Promise(() => {}),
     ...overrides,
@@ -213,7 +213,7 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         gatewayPorts: [],
         launch: null,
       });
-      expect(await world.until(api.heartbeat(BEAT))).toEqual({ map: null, loads: [] });
+      expect(await world.until(api.heartbeat(BEAT))).toEqual({ map: null, loads: [], newestSerial: 2 ** 40 });
       expect((await world.until(api.usage({ prefix: "/" }))).sizeBytes).toBe(2 ** 52);
       api.close();
       world.close();
