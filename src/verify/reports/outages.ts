@@ -17,19 +17,22 @@ const POLL_MS = 1_000;
 export const OUTAGES = ["lost-majority", "full-disks", "nodes-down", "cut-links"] as const;
 export type Outage = (typeof OUTAGES)[number];
 
-/** Causes the outage, checks the reports, and ends it. */
+/**
+ * Causes the outage, checks the reports, and ends it. `probes` are only read. A write that fails may reach a replica much later,
+ * even in the next outage, and its file then cannot be read until writes work again.
+ */
 export async function checkOutage(kind: Outage, probes: Probes, ports: ReportPorts): Promise<void> {
+  const written = new Probes(ports.client, "/written");
   const faults = new Faults(ports);
   await faults.cause(kind);
   const during = faults.descriptions.join(", ");
   ports.say(`outage: ${during}`);
   // DataNodes notice a cut link between them when they use it. Without clients, that takes up to a minute.
-  if (kind === "cut-links") await new Probes(ports.client, "/traffic").write();
+  if (kind === "cut-links") await written.write();
   await sleep(ports.runtime.timers, DETECTION_MS);
   const claims = await claimsOf(ports);
-  // A write that fails leaves its file in doubt, so the reads come first.
   const unreadable = await probes.read();
-  const unwritable = await probes.write();
+  const unwritable = await written.write();
   const refutations: readonly (readonly [Level, string | undefined])[] = [
     ["readable", unreadable && `a read failed: ${unreadable}`],
     ["writable", unwritable && `a write failed: ${unwritable}`],
@@ -45,7 +48,7 @@ export async function checkOutage(kind: Outage, probes: Probes, ports: ReportPor
     `  reads ${outcome(unreadable)}, writes ${outcome(unwritable)}; ${promising} of ${claims.length} reports are positive`,
   );
   await faults.end();
-  await requireRecovery(probes, ports);
+  await requireRecovery(written, ports);
 }
 
 /** Waits until the probes can be written and all reports say so. */
