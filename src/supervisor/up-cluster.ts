@@ -6,7 +6,7 @@ import { formatToken, tokenIn } from "../access/token.ts";
 import { QdfsError } from "../base/errors.ts";
 import { shellCommand } from "../base/shell.ts";
 import type { Client } from "../client/connect.ts";
-import { isLeaderless } from "../cluster/supernodes.ts";
+import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../limits.ts";
 import type { KeyFiles } from "../storage/files/key-file.ts";
 import { NodeState, SecurityMode } from "../wire/messages.ts";
@@ -303,7 +303,10 @@ export class UpCluster {
       const status = await client.status();
       const { nodes, state, waitingFor, supernodes = [] } = status;
       const voters = supernodes.filter(({ votes }) => votes).length;
-      const isChanging = voters < supernodes.length - 1 + (supernodes.length % 2) && supernodes.every(({ up }) => up);
+      // The leader reports a SuperNode that has just joined as down until it has heard from it.
+      const serving = this.#supernodes.map((child) => child.serving?.id);
+      const allRun = supernodes.every(({ number, up }) => up || serving.includes(superNodeName(number)));
+      const isChanging = allRun && voters < supernodes.length - 1 + (supernodes.length % 2);
       if (isLeaderless(status)) return "no SuperNode leads (`qdfs help recovery`)";
       if (isChanging) return `only ${voters} of ${supernodes.length} SuperNodes vote`;
       const up = nodes.filter(({ node }) => node.state === NodeState.UP).length;
