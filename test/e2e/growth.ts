@@ -24,6 +24,8 @@ export function keepWorking(cluster: LocalCluster): { readonly stop: () => Promi
     }
     return count;
   })();
+  // `stop` reports the failure. If the test has failed before that, an unhandled rejection would fail the next test, too.
+  worked.catch(() => {});
   return {
     stop: async () => {
       over = true;

@@ -51,6 +51,8 @@ test.if(LONG)(
     await cluster.ok(["put", "-r", tree, "/t"]);
     const work = keepWorking(cluster);
 
+    // The plan's sizes come from the catalogue, which follows the DataNodes with a delay.
+    await cluster.waitFor((status) => status.files >= 200);
     const [plan] = await cluster.rows<{ partitions: number; sizeBytes: number; expectedMs: number; remaining: string[] }>([
       "drain",
       "dn-2",
