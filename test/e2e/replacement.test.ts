@@ -124,6 +124,15 @@ test.if(WITH_MACHINES)("on one machine, the disk with the only SuperNode is repl
   expect(await node1.ok(["ls", `/${BUCKET}`])).toContain("object-1");
 });
 
+test.if(WITH_MACHINES)("a replacement that begins while the failed disk's SuperNode still answers rebuilds it, too", async () => {
+  await using network = await TestNetwork.create(1);
+  const [node1] = network.machines;
+  const { readies, objects } = await startedCluster(network, [`${network.mount}/data{1...3}`, "--bucket", BUCKET]);
+  const { name } = failDisk(node1, readies[0], "data1");
+  expect(await node1.ok(["replace", name])).toEndWith("every file has 3 copies\n");
+  await objects.compare(node1);
+});
+
 test.if(WITH_MACHINES)("with 4+2, a new disk gets its shards, and a recovery says that large files are lost", async () => {
   await using network = await TestNetwork.create(3);
   const [node1, node2, node3] = network.machines;

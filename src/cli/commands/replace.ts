@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import { Exit, QdfsError } from "../../base/errors.ts";
+import { codeOf, Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies } from "../../base/units.ts";
@@ -68,7 +68,12 @@ export class ReplaceCommand extends ClientCommand {
       const ports = { client, runtime: realRuntime("quiet") };
       const before = await client.examine(0, 1);
       await this.#rebuildSuperNode(output, before, targets);
-      const failed = await failedNodes(ports, targets);
+      const failed = await failedNodes(ports, targets).catch(async (error: unknown) => {
+        // The SuperNode of a failed disk still answers for some seconds, until its machine ends it.
+        if (codeOf(error) !== "CLUSTER_WAITING") throw error;
+        if (!(await this.#rebuildSuperNode(output, await client.examine(0, 1), targets))) throw error;
+        return await failedNodes(ports, targets);
+      });
       const nodes = failed.map(({ number }) => number);
       const loss = await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false });
       const row = { name, dryRun, nodes: nodes.map(nodeName), losingPartitions: loss.losing, shardLoss: loss.shardLoss || null };
@@ -94,12 +99,15 @@ export class ReplaceCommand extends ClientCommand {
     });
   }
 
-  /** With fewer than three machines, there is only one SuperNode. If it was on the failed disk, nobody can change the map. */
-  async #rebuildSuperNode(output: Output, observations: Observations, targets: readonly Target[]): Promise<void> {
+  /**
+   * With fewer than three machines, there is only one SuperNode. If it was on the failed disk, nobody can change the map.
+   * Returns whether it has been rebuilt.
+   */
+  async #rebuildSuperNode(output: Output, observations: Observations, targets: readonly Target[]): Promise<boolean> {
     const { map, superNodes } = observations;
     const [only, other] = superNodes;
-    if (!isListed(map) || only === undefined || other !== undefined || typeof only.answer !== "string") return;
-    if (!canFollowNewSuperNode(observations)) return; // that needs `qdfs recover`, as the next step says
+    if (!isListed(map) || only === undefined || other !== undefined || typeof only.answer !== "string") return false;
+    if (!canFollowNewSuperNode(observations)) return false; // that needs `qdfs recover`, as the next step says
     const replaced = silentNodes(observations, targets).map(lastAddressOf);
     const { localRepair, rebuildRequest } = await import("../machines/local-repair.ts");
     const repair = await localRepair(map.clusterId, hostOf(only.address));
@@ -109,6 +117,7 @@ export class ReplaceCommand extends ClientCommand {
     }
     await repair({ ...rebuildRequest(map), replaced });
     output.notice("the SuperNode was on the failed disk, and has been rebuilt from the DataNodes");
+    return true;
   }
 }
 
