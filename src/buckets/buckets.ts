@@ -15,6 +15,7 @@
 import { codeOf, lostRace } from "../base/errors.ts";
 import { ROOT } from "../base/path.ts";
 import { bucketName, fileOf, leftOutName, markerOf, multipartIdOf, policyName } from "../base/register-name.ts";
+import { deadline, retry } from "../base/retry.ts";
 import { shellCommand } from "../base/shell.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Client } from "../client/client.ts";
@@ -43,6 +44,8 @@ import { currentVersion, hasBegun, statusOf, storedId, switched } from "./versio
 
 /** Retry limit for conflicting changes of the settings. Each conflict means that another change succeeded. */
 const CHANGE_TRIES_MAX = 100;
+/** How long the final check of a deletion waits for a complete listing, and its pause between two attempts. */
+const RECHECK = { timeoutMs: 15_000, pauseMs: 250 };
 
 export interface Bucket extends BucketSettings {
   readonly name: string;
@@ -298,9 +301,17 @@ export class Buckets {
     this.#settings.forget(name);
     this.#directories.forget(name);
     await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
-    if ((await this.hasVersions(settings.versioned, marker, marker)) && (await this.#putBack(name, settings, by))) throw notEmpty;
+    if ((await this.#hasLateWrites(settings, marker)) && (await this.#putBack(name, settings, by))) throw notEmpty;
     if (settings.leftOut) await this.#removeIfThere(leftOutName(`/${name}`), { by });
     if (policy) await this.#removeIfThere(policyName(`/${name}`), { by, ifVersion: storedId(policy) });
+  }
+
+  /** The final check of a deletion. It retries by itself, because a client that tries again would only get NoSuchBucket. */
+  async #hasLateWrites({ versioned }: BucketSettings, marker: string): Promise<boolean> {
+    const { clock, timers } = this.#runtime;
+    const on = (error: unknown): boolean => error instanceof BucketError && error.code === "ServiceUnavailable";
+    const policy = { limit: deadline(clock, RECHECK.timeoutMs), on, between: () => sleep(timers, RECHECK.pauseMs) };
+    return await retry(policy, () => this.hasVersions(versioned, marker, marker));
   }
 
   /** Strikes the objects that a move has left out below a directory which is being deleted, and returns their number. */
