@@ -28,6 +28,11 @@ export class BucketError extends ExpectedError {
   }
 }
 
+/** Whether the same request may succeed later, for example once listings are complete. */
+export function isUnavailable(error: unknown): boolean {
+  return error instanceof BucketError && error.code === "ServiceUnavailable";
+}
+
 /** Converts a BucketError for the command line and the web console. Other errors are returned unchanged. */
 export function asQdfsError(error: unknown, bucket?: string): unknown {
   if (!(error instanceof BucketError)) return error;

@@ -26,7 +26,7 @@ import type { Periods } from "../cluster/versioning.ts";
 import { SETTINGS_KNOWN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import type { NameEntry } from "../wire/messages.ts";
-import { BucketError } from "./bucket-error.ts";
+import { BucketError, isUnavailable } from "./bucket-error.ts";
 import { BUCKET_NAME_RULE, isBucketName } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { LeftOutRecord } from "./left-out.ts";
@@ -309,9 +309,9 @@ export class Buckets {
   /** The final check of a deletion. It retries by itself, because a client that tries again would only get NoSuchBucket. */
   async #hasLateWrites({ versioned }: BucketSettings, marker: string): Promise<boolean> {
     const { clock, timers } = this.#runtime;
-    const on = (error: unknown): boolean => error instanceof BucketError && error.code === "ServiceUnavailable";
-    const policy = { limit: deadline(clock, RECHECK.timeoutMs), on, between: () => sleep(timers, RECHECK.pauseMs) };
-    return await retry(policy, () => this.hasVersions(versioned, marker, marker));
+    const limit = deadline(clock, RECHECK.timeoutMs);
+    const between = () => sleep(timers, RECHECK.pauseMs);
+    return await retry({ limit, on: isUnavailable, between }, () => this.hasVersions(versioned, marker, marker));
   }
 
   /** Strikes the objects that a move has left out below a directory which is being deleted, and returns their number. */

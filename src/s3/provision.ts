@@ -5,7 +5,7 @@
 import { QdfsError } from "../base/errors.ts";
 import { backoff, deadline, retry } from "../base/retry.ts";
 import { andList } from "../base/text.ts";
-import { asQdfsError, BucketError } from "../buckets/bucket-error.ts";
+import { asQdfsError, BucketError, isUnavailable } from "../buckets/bucket-error.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { type AccessKey, isSameKey, readOpenKeys } from "../buckets/open-keys.ts";
 import { handOverPolicies } from "../buckets/policy/authors.ts";
@@ -85,11 +85,10 @@ async function keepsOldRights({ client, runtime }: Administrator, { accessKey }:
 /** A new bucket needs a complete listing, which a cluster may lack just after its start. */
 async function ensureBucket({ client, runtime, by }: Administrator, { name, publicRead }: WantedBucket): Promise<void> {
   const buckets = new Buckets(client, runtime);
-  const on = (error: unknown): boolean => error instanceof BucketError && error.code === "ServiceUnavailable";
   const exhausted = () => new QdfsError("CLUSTER_WAITING", `the bucket ${name} cannot be created until all DataNodes respond`);
   const limit = deadline(runtime.clock, LISTING_WAIT_MS);
   try {
-    await retry({ limit, on, between: backoff(runtime, 50, 1_000), exhausted }, () => buckets.create(name, by));
+    await retry({ limit, on: isUnavailable, between: backoff(runtime, 50, 1_000), exhausted }, () => buckets.create(name, by));
   } catch (error) {
     if (!(error instanceof BucketError) || error.code !== "BucketAlreadyOwnedByYou") throw error;
   }

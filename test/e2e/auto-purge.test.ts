@@ -1,10 +1,10 @@
 /** The setting of automatic purging through starts, upgrades and rollbacks, and its effect on real disks. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { statfsSync } from "node:fs";
 import { join } from "node:path";
 import { several } from "../../src/base/parallel.ts";
 import { FREE_BYTES_MIN, MIB } from "../../src/limits.ts";
+import { diskSpace } from "../../src/storage/files/disk-space.ts";
 import { LONG } from "../long.ts";
 import { onSmallDisk } from "../small-disk.ts";
 import { scratch, until } from "./harness.ts";
@@ -14,11 +14,6 @@ import { BUCKET as Bucket, startServer } from "./s3-server.ts";
 setDefaultTimeout(600_000);
 
 const OFF = "--auto-purge off";
-
-function freeBytes({ path }: { path: string }): number {
-  const { bavail, bsize } = statfsSync(path);
-  return bavail * bsize;
-}
 
 test.if(LONG)("a new server stores the setting without raising the store level, and a rollback turns it off", async () => {
   using directory = scratch();
@@ -106,7 +101,7 @@ test.if(LONG)("in a secure cluster, deleted objects give way once a webhook has 
     expect([count < 200, (await server.json("status")).garbage.trashReachMs]).toEqual([true, 0]);
     isUp = true;
     // The first purge may free too little, because the webhook has accepted only a few changes by then.
-    await until(() => freeBytes(disk) > FREE_BYTES_MIN + 16 * MIB, "deleted objects have made room");
+    await until(() => diskSpace(disk.path).freeBytes > FREE_BYTES_MIN + 16 * MIB, "deleted objects have made room");
     await until(async () => (await server.json("status")).garbage.trashReachMs > 0, "the status shows the shorter trash");
     expect(await put("next")).toBe("stored");
   }),
