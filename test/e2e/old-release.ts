@@ -12,6 +12,8 @@ export const SECOND_RELEASE = { commit: "c9786a70", level: 4 } as const;
 export const THIRD_RELEASE = { commit: "be21d14c", level: 4 } as const;
 /** It adds users, mirrors, the move from MinIO and lists of machines, and knows store level 2. */
 export const FOURTH_RELEASE = { commit: "1801e9aa", level: 4 } as const;
+/** Version 0.4.0. It adds the cluster time, automatic purging and `--keep` for mirrors, and knows store level 3. */
+export const FIFTH_RELEASE = { commit: "cd9c0783", level: 4 } as const;
 
 /** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */
 export function releaseOf(commit: string): string {
