@@ -196,6 +196,10 @@ export const TAKE_MS = 10_000;
 export const LEFT_PARTITION_MS = 60_000;
 /** A DataNode's copies are re-created elsewhere after this downtime: longer than a reboot, before a second failure is likely. */
 export const REPLACE_AFTER_MS = 600_000;
+/** How long a SuperNode that is being rebuilt waits for enough DataNodes to follow it. */
+export const RECOVERY_TIMEOUT_MS = 60_000;
+/** What the audit log records and how large it may grow, unless flags say otherwise. */
+export const AUDIT_DEFAULTS = { noted: "writes", sizeBytesMax: 4 * 2 ** 30 } as const;
 /** How often the SuperNode checks the progress of changes. */
 export const REBALANCE_LOOK_MS = 100;
 /** How long a deleted file stays in the trash, unless the policy says otherwise. */

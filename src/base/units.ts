@@ -181,7 +181,7 @@ export function formatAddress(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-const SUPERNODE_PORT = 7000;
+export const SUPERNODE_PORT = 7000;
 /** Room for the addresses of the largest cluster. */
 const ADDRESSES_CHARS_MAX = 65_536;
 

@@ -27,6 +27,11 @@ import type { NodeNumber } from "../base/ids.ts";
 import type { PeerTimes } from "../wire/messages.ts";
 import { majority } from "./quorum-spec.ts";
 
+/** Time between two moves or attempts. A move settles and copies every file, so it needs time to pay off. */
+export const ADAPTIVE_DWELL_MS = 60_000;
+/** A setting that needs every replica may be entered after all of them were up for this long. */
+export const ADAPTIVE_CALM_MS = 300_000;
+
 /** Copies that every acknowledged put has, whatever the load (or N, if that is less). */
 export const ADAPTIVE_COPIES_MIN = 2;
 

@@ -16,7 +16,7 @@ export interface QuorumSpec {
 }
 
 export const QUORUM_DEFAULT = "majority";
-const REPLICAS_DEFAULT = 3;
+export const REPLICAS_DEFAULT = 3;
 const SPEC_CHARS_MAX = 100;
 
 const majorityOf = (n: number): number => Math.floor(n / 2) + 1;
@@ -41,16 +41,17 @@ function bad(spec: string, why: string): QdfsError {
 }
 
 /**
- * Parses a specification. In the `n=…` form, a missing w or r is the majority of n.
+ * Parses a specification. In the `n=…` form, a missing w or r is the majority of n. A single number is both w and r.
+ * @param replicas the n of a specification that has neither n nor a name
  * @throws QdfsError BAD_QUORUM, with the arithmetic and a valid choice
  */
-export function parseQuorumSpec(spec: string): QuorumSpec {
+export function parseQuorumSpec(spec: string, replicas?: number): QuorumSpec {
   const fields = spec.length > SPEC_CHARS_MAX ? [] : fieldsOf(spec);
   if (fields.length === 0) throw bad(spec.slice(0, SPEC_CHARS_MAX), `use ${FORMS}`);
   const first = fields[0] ?? "";
   const named = NAMED.get(first);
   const values = readValues(spec, named === undefined ? fields : fields.slice(1), named === undefined ? ["n", "w", "r"] : ["n"]);
-  const n = values.get("n") ?? (named === undefined ? undefined : REPLICAS_DEFAULT);
+  const n = values.get("n") ?? (named === undefined ? replicas : REPLICAS_DEFAULT);
   if (n === undefined) throw bad(spec, `n, the number of replicas, is missing; use ${FORMS}`);
   if (n < 1 || n > REPLICAS_MAX) throw bad(spec, `n = ${n} must be from 1 to ${REPLICAS_MAX}`);
   if (named !== undefined) return { n, ...named(n), name: first };
@@ -60,12 +61,19 @@ export function parseQuorumSpec(spec: string): QuorumSpec {
   return { n, w, r, name: "custom" };
 }
 
+/** Whether a specification gives only w or r, so that its n depends on the cluster. */
+export function omitsReplicas(spec: string): boolean {
+  const fields = fieldsOf(spec);
+  return fields.length > 0 && fields.every((field) => /^[wr]=\d+$/.test(field));
+}
+
 /** Splits a quorum specification into normalized fields. Also accepts spellings such as `N = 3; W = 2` and `Read_Optimised`. */
 function fieldsOf(spec: string): readonly string[] {
   const plain = unquoted(spec)
     .toLowerCase()
     .replace(/\s*=\s*/g, "=")
     .replace(/[ _-]optimi[sz]ed/, "-optimized");
+  if (/^\d{1,4}$/.test(plain)) return [`w=${plain}`, `r=${plain}`];
   return plain.split(/[\s,;]+/).filter((field) => field !== "");
 }
 

@@ -4,8 +4,9 @@
  * that this needs. Nothing here touches another disk than that of the given directory, because any other one may hang.
  */
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
+import { homeDirectory } from "../base/home.ts";
 
 /** The kernel's limit on symbolic links in one path. */
 const LINKS_MAX = 40;
@@ -20,7 +21,7 @@ export interface MountSources {
 }
 
 function systemSources(): MountSources {
-  const notes = join(process.env.XDG_STATE_HOME || join(homedir(), ".local/state"), "qdfs/mounts");
+  const notes = join(process.env.XDG_STATE_HOME || join(homeDirectory(), ".local/state"), "qdfs/mounts");
   return { mounts: "/proc/self/mounts", fstab: "/etc/fstab", units: "/etc/systemd/system", notes };
 }
 

@@ -13,7 +13,7 @@ import type { QuorumSpec } from "../cluster/quorum-spec.ts";
 import type { Retention } from "../cluster/retention.ts";
 import { memberWith, parseSuperNodeName, SUPERNODES_MAX } from "../cluster/supernodes.ts";
 import { withClusterTime } from "../cluster/time/running-time.ts";
-import { DRAIN_MS, SUPERNODE_RESERVE_BYTES } from "../limits.ts";
+import { DRAIN_MS, RECOVERY_TIMEOUT_MS, SUPERNODE_RESERVE_BYTES } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import { HeardCounter } from "../register/heard-counter.ts";
 import { endProcess } from "../runtime/runtime.ts";
@@ -48,9 +48,6 @@ import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, si
 import { type Access, SuperNode } from "./supernode.ts";
 import { NewAddresses } from "./voting/new-addresses.ts";
 
-/** How long a SuperNode that is being rebuilt waits for enough DataNodes to follow it. */
-const RECOVERY_TIMEOUT_MS = 60_000;
-
 export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   /** 0 picks a free port. The same goes for `httpPort`. */
   readonly port: number;
@@ -81,6 +78,8 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly moves?: readonly (readonly [string, string])[] | undefined;
   /** How long a recovery waits for enough DataNodes, and a join for the leader; undefined: RECOVERY_TIMEOUT_MS. */
   readonly recoveryTimeoutMs?: number | undefined;
+  /** Called with each new cluster map. */
+  readonly onMap?: ((map: ClusterMap) => void) | undefined;
   /** Called when the SuperNode must end, because it was replaced or its disk fails. */
   readonly onFatal?: ((error: unknown) => void) | undefined;
   /** The retention that the operator wants. Missing fields keep their value or the default. */
@@ -244,6 +243,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
         if (former && !newest.security?.former) removeFormerKeys(dataDir);
         http.recheck();
         grpc.recheck();
+        options.onMap?.(newest);
       },
     });
     undo.push(() => superNode.stop());

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
+import { ADAPTIVE_CALM_MS } from "../../src/cluster/adaptive-quorum.ts";
 import { parseQuorumSpec } from "../../src/cluster/quorum-spec.ts";
 import { seededRandom } from "../../src/runtime/seeded-random.ts";
 import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
 import { firstMap, otherQuorum } from "../../src/supernode/membership/first-map.ts";
-import { ADAPTIVE_CALM_MS } from "../../src/supernode/rebalancing/quorum-controller.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { LONG } from "../long.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";

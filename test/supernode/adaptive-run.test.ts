@@ -10,8 +10,9 @@
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { QuorumSize } from "../../src/cluster/adaptive-quorum.ts";
+import { ADAPTIVE_CALM_MS } from "../../src/cluster/adaptive-quorum.ts";
 import { ADAPTIVE, formatQuorum } from "../../src/cluster/quorum-spec.ts";
-import { ADAPTIVE_CALM_MS, QuorumController } from "../../src/supernode/rebalancing/quorum-controller.ts";
+import { QuorumController } from "../../src/supernode/rebalancing/quorum-controller.ts";
 import type { HeartbeatRequest } from "../../src/wire/messages.ts";
 import { Workers } from "../../src/workers/workers.ts";
 import { LONG } from "../long.ts";

@@ -1,10 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { assert } from "../../src/base/errors.ts";
+import { ADAPTIVE_CALM_MS, ADAPTIVE_DWELL_MS } from "../../src/cluster/adaptive-quorum.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import {
-  ADAPTIVE_CALM_MS,
   ADAPTIVE_CONFIRM_MS,
-  ADAPTIVE_DWELL_MS,
   ADAPTIVE_MOVES_PER_HOUR_MAX,
   ADAPTIVE_MOVES_RESERVED,
   QuorumController,

@@ -9,17 +9,26 @@ import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { childOptions, parseZone } from "../flags/child-flags.ts";
+import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory } from "../flags/memory-flag.ts";
-import { DATANODE_PORT } from "../flags/options.ts";
 import { parseRebalanceRate, rebalanceRateOption } from "../flags/rebalance-rate-flag.ts";
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
-import { formatReady, type Listening, nthAddress, nthPort, parseDataDir, ServerCommand } from "../serve/server-command.ts";
+import {
+  formatReady,
+  type Listening,
+  nthAddress,
+  nthPort,
+  parseDataDir,
+  portOption,
+  ServerCommand,
+} from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import { endWithParent } from "../serve/serving.ts";
+import { trialDirectoryName } from "../serve/trial-directory.ts";
 
 const STRIPES_SPEED_MAX = 100;
 
@@ -42,7 +51,8 @@ export class DataNodeCommand extends ServerCommand {
       give all DataNodes of one machine the same --host-id.
     `,
     examples: [
-      ["On this machine", "$0 datanode --port 7101 --data ./dn1 --supernode 127.0.0.1:7000"],
+      ["A trial on this machine; give each DataNode its own port", "$0 datanode --port 5001"],
+      ["With a data directory of your choice", "$0 datanode --port 7101 --data ./dn1 --supernode 127.0.0.1:7000"],
       [
         "All disks of a server",
         "$0 datanode --port 7101 --data /disk1/qdfs --data /disk2/qdfs --supernode qdfs1-…@10.0.0.9:7000",
@@ -62,12 +72,13 @@ export class DataNodeCommand extends ServerCommand {
     ],
   });
 
+  readonly port = portOption("datanode");
   readonly supernode = Option.String("--supernode", {
     description: `HOST:PORT[,…] addresses of the SuperNodes, or a token (default: QDFS_SUPERNODE, then ${DEFAULT_SUPERNODE})`,
   });
   readonly supernodeFile = supernodeFileOption();
   readonly data = Option.Array("--data", {
-    description: "DIR data directory; created if missing; repeat the flag for each disk",
+    description: `DIR data directory; created if missing; repeat the flag for each disk (default, only for a trial on 127.0.0.1: ./${trialDirectoryName("datanode", "PORT")})`,
   });
   readonly existing = Option.Boolean("--existing", false, {
     description: "start only if DIR holds a DataNode's data; an empty DIR may mean that the disk is not mounted",
@@ -76,14 +87,14 @@ export class DataNodeCommand extends ServerCommand {
     description: "NAME name of this machine; copies of a file go to different machines (default: detected)",
   });
   readonly zone = childOptions.zone();
-  readonly weight = Option.String("--weight", "1", {
-    description: "W share of the files relative to other DataNodes (default: 1)",
+  readonly weight = Option.String("--weight", DEFAULTS.datanode.weight, {
+    description: `W share of the files relative to other DataNodes (default: ${DEFAULTS.datanode.weight})`,
   });
   readonly capacity = childOptions.capacity();
   readonly scrubPeriod = scrubPeriodOption();
   readonly rebalanceRate = rebalanceRateOption();
-  readonly stripesSpeed = Option.String("--stripes-speed", "1", {
-    description: `N makes background erasure coding start and retry N times sooner, from 1 to ${STRIPES_SPEED_MAX} (default: 1)`,
+  readonly stripesSpeed = Option.String("--stripes-speed", DEFAULTS.datanode.stripesSpeed, {
+    description: `N makes background erasure coding start and retry N times sooner, from 1 to ${STRIPES_SPEED_MAX} (default: ${DEFAULTS.datanode.stripesSpeed})`,
   });
 
   override async run(output: Output): Promise<Exit> {
@@ -99,11 +110,11 @@ export class DataNodeCommand extends ServerCommand {
     const capacityBytes = this.capacity === undefined ? 0 : parseSize(this.capacity);
     const audit = auditOf(this);
     const keyFiles = keyFilesOf(this);
-    const listening = this.listening(DATANODE_PORT);
+    const listening = this.listening();
     const scrubPeriodMs = this.scrubPeriod === undefined ? SCRUB_PERIOD_MS : parseScrubPeriod(this.scrubPeriod);
     const rebalanceBytesPerSec = parseRebalanceRate(this.rebalanceRate);
     const stripesSpeed = parseCount(this.stripesSpeed, "--stripes-speed", 1, STRIPES_SPEED_MAX);
-    const dataDirs = (this.data ?? [""]).map(parseDataDir);
+    const dataDirs = this.data?.map(parseDataDir) ?? [this.defaultDataDir({ role: "datanode", peers: supernodes, flags: {} })];
     const [dataDir = "", ...more] = dataDirs;
     if (more.length > 0) {
       const memoryOf = applyMemory(this.memory, "supervisor", { supervisor: 1, datanode: dataDirs.length }, output);

@@ -2,6 +2,8 @@ import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import { isMinioVolume } from "../../minio/move-record.ts";
+import { clusterOptions } from "../flags/cluster-flags.ts";
+import { ALL_ADDRESSES, DEFAULTS } from "../flags/defaults.ts";
 import { habitualFlag } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../serve/minio-encryption.ts";
@@ -28,7 +30,7 @@ export class MinioServerCommand extends UpCommand {
       machine. A new cluster answers 503 until all machines have joined. To add disks or machines, extend the list and restart.
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
-      The access key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
+      The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
       come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/reference/server.md lists the other variables.
 
       If DIR holds the data of a single-drive MinIO, the first start checks it and copies it into DIR/.qdfs: objects, versions,
@@ -54,7 +56,9 @@ export class MinioServerCommand extends UpCommand {
   readonly machine = Option.String("--machine", {
     description: "NAME which host of the list this machine is (default: found by its host name or addresses)",
   });
-  readonly address = Option.String("--address", { description: "[HOST]:PORT address of the S3 API (default: :9000)" });
+  readonly address = Option.String("--address", {
+    description: `[HOST]:PORT address of the S3 API (default: :${DEFAULTS.server.s3Port})`,
+  });
   readonly consoleAddress = Option.String("--console-address", {
     description: "[HOST]:PORT address of the web console (default: the host of S3, and the next port)",
   });
@@ -77,9 +81,14 @@ export class MinioServerCommand extends UpCommand {
   });
   /** This is passed on to the SuperNode as a flag. If it founds a cluster, automatic purging is on by default. */
   readonly serverDefaults = true;
-  override readonly nodes = Option.String("--nodes", {
-    description: "K number of DataNodes (default: as at the last start, initially 1)",
-  });
+  override readonly host = clusterOptions.host(DEFAULTS.server);
+  override readonly s3Port = clusterOptions.s3Port(DEFAULTS.server);
+  override readonly consolePort = clusterOptions.consolePort(DEFAULTS.server);
+  override readonly noConsole = clusterOptions.noConsole(DEFAULTS.server);
+  override readonly noS3 = clusterOptions.noS3(DEFAULTS.server);
+  override readonly data = clusterOptions.data(DEFAULTS.server);
+  override readonly nodes = clusterOptions.nodes(DEFAULTS.server);
+  override readonly restartNodes = clusterOptions.restartNodes(DEFAULTS.server);
 
   override async run(output: Output): Promise<Exit> {
     const minio = minioSettingsOf(process.env);
@@ -88,10 +97,11 @@ export class MinioServerCommand extends UpCommand {
     const volumes = this.volumesOf(minio.data);
     const certsDir = this.certsDir ?? (this.configDir === undefined ? undefined : join(this.configDir, "certs"));
     const wildcard = await everyAddress();
+    const host = s3.host ?? this.host ?? DEFAULTS.server.host;
     const front = {
       ...this,
       ...(this.tlsCert === undefined && this.tlsKey === undefined && certificateIn(certsDir)),
-      host: s3.host ?? this.host ?? wildcard,
+      host: host === ALL_ADDRESSES ? wildcard : host,
       s3Port: s3.port ?? this.s3Port,
       consoleHost: page.host,
       consolePort: page.port ?? this.consolePort,
@@ -132,8 +142,8 @@ export class MinioServerCommand extends UpCommand {
       ...encryption.flags,
       data: hooks?.volume.clusterDir ?? data,
       hooks,
-      nodesDefault: 1,
-      s3Port: front.s3Port ?? "9000",
+      nodesDefault: DEFAULTS.server.nodes,
+      s3Port: front.s3Port ?? DEFAULTS.server.s3Port,
       bucket: [...empty, ...front.bucket],
     };
     const unserved = filled.map((name) => `the files in ${data}/${name} are not served. \`qdfs sync\` copies them into a bucket`);

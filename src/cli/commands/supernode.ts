@@ -8,24 +8,29 @@ import { type Exit, QdfsError } from "../../base/errors.ts";
 import { nodeNamed } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { isLoopback, parseAddresses, parseCount, parseSeconds } from "../../base/units.ts";
+import { ADAPTIVE_CALM_MS, ADAPTIVE_DWELL_MS } from "../../cluster/adaptive-quorum.ts";
+import { parseQuorumSpec, QUORUM_DEFAULT, REPLICAS_DEFAULT } from "../../cluster/quorum-spec.ts";
+import { RECOVERY_TIMEOUT_MS } from "../../limits.ts";
 import { secretOfFlag } from "../../local/small-file.ts";
 import type { KeyFiles } from "../../storage/files/key-file.ts";
-import { SECRET_ENV } from "../../supervisor/child-protocol.ts";
+import { PARENT_ENV, SECRET_ENV } from "../../supervisor/child-protocol.ts";
 import { SecurityMode } from "../../wire/messages.ts";
 import { auditOf } from "../flags/audit-flags.ts";
 import { childOptions, parseReplaceAfter } from "../flags/child-flags.ts";
+import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory } from "../flags/memory-flag.ts";
 import { DATANODE_PORT } from "../flags/options.ts";
 import { retentionOf, retentionOfNewServer, retentionOptions } from "../flags/retention-flags.ts";
+import { typedDuration } from "../flags/typed-values.ts";
 import { isBySize } from "../flags/weights-rule.ts";
 import type { Output } from "../output/output.ts";
+import { MembershipNotices } from "../serve/membership-notices.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
-import { NODES_MAX, parseDataDir, ServerCommand } from "../serve/server-command.ts";
+import { NODES_MAX, parseDataDir, portOption, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { endWithParent } from "../serve/serving.ts";
-
-const PORT_DEFAULT = 7000;
+import { trialDirectoryName } from "../serve/trial-directory.ts";
 
 /** The hint printed when a secure cluster restarts, where an address alone is not enough to connect. */
 const SECURE_HINT = "  its members and clients find it by themselves. New ones need a token: qdfs token create";
@@ -67,8 +72,9 @@ export class SuperNodeCommand extends ServerCommand {
       --without-others.
 
       SPEC is n=3,w=2,r=2, or majority (the default), read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive. A
-      replication factor can follow each name, as in read-optimized,n=5. R + W must be greater than N. --quorum applies only
-      when the cluster is created. Later, use \`qdfs quorum set\`.
+      replication factor can follow each name, as in read-optimized,n=5. R + W must be greater than N. If n is left out, as in
+      w=2,r=2, it is ${REPLICAS_DEFAULT}. A single number sets both W and R. --quorum applies only when the cluster is created.
+      Later, use \`qdfs quorum set\`.
 
       When a DataNode has been down for --replace-after, its data is re-replicated to other DataNodes, as far as that leaves
       room for clients. The data of a whole machine only goes to machines that have no copy of it. A DataNode that returns is
@@ -89,7 +95,8 @@ export class SuperNodeCommand extends ServerCommand {
       disks were restored from a snapshot.
     `,
     examples: [
-      ["On this machine", "$0 supernode --port 7000 --data ./super"],
+      ["A trial on this machine", "$0 supernode"],
+      ["Writes and reads each need two of three replicas", "$0 supernode --data ./super --quorum 2"],
       [
         "Keep deleted files for one day, and three earlier versions",
         "$0 supernode --port 7000 --data ./super --tombstone-grace 1d --keep-versions 3",
@@ -108,12 +115,15 @@ export class SuperNodeCommand extends ServerCommand {
     ],
   });
 
-  readonly quorum = Option.String("--quorum", { description: "SPEC replication factor and quorums (default: majority of 3)" });
+  readonly port = portOption("supernode");
+  readonly quorum = Option.String("--quorum", {
+    description: `SPEC replication factor and quorums (default: ${QUORUM_DEFAULT} of ${REPLICAS_DEFAULT})`,
+  });
   readonly expect = Option.String("--expect", {
     description: "K when the cluster is created, wait for this many DataNodes (default: n)",
   });
-  readonly weights = Option.String("--weights", "equal", {
-    description: "RULE when the cluster is created: size gives each DataNode a share by its disk size (default: equal)",
+  readonly weights = Option.String("--weights", DEFAULTS.supernode.weights, {
+    description: `RULE when the cluster is created: size gives each DataNode a share by its disk size (default: ${DEFAULTS.supernode.weights})`,
   });
 
   readonly join = Option.String("--join", {
@@ -129,7 +139,7 @@ export class SuperNodeCommand extends ServerCommand {
     description: "all disks of the cluster were restored from a snapshot: start from their data",
   });
   readonly timeout = Option.String("--timeout", {
-    description: "DURATION how long a recovery waits for enough DataNodes, and --join for a leader (default: 1m)",
+    description: `DURATION how long a recovery waits for enough DataNodes, and --join for a leader (default: ${typedDuration(RECOVERY_TIMEOUT_MS)})`,
   });
   readonly secure = Option.Boolean("--secure", false, {
     description:
@@ -155,13 +165,15 @@ export class SuperNodeCommand extends ServerCommand {
   readonly keepVersions = retentionOptions.keepVersions();
   readonly keepFor = retentionOptions.keepFor();
   readonly autoPurge = retentionOptions.autoPurge();
-  readonly data = Option.String("--data", { description: "DIR data directory; created if missing" });
+  readonly data = Option.String("--data", {
+    description: `DIR data directory; created if missing (default, only for a trial on 127.0.0.1: ./${trialDirectoryName("supernode", "PORT")})`,
+  });
   readonly replaceAfter = childOptions.replaceAfter();
   readonly adaptiveCalm = Option.String("--adaptive-calm", {
-    description: "DURATION how long all replicas must have been up before an adaptive quorum needs all of them (default: 5m)",
+    description: `DURATION how long all replicas must have been up before an adaptive quorum needs all of them (default: ${typedDuration(ADAPTIVE_CALM_MS)})`,
   });
   readonly adaptiveDwell = Option.String("--adaptive-dwell", {
-    description: "DURATION minimum time between two changes of an adaptive quorum (default: 1m)",
+    description: `DURATION minimum time between two changes of an adaptive quorum (default: ${typedDuration(ADAPTIVE_DWELL_MS)})`,
   });
   /** Only `qdfs server` gives these three. */
   readonly existing = Option.Boolean("--existing", false, { hidden: true });
@@ -173,12 +185,12 @@ export class SuperNodeCommand extends ServerCommand {
 
   override async run(output: Output): Promise<Exit> {
     applyMemory(this.memory, "supernode", { supernode: 1 }, output);
-    const { parseQuorumSpec } = await import("../../cluster/quorum-spec.ts");
-    const quorum = this.quorum === undefined ? undefined : parseQuorumSpec(this.quorum);
+    const quorum = this.quorum === undefined ? undefined : parseQuorumSpec(this.quorum, REPLICAS_DEFAULT);
     const expect = this.expect === undefined ? undefined : parseCount(this.expect, "--expect", 1, NODES_MAX);
     const weightsBySize = isBySize(this.weights);
     const recoverFrom = this.recoverFrom === undefined ? undefined : addressesIn(parseAddresses(this.recoverFrom, DATANODE_PORT));
-    const members = this.join === undefined ? undefined : addressesIn(parseAddresses(this.join, PORT_DEFAULT));
+    const peers = this.join === undefined ? undefined : parseAddresses(this.join);
+    const members = peers && addressesIn(peers);
     const recoveryTimeoutMs = this.timeout === undefined ? undefined : parseSeconds(this.timeout);
     const retention = retentionOf(this);
     const replaceAfterMs = parseReplaceAfter(this.replaceAfter);
@@ -186,10 +198,10 @@ export class SuperNodeCommand extends ServerCommand {
     const adaptive = { calmMs: ms(this.adaptiveCalm), dwellMs: ms(this.adaptiveDwell) };
     const audit = auditOf(this);
     const keyFiles = keyFilesOf(this);
-    const listening = this.listening(PORT_DEFAULT);
+    const listening = this.listening();
     const secret = process.env[SECRET_ENV];
     const recoveryKey = secretOfFlag("--recovery-key", this.recoveryKey, this.recoveryKeyFile) ?? secret;
-    const dataDir = parseDataDir(this.data);
+    const dataDir = this.#dataDir(peers ?? [], recoveryKey);
     endWithParent(dataDir);
     await this.awaitBoot(output, dataDir, this.existing);
     this.#checkWayIn(existsSync(join(dataDir, "map.db")));
@@ -202,6 +214,7 @@ export class SuperNodeCommand extends ServerCommand {
     ]);
     await this.requirePorts(listening, dataDir);
     const isFounding = (members ?? recoverFrom) === undefined && !this.existing && !existsSync(join(dataDir, "map.db"));
+    const notices = new MembershipNotices();
     const server = await serveSuperNode({
       ...listening,
       dataDir,
@@ -231,8 +244,11 @@ export class SuperNodeCommand extends ServerCommand {
       launch: this.launch(),
       page: await this.pageFor(listening, runtime),
       keyFiles,
+      onMap: (map) => notices.update(map),
       runtime,
     });
+    // The notices follow the ready line. A parent process reports on its cluster itself.
+    if (process.env[PARENT_ENV] === undefined) setImmediate(() => notices.start((text) => output.notice(text)));
     const { founded, grpc, isSecure } = server;
     if (founded !== undefined && secretsFile !== undefined) {
       writeSecrets(secretsFile, founded);
@@ -242,6 +258,21 @@ export class SuperNodeCommand extends ServerCommand {
     const words =
       founded === undefined ? (isSecure ? SECURE_HINT : shellCommand`  export QDFS_SUPERNODE=${grpc}`) : formatFounded(founded);
     return await this.serve(output, "supernode", server, dataDir, words, founded);
+  }
+
+  /** @throws QdfsError BAD_USAGE */
+  #dataDir(peers: readonly string[], recoveryKey: string | undefined): string {
+    if (this.data !== undefined) return parseDataDir(this.data);
+    const flags = {
+      "--secure": this.secure,
+      "--recovery-key": recoveryKey,
+      "--keys-from": this.keysFrom,
+      "--new-keys": this.newKeys,
+      "--recover-from": this.recoverFrom,
+      "--restored": this.restored,
+      "--without-others": this.withoutOthers,
+    };
+    return this.defaultDataDir({ role: "supernode", peers, flags });
   }
 
   /**

@@ -26,6 +26,8 @@ import { stopSignal } from "../entry/signals.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { bucketOption } from "../flags/bucket-flag.ts";
 import { checkChildFlags, childOptions } from "../flags/child-flags.ts";
+import { clusterOptions } from "../flags/cluster-flags.ts";
+import { DEFAULTS } from "../flags/defaults.ts";
 import { type EncryptionFlags, encryptionOptions, keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory } from "../flags/memory-flag.ts";
 import { quorumFor } from "../flags/quorum-flag.ts";
@@ -48,7 +50,6 @@ import { setStorage } from "../storage.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
-const NODES_DEFAULT = 3;
 /** The highest --port. It leaves room for the other servers, which listen on higher ports. */
 const PORT_MAX = 65_000;
 
@@ -66,11 +67,11 @@ export class UpCommand extends GatewayCommand {
 
       An S3 gateway runs, too. The output at startup shows how to connect S3 clients to it.
 
-      With --host, other machines can use S3 and the web console, which then asks for the access key and the secret key. The
+      With --host, other machines can use S3 and the web console, which then asks for the root key. The
       servers of the cluster stay on 127.0.0.1, and are restarted if they die. The key comes from QDFS_S3_ACCESS_KEY and
       QDFS_S3_SECRET_KEY, or from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and revokes the previous one. Without them, one is
       generated. Without --host, the key in MinIO's variables is valid in addition, and is not stored. See
-      docs/start/one-machine.md.
+      docs/start/tour.md.
     `,
     examples: [
       ["A temporary cluster to try things out", "$0 up --temp"],
@@ -83,21 +84,16 @@ export class UpCommand extends GatewayCommand {
     ],
   });
 
-  readonly host = Option.String("--host", {
-    description:
-      "HOST address on which S3 and the web console listen for other machines; 0.0.0.0: all (default: only this machine)",
-  });
+  readonly host = clusterOptions.host(DEFAULTS.up);
   readonly bucket = bucketOption();
-  readonly nodes = Option.String("--nodes", {
-    description: `K number of DataNodes (default: as at the last start, initially ${NODES_DEFAULT})`,
-  });
+  readonly nodes = clusterOptions.nodes(DEFAULTS.up);
   readonly supernodes = Option.String("--supernodes", {
     description: `K number of SuperNodes, at most ${SUPERNODES_MAX} (default: as at the last start, initially 1)`,
   });
-  readonly port = Option.String("--port", "7000", {
-    description: "PORT port of the first SuperNode; 0: free ports for all (default: 7000)",
+  readonly port = Option.String("--port", String(DEFAULTS.supernode.port), {
+    description: `PORT port of the first SuperNode; 0: free ports for all (default: ${DEFAULTS.supernode.port})`,
   });
-  readonly data = Option.String("--data", { description: "DIR data directory of the cluster (default: ./qdfs-data)" });
+  readonly data = clusterOptions.data(DEFAULTS.up);
   readonly temp = Option.Boolean("--temp", false, {
     description: "keep the data in a temporary directory and remove it afterwards",
   });
@@ -117,14 +113,10 @@ export class UpCommand extends GatewayCommand {
   readonly capacity = childOptions.capacity();
   readonly adaptiveCalm = Option.String("--adaptive-calm", { description: "DURATION see `qdfs help supernode`" });
   readonly adaptiveDwell = Option.String("--adaptive-dwell", { description: "DURATION see `qdfs help supernode`" });
-  readonly s3Port = Option.String("--s3-port", {
-    description: "PORT port for S3 clients; 0: any free port (default: --port + 2000)",
-  });
-  readonly noS3 = Option.Boolean("--no-s3", false, { description: "do not run a gateway for S3 clients" });
-  readonly consolePort = Option.String("--console-port", {
-    description: "PORT with --host, the port of the web console; 0: any free port (default: the one after that of S3)",
-  });
-  readonly noConsole = Option.Boolean("--no-console", false, { description: "with --host, do not serve the web console" });
+  readonly s3Port = clusterOptions.s3Port(DEFAULTS.up);
+  readonly noS3 = clusterOptions.noS3(DEFAULTS.up);
+  readonly consolePort = clusterOptions.consolePort(DEFAULTS.up);
+  readonly noConsole = clusterOptions.noConsole(DEFAULTS.up);
   readonly secretsFile = secretsFileOption();
   readonly secure = Option.Boolean("--secure", false, {
     description: "make the cluster secure: other users of this machine need a token (see `qdfs help token`)",
@@ -138,9 +130,7 @@ export class UpCommand extends GatewayCommand {
   readonly restored = Option.Boolean("--restored", false, {
     description: "the data directory was restored from a snapshot (see `qdfs help recovery`)",
   });
-  readonly restartNodes = Option.Boolean("--restart-nodes", {
-    description: "restart servers that die (default: only with --host)",
-  });
+  readonly restartNodes = clusterOptions.restartNodes(DEFAULTS.up);
 
   readonly mirror = Option.String("--mirror", {
     description: "URL keep a copy of this bucket, or of all buckets of this S3 service (see `qdfs help mirror`)",
@@ -157,7 +147,7 @@ export class UpCommand extends GatewayCommand {
 
   override async run(output: Output): Promise<Exit> {
     if (!this.temp) await this.awaitDisk(output, this.data ?? DATA_DEFAULT);
-    return await this.up(output, { ...this, nodesDefault: NODES_DEFAULT });
+    return await this.up(output, { ...this, nodesDefault: DEFAULTS.up.nodes });
   }
 
   protected async awaitDisk(output: Output, directory: string): Promise<void> {
@@ -219,6 +209,7 @@ export class UpCommand extends GatewayCommand {
     });
     let front: Front | undefined;
     for (const notice of notices) output.notice(notice);
+    if (this.quorum !== undefined && quorum !== this.quorum) output.notice(`--quorum ${this.quorum} means ${quorum}`);
     const unstarted = unstartedNodes(dataDir, nodes);
     if (unstarted.length > 0) output.notice(`${dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
     const isSole = supernode === 1;
@@ -289,7 +280,7 @@ function printReady(output: Output, { processes, address, dataDir, front }: Runn
     ),
     ...(supernode === address ? [shellCommand`  export QDFS_SUPERNODE=${address}`] : []),
     ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
-    `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the access key)`}`,
+    `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the root key)`}`,
     ...(front === undefined ? [] : formatAccess(front.s3, isShown && front.isKeyGenerated)),
   ];
   const ready = {

@@ -1,8 +1,8 @@
 /** Detects or corrects typical damage to command lines that come from a web page, a script or a systemd unit. */
 import { existsSync } from "node:fs";
-import { homedir } from "node:os";
 import type { Definition } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
+import { findHome } from "../../base/home.ts";
 
 /** Commands for which an empty argument is the top directory, or a word to complete. They delete nothing. */
 const TAKE_EMPTY: readonly string[] = ["ls", "du", "find", "tree", "trash", "watch", "get", "completion"];
@@ -53,6 +53,16 @@ export function withHome(words: readonly string[], definitions: readonly Definit
   const end = words.includes("--") ? words.indexOf("--") : words.length;
   return words.map((word, index) => {
     const [, flag = "", below = ""] = /^([^=]+)=~(\/.*)?$/s.exec(word) ?? [];
-    return index < end && local.includes(flag) && !existsSync("~") ? `${flag}=${homedir()}${below}` : word;
+    return index < end && local.includes(flag) && !existsSync("~") ? `${flag}=${requireHome(flag)}${below}` : word;
   });
+}
+
+/** @throws QdfsError BAD_USAGE */
+function requireHome(flag: string): string {
+  const home = findHome();
+  if (home !== undefined) return home;
+  throw new QdfsError(
+    "BAD_USAGE",
+    `${flag} begins with ~, but this user has no home directory. Set HOME, or write the full path`,
+  );
 }

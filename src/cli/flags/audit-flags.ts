@@ -3,6 +3,8 @@ import { Option } from "clipanion";
 import type { AuditOptions } from "../../access/audit-log.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { parseSize } from "../../base/units.ts";
+import { AUDIT_DEFAULTS } from "../../limits.ts";
+import { typedSize } from "./typed-values.ts";
 
 const NOTED = ["all", "writes", "off"] as const satisfies readonly AuditOptions["noted"][];
 
@@ -13,11 +15,11 @@ const SIZE_BYTES_MIN = 2 ** 20;
 export const auditOptions = {
   audit: () =>
     Option.String("--audit", {
-      description: "all|writes|off what the audit log of a secure cluster records (default: writes; see `qdfs help audit`)",
+      description: `all|writes|off what the audit log of a secure cluster records (default: ${AUDIT_DEFAULTS.noted}; see \`qdfs help audit\`)`,
     }),
   auditSize: () =>
     Option.String("--audit-size", {
-      description: "SIZE size beyond which the oldest part of the audit log is removed (default: 4GiB)",
+      description: `SIZE size beyond which the oldest part of the audit log is removed (default: ${typedSize(AUDIT_DEFAULTS.sizeBytesMax)})`,
     }),
 };
 

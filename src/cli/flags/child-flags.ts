@@ -2,17 +2,18 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { isZone, parseDuration, parseSeconds, parseSize } from "../../base/units.ts";
-import { ZONE_CHARS_MAX } from "../../limits.ts";
+import { REPLACE_AFTER_MS, ZONE_CHARS_MAX } from "../../limits.ts";
 import { auditOf } from "./audit-flags.ts";
 import { parseRebalanceRate } from "./rebalance-rate-flag.ts";
 import { type RetentionFlags, retentionOf } from "./retention-flags.ts";
 import { parseScrubPeriod } from "./scrub-period-flag.ts";
+import { typedDuration } from "./typed-values.ts";
 
 /** The flags themselves, as fields of a command. */
 export const childOptions = {
   replaceAfter: () =>
     Option.String("--replace-after", {
-      description: "DURATION re-replicate a DataNode's data after it has been down this long; off: never (default: 10m)",
+      description: `DURATION re-replicate a DataNode's data after it has been down this long; off: never (default: ${typedDuration(REPLACE_AFTER_MS)})`,
     }),
   auditAnchor: () =>
     Option.String("--audit-anchor", {

@@ -14,8 +14,7 @@ const OF_MACHINE = 0.5;
 
 export function memoryOption() {
   return Option.String("--memory", {
-    description:
-      "SIZE memory budget for all processes of this command, as in 512MiB (default: 80% of the container's limit, else half of the machine's memory)",
+    description: `SIZE memory budget for all processes of this command, as in 512MiB (default: ${100 * OF_LIMIT}% of the container's limit, else ${100 * OF_MACHINE}% of the machine's memory)`,
   });
 }
 

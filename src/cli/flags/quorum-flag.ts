@@ -1,9 +1,11 @@
 /** `--quorum` of commands that start their own cluster. */
 import { QdfsError } from "../../base/errors.ts";
-import { parseQuorumSpec } from "../../cluster/quorum-spec.ts";
+import { formatQuorum, omitsReplicas, parseQuorumSpec, REPLICAS_DEFAULT } from "../../cluster/quorum-spec.ts";
 
-/** N of the default quorum. */
-const REPLICAS_DEFAULT = 3;
+/** Adds n to a specification such as `2` or `w=2,r=2`, and leaves others as they are. @throws QdfsError BAD_QUORUM */
+export function withReplicas(spec: string, replicas: number): string {
+  return omitsReplicas(spec) ? formatQuorum(parseQuorumSpec(spec, replicas)) : spec;
+}
 
 /**
  * The quorum of a new cluster with `nodes` DataNodes. If there are too few for the default, it is a majority of them.
@@ -11,11 +13,12 @@ const REPLICAS_DEFAULT = 3;
  */
 export function quorumFor(spec: string | undefined, nodes: number): string | undefined {
   if (spec === undefined) return nodes < REPLICAS_DEFAULT ? `majority,n=${nodes}` : undefined;
-  const { n } = parseQuorumSpec(spec);
+  const complete = withReplicas(spec, Math.min(nodes, REPLICAS_DEFAULT));
+  const { n } = parseQuorumSpec(complete);
   if (n > nodes)
     throw new QdfsError(
       "BAD_USAGE",
       `--quorum ${spec} needs ${n} DataNodes, one for each copy of a file, but --nodes is ${nodes}`,
     );
-  return spec;
+  return complete;
 }

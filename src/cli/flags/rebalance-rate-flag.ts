@@ -3,10 +3,11 @@ import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { parseSize } from "../../base/units.ts";
 import { MIB, MIGRATION_BYTES_PER_SEC } from "../../limits.ts";
+import { typedSize } from "./typed-values.ts";
 
 export function rebalanceRateOption() {
   return Option.String("--rebalance-rate", {
-    description: `SIZE bytes per second that a DataNode may copy when partitions move; it copies less while clients are active (default: ${MIGRATION_BYTES_PER_SEC / MIB}MiB)`,
+    description: `SIZE bytes per second that a DataNode may copy when partitions move; it copies less while clients are active (default: ${typedSize(MIGRATION_BYTES_PER_SEC)})`,
   });
 }
 

@@ -3,18 +3,23 @@ import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { parseCount, parseDuration } from "../../base/units.ts";
 import { KEEP_VERSIONS_MAX, type Retention } from "../../cluster/retention.ts";
+import { KEEP_VERSIONS_DEFAULT, ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS, UPLOAD_KEPT_MS } from "../../limits.ts";
+import { typedDuration } from "./typed-values.ts";
 
 /** The flags themselves, as fields of a command. */
 export const retentionOptions = {
   tombstoneGrace: () =>
-    Option.String("--tombstone-grace", { description: "AGE how long deleted files stay in the trash (default: 7d)" }),
+    Option.String("--tombstone-grace", {
+      description: `AGE how long deleted files stay in the trash (default: ${typedDuration(TOMBSTONE_GRACE_DEFAULT_MS)})`,
+    }),
   orphanAge: () =>
     Option.String("--orphan-age", {
-      description:
-        "AGE how long unreferenced chunks are kept before garbage collection (default: 1h; those of unfinished uploads: 7d)",
+      description: `AGE how long unreferenced chunks are kept before garbage collection (default: ${typedDuration(ORPHAN_AGE_DEFAULT_MS)}; those of unfinished uploads: ${typedDuration(UPLOAD_KEPT_MS)})`,
     }),
   keepVersions: () =>
-    Option.String("--keep-versions", { description: "K number of earlier versions of a file to keep (default: 10)" }),
+    Option.String("--keep-versions", {
+      description: `K number of earlier versions of a file to keep (default: ${KEEP_VERSIONS_DEFAULT})`,
+    }),
   keepFor: () =>
     Option.String("--keep-for", {
       description: "AGE on a file's next change, also delete versions replaced more than AGE ago (default: off)",

@@ -2,6 +2,8 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { parseDuration, parseSeconds } from "../../base/units.ts";
+import { SCRUB_PERIOD_MS } from "../../limits.ts";
+import { typedDuration } from "./typed-values.ts";
 
 /** The shortest period of a scrub. */
 const SCRUB_PERIOD_MS_MIN = 1_000;
@@ -10,7 +12,7 @@ const SCRUB_PERIOD_MS_MAX = 365 * 24 * 3_600_000;
 
 export function scrubPeriodOption() {
   return Option.String("--scrub-period", {
-    description: "DURATION verify the checksums of all stored data once in this period (default: 14d)",
+    description: `DURATION verify the checksums of all stored data once in this period (default: ${typedDuration(SCRUB_PERIOD_MS)})`,
   });
 }
 

@@ -3,14 +3,15 @@ import { Option } from "clipanion";
 import { QdfsError } from "../../base/errors.ts";
 import { parseDuration } from "../../base/units.ts";
 import type { Code } from "../../cluster/storage.ts";
+import { DROP_COPIES_AFTER_MS } from "../../cluster/storage.ts";
 import { validateStorage } from "../../cluster/storage-plan.ts";
 import type { SetStorageRequest } from "../../wire/messages.ts";
+import { typedDuration } from "./typed-values.ts";
 
 export const storageOptions = {
   dropCopiesAfter: () =>
     Option.String("--drop-copies-after", {
-      description:
-        "AGE keep copies this long after erasure coding; a shorter time makes disk snapshots less safe (default: unchanged, initially 1h)",
+      description: `AGE keep copies this long after erasure coding; a shorter time makes disk snapshots less safe (default: unchanged, initially ${typedDuration(DROP_COPIES_AFTER_MS)})`,
     }),
   directShards: () =>
     Option.Boolean("--direct-shards", {

@@ -4,9 +4,9 @@
  */
 
 import { mkdirSync } from "node:fs";
-import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { messageOf, QdfsError } from "../../base/errors.ts";
+import { homeDirectory } from "../../base/home.ts";
 import { parseJson } from "../../base/json.ts";
 import { isExact } from "../../base/path.ts";
 import { redacted } from "../../base/redact.ts";
@@ -25,7 +25,7 @@ const NAME = /^[a-z0-9][a-z0-9_.-]*$/i;
 const FILE_BYTES_MAX = 2 ** 20;
 
 function clustersFile(): string {
-  return join(process.env.XDG_CONFIG_HOME || join(process.env.HOME || homedir(), ".config"), "qdfs", "clusters.json");
+  return join(process.env.XDG_CONFIG_HOME || join(homeDirectory(), ".config"), "qdfs", "clusters.json");
 }
 
 /** @throws QdfsError LOCAL_FILE */

@@ -32,6 +32,7 @@ import type { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
 import { ownHosts } from "../../transport/own-hosts.ts";
 import { NodeState, type SetStorageRequest } from "../../wire/messages.ts";
 import type { UpCommand } from "../commands/up.ts";
+import { withReplicas } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
 
@@ -119,7 +120,7 @@ export function clusterShapeOf(flags: UpCommand, list: MachineList): ClusterShap
   const [flag] = Object.entries(refused).find(([, isGiven]) => isGiven) ?? [];
   if (flag !== undefined) throw usage(`${flag} cannot be combined with a list of directories, which decides what servers run`);
   const disks = countDisks(list);
-  const quorum = flags.quorum ?? `majority,n=${copiesFor(list)}`;
+  const quorum = withReplicas(flags.quorum ?? `majority,n=${copiesFor(list)}`, copiesFor(list));
   const policy = parseQuorumSpec(quorum);
   if (policy.n > disks) throw usage(`--quorum ${quorum} needs ${policy.n} disks, but the list has ${disks}`);
   const storage = storageFor(flags, Number.POSITIVE_INFINITY);

@@ -20,6 +20,7 @@ import type { UpCommand } from "../commands/up.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
+import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory } from "../flags/memory-flag.ts";
 import type { Output } from "../output/output.ts";
@@ -74,7 +75,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const own = await findThisMachine(list, flags.machine, allDisks, log);
   const encryption = await encryptionOf(own.directories);
   const keyFiles = keyFilesOf(encryption.flags);
-  const wanted = frontOf({ ...command.front, s3Port: command.front.s3Port ?? own.s3Port ?? "9000" }, port);
+  const wanted = frontOf({ ...command.front, s3Port: command.front.s3Port ?? own.s3Port ?? DEFAULTS.server.s3Port }, port);
   if (wanted === undefined) throw new QdfsError("BAD_USAGE", "--no-s3 cannot be combined with a list of directories");
   if (own.isHttps && wanted.s3.tls === undefined)
     throw new QdfsError("BAD_USAGE", "the list has https URLs, but there is no certificate: give --certs-dir, or write http");
@@ -187,7 +188,7 @@ function printReady(output: Output, { machine, list, own, s3, page }: Running, i
     `${list.length === 1 ? "This machine" : own.name} serves cluster ${clusterId}, which has ${size}. Press Ctrl-C to stop it.`,
     ...processes.map(({ id, grpc, dataDir, pid }) => `  ${id.padEnd(10)} ${grpc.padEnd(22)} ${dataDir}  pid ${pid}`),
     "On this machine, root and the owner of the data directories need no token: qdfs status",
-    ...(page === undefined ? [] : [`To see it in your browser: ${localUrl(page)} (sign in with the access key)`]),
+    ...(page === undefined ? [] : [`To see it in your browser: ${localUrl(page)} (sign in with the root key)`]),
     ...formatAccess(s3, isSecretShown),
   ];
   const ready = {

@@ -1,7 +1,7 @@
 /** The log of mounts in the background. It is their stderr, so it also gets the reason of a crash. */
 import { copyFileSync, fstatSync, ftruncateSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
+import { homeDirectory } from "../../base/home.ts";
 
 /** Set for a mount in the background: the path of its log. */
 export const LOG_ENV = "QDFS_MOUNT_LOG";
@@ -11,7 +11,7 @@ const CHECK_EVERY_MS = 3_600_000;
 const STDERR = 2;
 
 export function defaultLogFile(): string {
-  return join(process.env.XDG_STATE_HOME || join(process.env.HOME || homedir(), ".local", "state"), "qdfs", "mount.log");
+  return join(process.env.XDG_STATE_HOME || join(homeDirectory(), ".local", "state"), "qdfs", "mount.log");
 }
 
 /** Rotates the log to `FILE.1` whenever it is too large. The file itself stays, because other mounts may have it open. */

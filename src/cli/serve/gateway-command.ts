@@ -34,10 +34,10 @@ export abstract class GatewayCommand extends ServiceCommand {
       "RANGE for policies and logs, trust X-Forwarded-For and -Proto from a reverse proxy at these addresses, as in 10.0.0.0/24; may be repeated",
   });
   readonly s3AccessKeyFile = Option.String("--s3-access-key-file", {
-    description: "FILE read the access key from this file, instead of QDFS_S3_ACCESS_KEY",
+    description: "FILE read the root key's access key from this file, instead of QDFS_S3_ACCESS_KEY",
   });
   readonly s3SecretKeyFile = Option.String("--s3-secret-key-file", {
-    description: "FILE read the secret key from this file, instead of QDFS_S3_SECRET_KEY",
+    description: "FILE read the root key's secret key from this file, instead of QDFS_S3_SECRET_KEY",
   });
   readonly publicMetrics = Option.Boolean("--public-metrics", false, {
     description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",

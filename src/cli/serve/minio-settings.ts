@@ -1,8 +1,8 @@
 /** Translates MinIO's arguments, variables and directories for `qdfs server`. */
 import { existsSync, readdirSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
+import { homeDirectory } from "../../base/home.ts";
 import { unquoted } from "../../base/text.ts";
 import { isBucketName } from "../../buckets/bucket-name.ts";
 import { arnOf } from "../../buckets/notification-rules.ts";
@@ -146,7 +146,7 @@ export function isDirectoryList([first, ...more]: readonly string[]): boolean {
 }
 
 /** MinIO speaks HTTPS if it finds these files. @throws QdfsError LOCAL_FILE: only one of them is there */
-export function certificateIn(directory = join(homedir(), ".minio", "certs")): { tlsCert?: string; tlsKey?: string } {
+export function certificateIn(directory = join(homeDirectory(), ".minio", "certs")): { tlsCert?: string; tlsKey?: string } {
   const files = { tlsCert: join(directory, "public.crt"), tlsKey: join(directory, "private.key") };
   const missing = Object.values(files).filter((file) => !existsSync(file));
   if (missing.length === 1) throw localFailure(missing.join(), "it is missing, and HTTPS needs both public.crt and private.key");

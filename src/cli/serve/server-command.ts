@@ -13,6 +13,7 @@ import type { Ready } from "../../supervisor/child-protocol.ts";
 import type { Launch } from "../../wire/messages.ts";
 import { accessLogOptions, openedAccessLog } from "../flags/access-log-flags.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
+import { DEFAULTS, HOST_DEFAULT } from "../flags/defaults.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
 import { memoryOption } from "../flags/memory-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
@@ -21,6 +22,7 @@ import { awaitHosts, awaitMount, hasRunIn } from "./late-boot.ts";
 import { ServedPage } from "./served-page.ts";
 import { READY_ROUTE, ServiceCommand } from "./service-command.ts";
 import { serveUntilStopped } from "./serving.ts";
+import { type ServerRole, type ServerStart, trialDirectory } from "./trial-directory.ts";
 
 /** A server's HTTP port is this much above its gRPC port, unless --http-port says otherwise. */
 export const HTTP_PORT_OFFSET = 80;
@@ -43,11 +45,18 @@ export interface Listening {
   readonly advertiseHttp: string | undefined;
 }
 
+export function portOption(role: ServerRole): string {
+  const { port } = DEFAULTS[role];
+  return Option.String("--port", String(port), { description: `PORT gRPC port; 0: any free port (default: ${port})` });
+}
+
 export abstract class ServerCommand extends ServiceCommand {
-  readonly port = Option.String("--port", { description: "PORT gRPC port; 0: any free port" });
-  readonly httpPort = Option.String("--http-port", { description: "PORT HTTP port; 0: any free port (default: --port + 80)" });
-  readonly host = Option.String("--host", "127.0.0.1", {
-    description: "HOST address to listen on, where others reach this server (default: 127.0.0.1)",
+  abstract readonly port: string;
+  readonly httpPort = Option.String("--http-port", {
+    description: `PORT HTTP port; 0: any free port (default: --port + ${HTTP_PORT_OFFSET})`,
+  });
+  readonly host = Option.String("--host", HOST_DEFAULT, {
+    description: `HOST address to listen on, where others reach this server (default: ${HOST_DEFAULT})`,
   });
   readonly advertise = Option.String("--advertise", {
     description: "HOST[:PORT] where others reach the gRPC port, if different (a proxy, NAT); a host alone: both ports are there",
@@ -77,13 +86,19 @@ export abstract class ServerCommand extends ServiceCommand {
   }
 
   /** @throws QdfsError BAD_USAGE */
-  protected listening(portDefault: number): Listening {
-    const port = this.port === undefined ? portDefault : parseCount(this.port, "--port", 0, PORT_MAX);
+  protected listening(): Listening {
+    const port = parseCount(this.port, "--port", 0, PORT_MAX);
     const above = port + HTTP_PORT_OFFSET;
     const httpPortDefault = port === 0 || above > PORT_MAX ? 0 : above;
     const httpPort = this.httpPort === undefined ? httpPortDefault : parseCount(this.httpPort, "--http-port", 0, PORT_MAX);
     validateHost(this.host);
     return { host: this.host, port, httpPort, ...parseAdvertised(this, { port, httpPort }) };
+  }
+
+  /** The data directory of a start without --data. @throws QdfsError BAD_USAGE */
+  protected defaultDataDir(start: Pick<ServerStart, "role" | "peers" | "flags">): string {
+    const flags = { "--config": this.config, "--advertise": this.advertise, "--advertise-http": this.advertiseHttp };
+    return trialDirectory({ ...this.listening(), ...start, flags: { ...flags, ...start.flags } });
   }
 
   /** Waits for a late disk and address. With --existing, a directory without data is refused instead. */
@@ -140,9 +155,8 @@ async function failOnceUnmounted(path: string): Promise<never> {
 }
 
 /** @throws QdfsError BAD_USAGE */
-export function parseDataDir(text: string | undefined): string {
-  if (text === undefined || text === "")
-    throw new QdfsError("BAD_USAGE", "--data DIR is required: where this server keeps its data");
+export function parseDataDir(text: string): string {
+  if (text === "") throw new QdfsError("BAD_USAGE", "--data DIR is required: where this server keeps its data");
   return resolve(text);
 }
 

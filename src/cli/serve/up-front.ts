@@ -7,6 +7,7 @@ import type { Runtime } from "../../ports.ts";
 import type { S3Server } from "../../s3/serve.ts";
 import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
+import { HOST_DEFAULT, S3_PORT_OFFSET } from "../flags/defaults.ts";
 import { gatewayCountOf } from "../flags/gateways-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { distinctWebhooks } from "../flags/webhook-flag.ts";
@@ -16,9 +17,6 @@ import { givenKey, minioKey } from "./s3-access.ts";
 import type { LogFlags } from "./server-runtime.ts";
 import type { S3Access } from "./serving.ts";
 import { serveUpS3, type UpS3Options } from "./up-s3.ts";
-
-/** With the default --port, S3 clients find the cluster at port 9000. */
-const S3_PORT_OFFSET = 2_000;
 
 export interface FrontFlags extends GatewayFlags, LogFlags {
   readonly host: string | undefined;
@@ -89,7 +87,7 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
       ...settings,
       consoleUrl: flags.consoleUrl,
       webhooks,
-      host: host ?? "127.0.0.1",
+      host: host ?? HOST_DEFAULT,
       buckets,
       key,
       keyUse: host === undefined ? "own" : "replacing",

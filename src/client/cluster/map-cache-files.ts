@@ -1,7 +1,7 @@
 /** The map cache on disk: one JSON file per cluster, replaced atomically. A file that cannot be read counts as absent. */
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { join } from "node:path";
+import { homeDirectory } from "../../base/home.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import type { Random } from "../../ports.ts";
@@ -20,7 +20,7 @@ interface Kept {
 
 /** `$XDG_CACHE_HOME/qdfs`, else `~/.cache/qdfs`. */
 export function defaultCacheDir(environment: Readonly<Record<string, string | undefined>>): string {
-  return join(environment.XDG_CACHE_HOME || join(environment.HOME || homedir(), ".cache"), "qdfs");
+  return join(environment.XDG_CACHE_HOME || join(homeDirectory(environment), ".cache"), "qdfs");
 }
 
 export class FileMapCache implements MapCache {

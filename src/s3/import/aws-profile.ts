@@ -3,9 +3,9 @@
  * no service, so it never takes the identity of the machine.
  */
 import { readFileSync, statSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { messageOf, QdfsError } from "../../base/errors.ts";
+import { homeDirectory } from "../../base/home.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -28,7 +28,7 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024;
 export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
   const variable = (name: string) => env[name]?.trim() || undefined;
   const name = chosen ?? variable("AWS_PROFILE") ?? "default";
-  const directory = join(env.HOME ?? homedir(), ".aws");
+  const directory = join(homeDirectory(env), ".aws");
   const hasKeys = chosen === undefined && (variable("AWS_ACCESS_KEY_ID") ?? variable("AWS_SECRET_ACCESS_KEY")) !== undefined;
   const config = readSection(variable("AWS_CONFIG_FILE") ?? join(directory, "config"), [`profile ${name}`, name], hasKeys);
   const credentialsFile = variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(directory, "credentials");

@@ -23,6 +23,7 @@ import { lastSealIn } from "../../access/audit-chain.ts";
 import { AuditLog, type AuditOptions } from "../../access/audit-log.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { QdfsError } from "../../base/errors.ts";
+import { AUDIT_DEFAULTS } from "../../limits.ts";
 import type { AuditFiles, Runtime } from "../../ports.ts";
 import { DirectorySync, syncDirectoryNow } from "./directory-sync.ts";
 import { fileFailure, systemCode } from "./file-failure.ts";
@@ -41,8 +42,6 @@ const NAME_DIGITS = 12;
 const NAME = /^(\d{12})\.ndjson$/;
 /** The name that the encryption of the audit log is bound to. */
 const SEALED_AS = "audit";
-
-const AUDIT_DEFAULTS: AuditOptions = { noted: "writes", sizeBytesMax: 4 * 2 ** 30 };
 
 /**
  * Opens the audit log of the server with this name. `server` is undefined in an open cluster, which has no audit log because its

@@ -10,7 +10,14 @@
  */
 import type { NodeNumber } from "../../base/ids.ts";
 import { isOpen } from "../../cluster/accounts.ts";
-import { costMs, type Load, type QuorumSize, safeQuorums } from "../../cluster/adaptive-quorum.ts";
+import {
+  ADAPTIVE_CALM_MS,
+  ADAPTIVE_DWELL_MS,
+  costMs,
+  type Load,
+  type QuorumSize,
+  safeQuorums,
+} from "../../cluster/adaptive-quorum.ts";
 import { isInForce } from "../../cluster/quorum-in-force.ts";
 import { ADAPTIVE } from "../../cluster/quorum-spec.ts";
 import { distinctSets } from "../../cluster/replica-sets.ts";
@@ -31,13 +38,9 @@ const ADAPTIVE_OPERATIONS_MIN = 100;
 const ADAPTIVE_GAIN_MIN = 0.05;
 /** The saving must last for this long without interruption. */
 export const ADAPTIVE_CONFIRM_MS = 5_000;
-/** Time between two moves or attempts. A move settles and copies every file, so it needs time to pay off. */
-export const ADAPTIVE_DWELL_MS = 60_000;
 /** Moves per hour, and how many of them are reserved for failures of nodes. */
 export const ADAPTIVE_MOVES_PER_HOUR_MAX = 12;
 export const ADAPTIVE_MOVES_RESERVED = 4;
-/** A setting that needs every replica may be entered after all of them were up for this long. */
-export const ADAPTIVE_CALM_MS = 300_000;
 const HOUR_MS = 3_600_000;
 
 /** The controller's view of the cluster. */
