@@ -37,14 +37,14 @@ export function leaveRow(node: NodeNumber, dryRun: boolean, reply: LeaveReply): 
   };
 }
 
-/** The numbers are estimates, because chunks of a file may be in other partitions than its head. */
+/** The numbers are estimates, because each partition is taken to have the average size. */
 export function formatLeavePlan({ partitions, files, sizeBytes, shardBytes, expectedMs, remaining }: LeaveRow): string {
   const on = `on ${formatMany(remaining.length, "DataNode")} (${remaining.join(", ")})`;
   const shards = `${formatSize(shardBytes)} of shards`;
   if (partitions === 0)
     return shardBytes > 0 ? `${shards} to move; then the files are ${on}` : `nothing to move; the files stay ${on}`;
   const what = `${formatMany(partitions, "partition")} with ${formatFiles(files)}, about ${formatSize(sizeBytes)} to copy`;
-  return `${what}, about ${formatDuration(expectedMs)} at the present rate${shardBytes > 0 ? `, and ${shards}` : ""}; then the files are ${on}`;
+  return `${what}, roughly ${formatDuration(expectedMs)}${shardBytes > 0 ? `, and ${shards}` : ""}; then the files are ${on}`;
 }
 
 /** What may be lost with dead DataNodes, as the end of a sentence. Empty if nothing. */

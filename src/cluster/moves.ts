@@ -151,6 +151,11 @@ export function finished({ number, sets }: Configuration): Configuration {
   return { number: number + 1, sets: [to] };
 }
 
+/** The map as it will be if all changes in progress are completed. It is only good for estimates. */
+export function withChangesEnded(map: ClusterMap): ClusterMap {
+  return { ...map, partitions: map.partitions.map((one) => (one.sets.length > 1 ? finished(one) : one)) };
+}
+
 /** A joining replica holds only what has been copied to it so far, and need not hold more (P16). */
 export function isJoining(configuration: Configuration, node: NodeNumber): boolean {
   return joiningIn(configuration).includes(node);

@@ -16,6 +16,8 @@ export interface Retirement {
   readonly superNodes: readonly number[];
   /** The number of machines that hold data afterwards. */
   readonly machinesLeft: number;
+  /** The map once the retirement has begun. */
+  readonly after: ClusterMap;
 }
 
 export function unknownMachine(map: ClusterMap, machine: string): QdfsError {
@@ -35,7 +37,7 @@ export function planRetirement(map: ClusterMap, machine: string, isDead: boolean
     const left = `only ${formatMany(staying, "DataNode")} would be left for ${formatCopies(map.policy.n)}`;
     const fewer =
       isDead && !hasSeveral(map) && 2 * staying <= map.policy.n
-        ? "qdfs recover --accept-loss"
+        ? "qdfs recover --accept-loss, which loses the writes that only the lost machine had"
         : shellCommand`qdfs quorum set majority,n=${staying} ${isDead ? ["--no-wait"] : []}`;
     const hint = `first add a machine or a disk to the list, or keep fewer copies: ${fewer}`;
     throw new QdfsError("CLUSTER_WAITING", `without ${machine}, ${left}. Nothing was changed`, { hint });
@@ -57,6 +59,7 @@ export function planRetirement(map: ClusterMap, machine: string, isDead: boolean
     nodes: nodes.map(({ number }) => number),
     superNodes: superNodes.map(({ number }) => number),
     machinesLeft: new Set(placeable(after).map(machineOf)).size,
+    after,
   };
 }
 

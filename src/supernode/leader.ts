@@ -88,13 +88,14 @@ export class Leader {
     const totals = () => catalogue.totals();
     const rebalancer = new Rebalancer({ runtime, workers, nodes, maps, ...given.rebalance, heartbeat, totals });
     this.#rebalancer = rebalancer;
-    const planned = { runtime, maps, totals, rates: () => rebalancer.rates() };
+    const planned = { runtime, maps, totals, partitionBytes: () => rebalancer.partitionBytes() };
     this.liveStorage = new LiveStorage({ ...planned, events, heard: (node) => membership.liveness(node), tellAll });
     this.leaving = new Leaving({
       ...planned,
       workers,
       members: membership,
       storage: this.liveStorage,
+      slowdown: () => rebalancer.slowdown(),
       replaceAfterMs: given.replaceAfterMs,
     });
     this.liveQuorum = new LiveQuorum({ ...planned, progress: () => rebalancer.progress() });

@@ -32,6 +32,7 @@ export interface NodeRow {
   /** Partitions of which it is a replica; while it drains, what is left to move. */
   readonly partitions: number;
   readonly files: number;
+  /** The total size of `files`. Their chunks are spread over all DataNodes, so only `usedBytes` says what this one stores. */
   readonly bytes: number;
   readonly usedBytes: number;
   readonly shards: number;
@@ -225,7 +226,7 @@ export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[
     ...(hosts ? [{ title: "host", cell: (row: NodeRow) => row.hostId || "?" }] : []),
     ...(weights ? [{ title: "weight", cell: (row: NodeRow) => `${row.weight}`, right: true }] : []),
     { title: "files", cell: (row) => formatCount(row.files), right: true },
-    { title: "bytes", cell: (row) => formatSize(row.bytes), right: true },
+    { title: "bytes", cell: (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)), right: true },
     ...(rows.some(({ shards }) => shards > 0)
       ? [{ title: "shards", cell: (row: NodeRow) => formatSize(row.shardBytes), right: true }]
       : []),

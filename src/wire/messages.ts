@@ -2325,7 +2325,7 @@ export interface LeaveReply {
   readonly files: number;
   /** to be copied, approximately */
   readonly sizeBytes: number;
-  /** how long this takes at the current rate, approximately */
+  /** how long this takes, approximately */
   readonly expectedMs: number;
   /** partitions of which only dead replicas may hold acknowledged or read data */
   readonly losing: number;
@@ -2444,7 +2444,7 @@ export interface SetQuorumReply {
   readonly files: number;
   /** to be copied, approximately */
   readonly sizeBytes: number;
-  /** how long this takes at least */
+  /** how long this takes on typical hardware */
   readonly aboutMs: number;
 }
 

@@ -29,7 +29,7 @@ function machineWith(diskIds, disks = {}) {
 }
 
 test("a machine is retired only if the cluster can do without all its servers", () => {
-  expect(planRetirement(mapOf("abcdd"), "d", false)).toEqual({ nodes: [4, 5], superNodes: [], machinesLeft: 3 });
+  expect(planRetirement(mapOf("abcdd"), "d", false)).toMatchObject({ nodes: [4, 5], superNodes: [], machinesLeft: 3 });
   expect(() => planRetirement(mapOf("abcc"), "c", false)).toThrow(
     expect.objectContaining({ details: { hint: expect.stringContaining("qdfs quorum set majority,n=2") } }),
   );
@@ -41,6 +41,11 @@ test("a machine is retired only if the cluster can do without all its servers", 
 test("the advice to wipe a replaced disk does not include the machine's other disks", () => {
   const advice = formatSecretsLeft({ machine: "b", nodes: [2], hadSuperNode: false, keepsAccounts: true });
   expect(advice).toStartWith("wipe or destroy the disk that held dn-2 on b.");
+});
+
+test("after an accepted loss, the advice is to keep the old disks", () => {
+  const advice = formatSecretsLeft({ machine: "b", hadSuperNode: false, keepsAccounts: false, mayHoldLostData: true });
+  expect(advice).toStartWith("lock away the old disks of b, which may have the only copies");
 });
 
 test("accounts with similar names, or with a name that two machines share, are not a machine's", () => {

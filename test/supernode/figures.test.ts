@@ -2,9 +2,10 @@
 import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { sleep } from "../../src/base/sleep.ts";
+import { formatSize } from "../../src/base/units.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
-import { formatRebalance } from "../../src/views/cluster.ts";
+import { formatRebalance, nodeColumns, nodeRow } from "../../src/views/cluster.ts";
 import { LeaveStep } from "../../src/wire/messages.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
@@ -163,4 +164,42 @@ test("the progress of a migration does not go back when another DataNode takes o
   expect(before.sizeBytes).toBeGreaterThan(0);
   expect(after.sizeBytes).toBeGreaterThanOrEqual(before.sizeBytes);
   expect(after.files).toBeGreaterThanOrEqual(before.files);
+});
+
+test("the table of DataNodes and the plan of a drain count a large file where its chunks are", async () => {
+  const { cluster, client, status, leave } = await clusterOf(5, 0);
+  await cluster.until(client.put("/large", someBytes(100 * 4096, 1)));
+  cluster.runtime.advance(2_000);
+  const held = cluster.members.map(({ store }) => store.usage().bytes);
+  const rows = (await status()).nodes.map(nodeRow);
+  const { cell } = nodeColumns(rows).find(({ title }) => title === "bytes");
+  expect(rows.map(cell)).toEqual(held.map((bytes) => formatSize(bytes)));
+  for (const [index, bytes] of held.entries())
+    expect((await leave(index + 1, LeaveStep.DRAIN, true)).sizeBytes / bytes).toBeWithin(0.75, 1.25);
+});
+
+const quorum = (w: number, r: number, dryRun = false) => ({ n: 3, w, r, name: "custom", dryRun });
+
+test("a quorum change that replaces a stalled one counts each partition once, and does not inherit its speed", async () => {
+  const { cluster, client, status } = await clusterOf(3, 0, 8);
+  const fresh = await cluster.until(client.setQuorum(quorum(1, 3, true)));
+  await cluster.until(client.setQuorum(quorum(3, 1)));
+  cluster.runtime.advanceUntil(() => cluster.map.partitions.some(({ sets }) => sets[0].w === 3), 10_000);
+  cluster.crash(3);
+  cluster.runtime.advance(20_000);
+  expect((await cluster.until(client.setQuorum(quorum(1, 3)))).aboutMs).toBe(fresh.aboutMs);
+  cluster.restart(3);
+  const totals = new Set<number>();
+  for (let { rebalance } = await status(); rebalance !== null; { rebalance } = await status()) {
+    totals.add(rebalance.moving + rebalance.waiting + rebalance.moved);
+    cluster.runtime.advance(200);
+  }
+  expect([...totals]).toEqual([64]);
+});
+
+test("the plan of a quorum change includes the partitions that are changing already", async () => {
+  const { cluster, client } = await clusterOf(3, 0);
+  await cluster.until(client.setQuorum(quorum(3, 1)));
+  cluster.runtime.advanceUntil(() => cluster.map.partitions.every(({ sets }) => sets.length === 2), 10_000);
+  expect((await cluster.until(client.setQuorum(quorum(3, 1)))).partitions).toBe(64);
 });

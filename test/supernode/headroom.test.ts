@@ -1,10 +1,13 @@
 /** The leader's replacements and moves leave room for clients, and do not double the copies of an absent machine. */
 import { expect, test } from "bun:test";
-import { partitionsOf } from "../../src/cluster/leave.ts";
+import { checkRoom } from "../../src/cli/room-check.ts";
+import { withHolders } from "../../src/cluster/holders.ts";
+import { partitionsOf, withStanding } from "../../src/cluster/leave.ts";
 import { begun, movesOf, redirectsOf } from "../../src/cluster/moves.ts";
+import { shortagesOf } from "../../src/cluster/room.ts";
 import { FREE_BYTES_MIN, MIB } from "../../src/limits.ts";
 import { gauges } from "../../src/supernode/metrics.ts";
-import { LeaveStep } from "../../src/wire/messages.ts";
+import { LeaveStep, Standing } from "../../src/wire/messages.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
 const PARTITION_BYTES = 1024 * MIB;
@@ -92,4 +95,39 @@ test("a move whose DataNode has run out of space goes to a disk that was added m
   const map = { ...cluster.superNode.map, partitions };
   expect(redirectsOf(map)).toEqual([]);
   expect(new Set(redirectsOf(map, new Set([6])).map(({ next }) => next.sets[1].nodes.includes(7)))).toEqual(new Set([true]));
+});
+
+const draining = (map, ...nodes: number[]) => nodes.reduce((next, node) => withStanding(next, node, Standing.DRAINING), map);
+
+test.each([
+  [0.6, true],
+  [0.7, false],
+])("with four machines at %p of their space, the check for room predicts whether one can leave", async (share, fits) => {
+  const { cluster, held, leave, settle, status } = await machines(4, share);
+  const warnings: string[] = [];
+  const output = { warning: (text: string) => void warnings.push(text) };
+  const check = (onlyWarn = false) =>
+    checkRoom({ status, map: cluster.superNode.map }, output, (map) => draining(map, 7, 8), { onlyWarn }).catch(
+      ({ code }) => code,
+    );
+  expect([await check(), await check(true)]).toEqual([fits ? undefined : "STORAGE_FULL", undefined]);
+  for (const node of [7, 8]) await leave(node, LeaveStep.DRAIN);
+  settle();
+  expect(held(7) + held(8) === 0).toBe(fits);
+  expect(await check()).toBeUndefined(); // repeating the command only waits for the drain
+  expect(warnings).toHaveLength(fits ? 0 : 2);
+});
+
+test("the check for room counts more copies, shards, and DataNodes that share a file system", async () => {
+  const { cluster, status } = await machines(3, 0.7);
+  const [{ map }, { nodes }] = [cluster.superNode, await status()];
+  const short = (from, to, reports) => shortagesOf(from, to, reports).map(({ node }) => node);
+  const withCopies = (n: number) => ({ ...map, policy: { ...map.policy, n } });
+  expect([2, 3, 5].map((n) => short(map, withCopies(n), nodes).length)).toEqual([0, 0, 6]);
+  const sized = (partitions: number) =>
+    nodes.map((node) => ({ ...node, freeBytes: 200 * PARTITION_BYTES, capacityBytes: partitions * PARTITION_BYTES }));
+  expect([750, 1300].map((size) => short(map, draining(map, 5), sized(size)))).toEqual([[6], []]);
+  const coded = withHolders({ ...map, storage: { k: 2, m: 1, holders: [] } });
+  const onlyShards = nodes.map((node) => ({ ...node, shardBytes: node.usedBytes }));
+  expect(short(coded, draining(coded, 5), onlyShards)).toEqual([6]);
 });

@@ -3,10 +3,12 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { drained } from "../../client/admin/goals.ts";
-import { LeaveStep } from "../../wire/messages.ts";
+import { withStanding } from "../../cluster/leave.ts";
+import { LeaveStep, Standing } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { formatLeavePlan, leaveProgress, leaveRow } from "../leave.ts";
 import type { Output } from "../output/output.ts";
+import { checkRoom, ignoreSpaceFlag } from "../room-check.ts";
 import { waitFor } from "../wait.ts";
 
 export class DrainCommand extends ClientCommand {
@@ -15,8 +17,8 @@ export class DrainCommand extends ClientCommand {
     details: `
       Moves all data off a DataNode, so that you can decommission it with \`qdfs remove\`, and waits until it is empty. The
       DataNode keeps serving in the meantime, and files stay readable and writable and keep their N replicas. A drain is refused
-      if it would leave fewer than N DataNodes, or too few for the erasure code. The DataNode must be running to hand over its
-      shards.
+      if it would leave fewer than N DataNodes or too few for the erasure code, or if the data does not fit on the others.
+      The DataNode must be running to hand over its shards.
 
       The cluster moves the data in the background, and continues if this command is interrupted or servers restart. Run the
       same command again to wait for it. \`qdfs nodes\` shows how much is left. --cancel stops the drain, and moves the data
@@ -34,6 +36,7 @@ export class DrainCommand extends ClientCommand {
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
   readonly cancel = Option.Boolean("--cancel", false, { description: "cancel the drain, and move the data back" });
   readonly noWait = Option.Boolean("--no-wait", false, { description: "start, and do not wait until it has finished" });
+  readonly ignoreSpace = ignoreSpaceFlag();
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;
@@ -44,7 +47,12 @@ export class DrainCommand extends ClientCommand {
     const step = this.cancel ? LeaveStep.CANCEL : LeaveStep.DRAIN;
     if (this.cancel && this.noWait) throw new QdfsError("BAD_USAGE", "--cancel never waits: leave out --no-wait");
     return await this.withClient(async (client) => {
-      const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: false });
+      const leave = (dryRun: boolean) => client.leave({ node: number, step, dryRun, acceptLoss: false });
+      if (!this.cancel) {
+        await leave(true); // the other refusals come first, because more room would not lift them
+        await checkRoom(client, output, (map) => withStanding(map, number, Standing.DRAINING), { onlyWarn: this.ignoreSpace });
+      }
+      const reply = await leave(this.dryRun);
       const row = leaveRow(number, this.dryRun, reply);
       const plan = `${name}: ${formatLeavePlan(row)}`;
       if (this.dryRun || this.cancel || this.noWait) {

@@ -15,6 +15,9 @@ export class NodesCommand extends ClientCommand {
     details: `
       Lists the DataNodes.
 
+      \`bytes\` is what the DataNode stores, including old versions, the trash, shards and its database. With --json, the field is
+      \`usedBytes\`. \`files\` counts the files of which it is a replica; the chunks of large files are spread over all DataNodes.
+
       \`home\` is the number of partitions whose writes this DataNode coordinates. The home of a partition is its first replica
       that is up and has free space. With --json, the field is \`leads\`.
 

@@ -11,6 +11,7 @@ import { ClientCommand } from "../base-command.ts";
 import type { CommandGroup } from "../entry/verb.ts";
 import { newestMap } from "../newest-map.ts";
 import type { Output } from "../output/output.ts";
+import { checkRoom, ignoreSpaceFlag } from "../room-check.ts";
 import { type Progress, waitFor } from "../wait.ts";
 
 const PROGRESS: Progress = {
@@ -43,7 +44,8 @@ class QuorumSetCommand extends ClientCommand {
       Changes the replication factor (N) and the write and read quorums (W and R) while the cluster is running.
 
       SPEC is n=3,w=2,r=2, or majority, read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive. Each name can be
-      followed by a replication factor, as in majority,n=5. A quorum that needs more DataNodes than the cluster has is refused.
+      followed by a replication factor, as in majority,n=5. A quorum that needs more DataNodes than the cluster has is refused,
+      and so are additional copies that do not fit on the disks.
 
       The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, it needs
       both quorums. Reads and writes continue, and no acknowledged write is lost. Some changes, such as a larger W or a smaller R,
@@ -65,6 +67,7 @@ class QuorumSetCommand extends ClientCommand {
   readonly noWait = Option.Boolean("--no-wait", false, {
     description: "return when the change is recorded, not when it has taken effect",
   });
+  readonly ignoreSpace = ignoreSpaceFlag();
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;
@@ -77,6 +80,7 @@ class QuorumSetCommand extends ClientCommand {
 
   async #set(output: Output, client: Client, wanted: QuorumSpec): Promise<void> {
     const startedMs = performance.now();
+    await checkRoom(client, output, (map) => ({ ...map, policy: { ...map.policy, ...wanted } }), { onlyWarn: this.ignoreSpace });
     const reply = await client.setQuorum({ ...wanted, dryRun: this.dryRun });
     const { before, after, partitions, placements, files, sizeBytes, aboutMs } = reply;
     const fields = { from: numbersOf(before), to: numbersOf(after), partitions, placements, files, sizeBytes, aboutMs };
@@ -89,14 +93,17 @@ class QuorumSetCommand extends ClientCommand {
       output.row({ ...fields, dryRun: true, inForce: false, now, then }, words.filter(Boolean).join("\n"));
       return;
     }
+    // Partitions may also move for other reasons, and a cluster that waits for DataNodes has none, so their number says nothing.
+    const isInForce = Boolean(before.sinceMs) && before.n === after.n && before.w === after.w && before.r === after.r;
     if (this.noWait) {
-      output.row({ ...fields, dryRun: false, inForce: partitions === 0 }, formatQuorumPlan(reply, false));
+      output.row({ ...fields, dryRun: false, inForce: isInForce }, formatQuorumPlan(reply, false));
       return;
     }
-    if (partitions > 0) output.notice(formatQuorumPlan(reply, false));
+    if (!isInForce) output.notice(formatQuorumPlan(reply, false));
     const { policy } = await waitFor(client, output, quorumInForce(after), PROGRESS);
     const elapsedMs = Math.round(performance.now() - startedMs);
-    const words = `the quorum ${formatQuorum(policy)} is ${partitions > 0 ? `in force after ${formatDuration(elapsedMs)}` : "already in force"}`;
+    const isUnchanged = isInForce && before.name === after.name;
+    const words = `the quorum ${formatQuorum(policy)} is ${isUnchanged ? "already in force" : `in force after ${formatDuration(elapsedMs)}`}`;
     output.row({ ...fields, dryRun: false, inForce: true, elapsedMs }, words);
   }
 }
@@ -143,5 +150,5 @@ function formatQuorumPlan(reply: SetQuorumReply, dryRun: boolean): string {
   const looked = files === 0 ? "no files to scan" : `${formatFiles(files)} to scan`;
   const copied =
     placements === 0 ? "nothing to copy" : `${formatCopies(placements)} of partitions to create, about ${formatSize(sizeBytes)}`;
-  return `${head}; ${looked}, ${copied}; takes at least ${formatDuration(aboutMs)}`;
+  return `${head}; ${looked}, ${copied}; takes roughly ${formatDuration(aboutMs)}`;
 }

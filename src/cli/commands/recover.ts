@@ -78,7 +78,7 @@ export class RecoverCommand extends ClientCommand {
       if (lost.length > 0 && !this.acceptLoss && !this.onlySuperNodes)
         throw new QdfsError(
           "WRONG_STATE",
-          `${words}. Nothing was changed. Use ${plan.onlySuperNodes && plan.losing === 0 ? "--only-supernodes" : "--accept-loss"} to continue`,
+          `${words}. Nothing was changed. If you can, start the silent servers instead. Otherwise use ${plan.onlySuperNodes && plan.losing === 0 ? "--only-supernodes" : "--accept-loss"} to continue`,
           row,
         );
       output.notice(words);
@@ -127,7 +127,8 @@ async function recover(client: Client, output: Output, plan: RecoveryPlan, map: 
   const { formatSecretsLeft, revokeMachine } = await import("../machines/departure.ts");
   for (const machine of isListed(map) ? lostMachines(map, plan) : []) {
     await revokeMachine(client, output, machine, map);
-    output.notice(formatSecretsLeft({ machine, hadSuperNode: superNodesOn(map, machine).length > 0, keepsAccounts: false }));
+    const [hadSuperNode, mayHoldLostData] = [superNodesOn(map, machine).length > 0, plan.losing + plan.losingShards > 0];
+    output.notice(formatSecretsLeft({ machine, hadSuperNode, keepsAccounts: false, mayHoldLostData }));
   }
   await waitFor(client, output, inService(), REPAIR_PROGRESS);
   // If no DataNode was ever given up, a low N is the operator's choice.

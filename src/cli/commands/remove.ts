@@ -4,13 +4,15 @@ import { nodeName, nodeNamed } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { replaced } from "../../client/admin/goals.ts";
+import { withStanding } from "../../cluster/leave.ts";
 import { accountsOf, machineOf, nodesOn, superNodesOn } from "../../cluster/machines.ts";
 import { parseSuperNodeName, superNodeName } from "../../cluster/supernodes.ts";
 import type { ClusterMap } from "../../wire/messages.ts";
-import { LeaveStep } from "../../wire/messages.ts";
+import { LeaveStep, Standing } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { chunksShortOfShards, formatLeavePlan, formatLoss, formatShardsLacking, leaveProgress, leaveRow } from "../leave.ts";
 import type { Output } from "../output/output.ts";
+import { checkRoom } from "../room-check.ts";
 import { waitFor } from "../wait.ts";
 
 export class RemoveCommand extends ClientCommand {
@@ -66,6 +68,8 @@ export class RemoveCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", "--accept-loss and --no-wait need --dead");
     return await this.withClient(async (client) => {
       const before = client.map;
+      // Giving up a lost disk can end an outage, so a lack of room does not prevent it.
+      if (this.dead) await checkRoom(client, output, (map) => withStanding(map, number, Standing.DEAD), { onlyWarn: true });
       const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: this.acceptLoss });
       const row = {
         ...leaveRow(number, this.dryRun, reply),
@@ -80,7 +84,7 @@ export class RemoveCommand extends ClientCommand {
       }
       if (this.dead) output.notice(plan);
       const status = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : undefined;
-      await releaseDisk(output, before, number);
+      await releaseDisk(output, before, number, formatLoss(reply) !== "");
       const fields = { ...row, state: "removed", chunksShortOfShards: chunksShortOfShards(status?.storage) };
       output.row(fields, `${name} was removed${status === undefined ? "" : formatShardsLacking(status)}`);
       return Exit.DONE;
@@ -105,7 +109,7 @@ export class RemoveCommand extends ClientCommand {
 }
 
 /** A disk of `qdfs server` also holds the machine's token, and perhaps its SuperNode, which the server moves to another disk. */
-async function releaseDisk(output: Output, before: ClusterMap, number: number): Promise<void> {
+async function releaseDisk(output: Output, before: ClusterMap, number: number, mayHoldLostData: boolean): Promise<void> {
   const node = before.nodes.find((one) => one.number === number);
   const machine = node && machineOf(node);
   if (node === undefined || machine === undefined || accountsOf(before, machine).length === 0) return;
@@ -122,5 +126,6 @@ async function releaseDisk(output: Output, before: ClusterMap, number: number): 
     output.notice(
       `if the disk has a directory "super", keep it mounted until ${machine} has moved that SuperNode to another disk`,
     );
-  output.notice(formatSecretsLeft({ machine, nodes: [node.number], hadSuperNode, keepsAccounts: true }));
+  output.notice("take its directory off the list first, or the empty disk joins again as a new DataNode");
+  output.notice(formatSecretsLeft({ machine, nodes: [node.number], hadSuperNode, keepsAccounts: true, mayHoldLostData }));
 }

@@ -24,6 +24,7 @@ import { ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
 import { chunksShortOfShards, formatLoss, formatShardsLacking, REPAIR_PROGRESS } from "../leave.ts";
 import type { Output } from "../output/output.ts";
+import { checkRoom } from "../room-check.ts";
 import { waitFor } from "../wait.ts";
 
 export class ReplaceCommand extends ClientCommand {
@@ -88,10 +89,12 @@ export class ReplaceCommand extends ClientCommand {
       adviseIfInterrupted("the replacement is not finished; run the same command again");
       await replaceNodes(ports, failed, acceptLoss);
       requireRestorable(await client.examine(0, 1));
+      // The size of a new disk is known only after it has joined.
+      await checkRoom(client, output, (map) => map, { onlyWarn: true });
       const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
       await untilSuperNodesUp(ports, [...names, ...failed.map(machineOf)]);
       for (const machine of new Set(isListed(before.map) ? failed.map(machineOf) : []))
-        output.notice(await formatOldDisks(machine, failed, before.map, await client.refreshMap()));
+        output.notice(await formatOldDisks(machine, failed, before.map, await client.refreshMap(), formatLoss(loss) !== ""));
       const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status)}`;
       const fields = { ...row, state: "replaced", chunksShortOfShards: chunksShortOfShards(status.storage) };
       output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
@@ -134,10 +137,22 @@ function formatReplaced(failed: Node, status: StatusReply): string {
 }
 
 /** A new machine revokes the accounts of its predecessor itself, because only it knows which are its own. */
-async function formatOldDisks(machine: string, failed: readonly Node[], before: ClusterMap, after: ClusterMap): Promise<string> {
+async function formatOldDisks(
+  machine: string,
+  failed: readonly Node[],
+  before: ClusterMap,
+  after: ClusterMap,
+  mayHoldLostData: boolean,
+): Promise<string> {
   const { formatSecretsLeft } = await import("../machines/departure.ts");
   const oldest = accountsOf(before, machine).find(({ role }) => role === "admin");
   const keepsAccounts = oldest === undefined || accountsOf(after, machine).some(({ name }) => name === oldest.name);
   const nodes = failed.filter((node) => machineOf(node) === machine).map(({ number }) => number);
-  return formatSecretsLeft({ machine, nodes, hadSuperNode: superNodesOn(before, machine).length > 0, keepsAccounts });
+  return formatSecretsLeft({
+    machine,
+    nodes,
+    hadSuperNode: superNodesOn(before, machine).length > 0,
+    keepsAccounts,
+    mayHoldLostData,
+  });
 }

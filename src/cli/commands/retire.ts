@@ -15,6 +15,7 @@ import { ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
 import { formatLoss, formatShardsLacking, leaveProgress, REPAIR_PROGRESS } from "../leave.ts";
 import type { Output } from "../output/output.ts";
+import { checkRoom, ignoreSpaceFlag } from "../room-check.ts";
 import { waitFor } from "../wait.ts";
 
 export class RetireCommand extends ClientCommand {
@@ -22,8 +23,10 @@ export class RetireCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Permanently takes a machine of \`qdfs server\` out of its cluster. The command drains and removes its DataNodes, removes
-      its SuperNode, and revokes its accounts. The machine cannot join again with its old disks. Afterwards, take it off the
-      list of the other machines, and restart them one after the other.
+      its SuperNode, and revokes its accounts. It refuses if the data does not fit on the other machines.
+
+      Afterwards, stop and disable the machine's server. Take it off the list of the other machines, and restart them one after
+      the other. Wipe its disks last: a machine that is still listed joins again if it starts with empty disks.
 
       With --dead, you confirm that the machine will never run again with these disks. Its data is re-created from the other
       copies. If you interrupt the command, run it again.
@@ -40,6 +43,7 @@ export class RetireCommand extends ClientCommand {
   readonly acceptLoss = Option.Boolean("--accept-loss", false, {
     description: "with --dead: continue even if acknowledged writes may be lost",
   });
+  readonly ignoreSpace = ignoreSpaceFlag();
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;
@@ -57,9 +61,11 @@ export class RetireCommand extends ClientCommand {
       const { map } = await client.examine(0, 1);
       if (!isListed(map))
         throw new QdfsError("WRONG_STATE", "this cluster has no list of machines. Use `qdfs drain` and `qdfs remove` instead");
-      const { nodes, superNodes, machinesLeft } = planRetirement(map, machine, dead);
+      const { nodes, superNodes, machinesLeft, after } = planRetirement(map, machine, dead);
       for (const number of superNodes) await client.removeSuperNode(number, { dryRun: true });
       const loss = dead ? formatLoss(await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false })) : "";
+      // Giving up a lost machine can end an outage, so a lack of room does not prevent it.
+      await checkRoom(client, output, () => after, { onlyWarn: dead || this.ignoreSpace });
       const row = { machine, dryRun, nodes: nodes.map(nodeName), supernodes: superNodes.map(superNodeName) };
       const { n } = map.policy;
       const risk =
@@ -69,17 +75,23 @@ export class RetireCommand extends ClientCommand {
         output.row({ ...row, state: "planned" }, plan);
         return Exit.DONE;
       }
-      if (loss !== "" && !acceptLoss) throw new QdfsError("WRONG_STATE", `${plan}. Use --accept-loss to continue`);
+      if (loss !== "" && !acceptLoss)
+        throw new QdfsError(
+          "WRONG_STATE",
+          `${plan}. If you can, start what is down instead. Otherwise use --accept-loss to continue`,
+        );
       output.notice(plan);
-      output.notice(`afterwards, ${formatSecretsLeft({ machine, hadSuperNode: superNodes.length > 0, keepsAccounts: false })}`);
       await this.#removeNodes(client, output, nodes);
       adviseIfInterrupted("the machine is not retired yet; run the same command again");
       for (const number of superNodes) await client.removeSuperNode(number, { dryRun: false });
       const revoked = await revokeMachine(client, output, machine, await client.refreshMap(), this.addresses());
       if (dead) requireRestorable(await client.examine(0, 1));
       const lacking = dead ? formatShardsLacking(await waitFor(client, output, restored(nodes), REPAIR_PROGRESS)) : "";
-      const next = "Take it off the list of the other machines, and restart them one after the other";
+      const next =
+        "Stop and disable its server. Take it off the list of the other machines, and restart them one after the other";
       output.row({ ...row, state: "retired", revoked }, `${machine} was retired${lacking}. ${next}`);
+      const disks = { machine, hadSuperNode: superNodes.length > 0, keepsAccounts: false, mayHoldLostData: loss !== "" };
+      output.notice(`after that, ${formatSecretsLeft(disks)}`);
       return Exit.DONE;
     });
   }

@@ -2,10 +2,12 @@ import { Command, Option } from "clipanion";
 import { Exit } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../base/units.ts";
-import type { NodeWeight, SetWeightsReply } from "../../wire/messages.ts";
+import { withWeights } from "../../cluster/weights.ts";
+import type { ClusterMap, NodeWeight, SetWeightsReply } from "../../wire/messages.ts";
 import { ClientCommand } from "../base-command.ts";
 import { isBySize } from "../flags/weights-rule.ts";
 import { type Output, table } from "../output/output.ts";
+import { checkRoom, ignoreSpaceFlag } from "../room-check.ts";
 
 export class WeightsCommand extends ClientCommand {
   static override paths = [["weights"]];
@@ -29,6 +31,7 @@ export class WeightsCommand extends ClientCommand {
 
   readonly rule = Option.String({ name: "RULE" });
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
+  readonly ignoreSpace = ignoreSpaceFlag();
 
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;
@@ -36,7 +39,13 @@ export class WeightsCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const { rule, dryRun } = this;
     const bySize = isBySize(rule);
-    const reply = await this.withClient((client) => client.setWeights({ bySize, dryRun }));
+    const reply = await this.withClient(async (client) => {
+      const plan = await client.setWeights({ bySize, dryRun: true });
+      const weights = new Map(plan.nodes.map(({ node, weight }) => [node, weight]));
+      const change = (map: ClusterMap): ClusterMap => withWeights(map, ({ number, weight }) => weights.get(number) ?? weight);
+      await checkRoom(client, output, change, { onlyWarn: this.ignoreSpace });
+      return dryRun ? plan : await client.setWeights({ bySize, dryRun });
+    });
     const nodes = reply.nodes.map((row) => ({ ...row, node: nodeName(row.node) }));
     output.row({ ...reply, nodes, limiting: nodeName(reply.limiting), rule, dryRun }, formatWeights(reply, dryRun));
     return Exit.DONE;

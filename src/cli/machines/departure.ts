@@ -43,10 +43,12 @@ export interface OldDisks {
   readonly hadSuperNode: boolean;
   /** Whether the machine's accounts stay valid, as when it goes on with its other disks. */
   readonly keepsAccounts: boolean;
+  /** Whether a loss was accepted, so that the disks may have the only copies of some data. */
+  readonly mayHoldLostData: boolean;
 }
 
 /** Says which credentials on the old disks still work. */
-export function formatSecretsLeft({ machine, nodes, hadSuperNode, keepsAccounts }: OldDisks): string {
+export function formatSecretsLeft({ machine, nodes, hadSuperNode, keepsAccounts, mayHoldLostData }: OldDisks): string {
   const permanent = [...(hadSuperNode ? ["the cluster key"] : []), ...(machine === LOCAL_MACHINE ? ["the cluster secret"] : [])];
   const disks =
     nodes === undefined
@@ -54,7 +56,9 @@ export function formatSecretsLeft({ machine, nodes, hadSuperNode, keepsAccounts 
       : `${nodes.length === 1 ? "disk" : "disks"} that held ${andList(nodes.map(nodeName))} on ${machine}`;
   const isOne = nodes?.length === 1;
   return [
-    `wipe or destroy the ${disks}`,
+    mayHoldLostData
+      ? `lock away the ${disks}, which may have the only copies of some data. Wipe ${isOne ? "it" : "them"} only when you know that you miss nothing`
+      : `wipe or destroy the ${disks}`,
     ...(permanent.length > 0 ? [`${isOne ? "It" : "They"} may hold ${andList(permanent)}, which cannot be revoked`] : []),
     keepsAccounts
       ? `${isOne ? "It holds" : "They hold"} an administrator's token of the machine, which is still valid`

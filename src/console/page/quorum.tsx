@@ -223,7 +223,7 @@ function Plan({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
       {answer !== undefined && (
         <p class="soft">
           {formatMany(answer.partitions, "partition")} would change, with {formatFiles(answer.files)} to check and about{" "}
-          {formatSize(answer.sizeBytes)} to copy. That takes at least {formatDuration(answer.aboutMs)}; the cluster keeps serving
+          {formatSize(answer.sizeBytes)} to copy. That takes roughly {formatDuration(answer.aboutMs)}; the cluster keeps serving
           meanwhile.
         </p>
       )}

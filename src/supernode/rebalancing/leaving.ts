@@ -32,7 +32,7 @@ import type { Workers } from "../../workers/workers.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LiveStorage } from "./live-storage.ts";
-import { expectedMs, type Rates } from "./move-rates.ts";
+import { typicalMs } from "./move-rates.ts";
 
 /** How often the SuperNode checks which DataNodes to replace, and which dead ones hold nothing any more. */
 const LEAVING_LOOK_MS = 1_000;
@@ -44,7 +44,9 @@ export interface LeavingParts {
   readonly members: Membership;
   readonly storage: LiveStorage;
   readonly totals: () => ReadonlyMap<number, CatalogueTotals>;
-  readonly rates: () => Rates;
+  readonly partitionBytes: () => number;
+  /** How many times longer than typical the moves in progress take. */
+  readonly slowdown: () => number;
   /** A DataNode that is silent for this long is replaced; null: never. */
   readonly replaceAfterMs?: number | null | undefined;
 }
@@ -90,6 +92,7 @@ export class Leaving {
       return this.#reply([], [], []);
     }
     if (step === LeaveStep.REMOVE) await storage.untilReported(number);
+    const before = maps.map.nodes.find((node) => node.number === number);
     const { plan, shardLoss } = await maps.change((map) => {
       const plan = leavePlan(map, number, step);
       const node = requireMember(map, number);
@@ -101,7 +104,10 @@ export class Leaving {
       return { map: withoutEmptyDead(withStanding(map, number, plan.standing)), plan, shardLoss };
     });
     const shardBytes = step === LeaveStep.CANCEL ? 0 : storage.shardBytesOf(number);
-    return { ...this.#reply(plan.transfers, plan.losing, plan.remaining), shardBytes, shardLoss };
+    const reply = this.#reply(plan.transfers, plan.losing, plan.remaining);
+    const isRepeated = before !== undefined && standingOf(before) === plan.standing;
+    const expectedMs = Math.ceil(reply.expectedMs * (isRepeated ? this.#parts.slowdown() : 1));
+    return { ...reply, expectedMs, shardBytes, shardLoss };
   }
 
   /**
@@ -127,19 +133,20 @@ export class Leaving {
     const totals = this.#parts.totals();
     let files = 0;
     let copiedFiles = 0;
-    let sizeBytes = 0;
+    let placements = 0;
     for (const { partition, copies } of transfers) {
       const here = totals.get(partition);
       files += here?.files ?? 0;
       copiedFiles += copies * (here?.files ?? 0);
-      sizeBytes += copies * (here?.sizeBytes ?? 0);
+      placements += copies;
     }
+    const sizeBytes = Math.round(placements * this.#parts.partitionBytes());
     const work = { partitions: transfers.length, files: copiedFiles, sizeBytes };
     return {
       partitions: transfers.length,
       files,
       sizeBytes,
-      expectedMs: expectedMs(work, this.#parts.rates()),
+      expectedMs: typicalMs(work),
       losing: losing.length,
       remaining,
     };
@@ -200,5 +207,5 @@ function formatLoss(map: ClusterMap, nodes: readonly NodeNumber[], losing: numbe
   const { n, w, r } = map.policy;
   const what = w <= n - r + 1 ? `with w=${w}, acknowledged writes` : `with r=${r}, writes that clients have read`;
   const others = Math.min(w, n - r + 1) > nodes.length ? " and other dead nodes" : "";
-  return `${what} may be on ${andList(nodes.map(nodeName))}${others} alone. Writes to ${losing} of ${map.partitions.length} partitions that have not reached the other replicas would be lost. Use --accept-loss to continue`;
+  return `${what} may be on ${andList(nodes.map(nodeName))}${others} alone. Writes to ${losing} of ${map.partitions.length} partitions that have not reached the other replicas would be lost. If you can, start what is down instead. Otherwise use --accept-loss to continue`;
 }

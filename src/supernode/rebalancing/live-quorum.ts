@@ -12,7 +12,7 @@
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { sleep } from "../../base/sleep.ts";
 import type { QuorumSize } from "../../cluster/adaptive-quorum.ts";
-import { joiningIn, movesOf } from "../../cluster/moves.ts";
+import { joiningIn, movesOf, withChangesEnded } from "../../cluster/moves.ts";
 import { mustCopy } from "../../cluster/must-copy.ts";
 import { isInForce } from "../../cluster/quorum-in-force.ts";
 import { ADAPTIVE, checkedQuorum, formatQuorum, type QuorumSpec } from "../../cluster/quorum-spec.ts";
@@ -25,7 +25,7 @@ import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../supe
 import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../wire/messages.ts";
 import { type ClusterMap, NodeState, type Policy } from "../../wire/messages.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
-import { expectedMs, type Rates } from "./move-rates.ts";
+import { typicalMs } from "./move-rates.ts";
 
 /** An automatic quorum change is rolled back if it makes no progress for this long. */
 const QUORUM_CHANGE_TIMEOUT_MS = 30_000;
@@ -35,7 +35,7 @@ export interface LiveQuorumParts {
   readonly maps: MapInForce;
   /** Totals by partition. */
   readonly totals: () => ReadonlyMap<number, CatalogueTotals>;
-  readonly rates: () => Rates;
+  readonly partitionBytes: () => number;
   /** The progress of the rebalancer. */
   readonly progress: () => Rebalance | null;
 }
@@ -57,7 +57,7 @@ export class LiveQuorum implements QuorumChanger {
    * @throws QdfsError BAD_QUORUM: R + W is too small; CLUSTER_WAITING: there are fewer DataNodes than n; STORAGE_FULL
    */
   async set(request: SetQuorumRequest): Promise<SetQuorumReply> {
-    const { maps, totals, rates } = this.#parts;
+    const { maps, totals, partitionBytes } = this.#parts;
     const asked = checkedQuorum({ n: request.n, w: request.w, r: request.r, name: request.name || "custom" });
     const { reply } = await maps.change((map) => {
       requireNodes(map, asked.n);
@@ -65,7 +65,7 @@ export class LiveQuorum implements QuorumChanger {
       const goesOn = asked.name === ADAPTIVE && before.name === ADAPTIVE && asked.n === before.n;
       const next = withQuorum(map, goesOn ? { ...asked, w: before.w, r: before.r } : asked);
       requireCodeFits(map, next, `with ${formatQuorum(asked)}`);
-      const reply = { before, after: next.policy, ...planOf(next, totals(), rates()) };
+      const reply = { before, after: next.policy, ...planOf(next, totals(), partitionBytes()) };
       return { map: request.dryRun ? map : next, reply };
     });
     return reply;
@@ -145,22 +145,20 @@ function requireNodes(map: ClusterMap, n: number): void {
 export function planOf(
   map: ClusterMap,
   totals: ReadonlyMap<number, CatalogueTotals>,
-  rates: Rates,
+  partitionBytes: number,
 ): Omit<SetQuorumReply, "before" | "after"> {
-  let [partitions, placements, files, sizeBytes] = [0, 0, 0, 0];
-  // Partitions that are joint now will have one set by then. Which one is not known yet, and makes little difference here.
-  const alone = { ...map, partitions: map.partitions.map(({ number, sets }) => ({ number, sets: sets.slice(-1) })) };
-  for (const { partition, to } of movesOf(alone)) {
-    const [from] = alone.partitions[partition]?.sets ?? [];
-    if (from === undefined) continue;
-    const joining = joiningIn({ number: 0, sets: [from, to] }).length;
-    const held = totals.get(partition);
+  let [partitions, placements, files] = [0, 0, 0];
+  const targets = new Map(movesOf(withChangesEnded(map)).map(({ partition, to }) => [partition, to]));
+  for (const [partition, { sets }] of map.partitions.entries()) {
+    // A partition that is changing now still has to get from its old set to the target.
+    const [from, to] = [sets[0], targets.get(partition) ?? sets[1]];
+    if (from === undefined || to === undefined) continue;
     partitions += 1;
-    placements += joining;
-    sizeBytes += joining * (held?.sizeBytes ?? 0);
-    if (mustCopy(from, to)) files += held?.files ?? 0;
+    placements += joiningIn({ number: 0, sets: [from, to] }).length;
+    if (mustCopy(from, to)) files += totals.get(partition)?.files ?? 0;
   }
-  return { partitions, placements, files, sizeBytes, aboutMs: expectedMs({ partitions, files, sizeBytes }, rates) };
+  const sizeBytes = Math.round(placements * partitionBytes);
+  return { partitions, placements, files, sizeBytes, aboutMs: typicalMs({ partitions, files, sizeBytes }) };
 }
 
 /** A fingerprint of the rebalancer's progress: the string changes whenever something has moved. */

@@ -8,7 +8,7 @@ import { fillingOf, fitWeights, type PerNode, weightOfSize, withWeights } from "
 import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../wire/messages.ts";
 import { type LiveQuorumParts, planOf } from "./live-quorum.ts";
 
-export interface LiveWeightsParts extends Pick<LiveQuorumParts, "maps" | "totals" | "rates"> {
+export interface LiveWeightsParts extends Pick<LiveQuorumParts, "maps" | "totals" | "partitionBytes"> {
   /** The capacity in the DataNode's last heartbeat, or undefined if it has sent none to this leader. */
   readonly capacityBytes: (node: NodeNumber) => number | undefined;
 }
@@ -25,13 +25,13 @@ export class LiveWeights {
    * @throws QdfsError CLUSTER_WAITING (the size of a disk is unknown), WRONG_STATE (a server is too old), STORAGE_FULL
    */
   async set({ bySize, dryRun }: SetWeightsRequest): Promise<SetWeightsReply> {
-    const { maps, totals, rates } = this.#parts;
+    const { maps, totals, partitionBytes } = this.#parts;
     const { reply } = await maps.change((map) => {
       const sizes = this.#sizes(map);
       const weighted = bySize ? fitWeights(withFeature(map, "weightsBySize"), sizes) : withWeights(map, () => 1);
       const next = { ...weighted, weightsBySize: bySize };
       const [before, after] = [fillingOf(map, sizes), fillingOf(next, sizes)];
-      const { partitions, sizeBytes, aboutMs } = planOf(next, totals(), rates());
+      const { partitions, sizeBytes, aboutMs } = planOf(next, totals(), partitionBytes());
       const nodes = placeable(next).map(({ number, weight }) => ({
         node: number,
         capacityBytes: this.#parts.capacityBytes(number) ?? 0,

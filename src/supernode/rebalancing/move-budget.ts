@@ -5,8 +5,8 @@
 import type { NodeNumber } from "../../base/ids.ts";
 import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "../../cluster/headroom.ts";
 import { joiningIn } from "../../cluster/moves.ts";
+import { averagePartitionBytes } from "../../cluster/room.ts";
 import { deadOf } from "../../cluster/standing.ts";
-import { upIn } from "../../cluster/up-nodes.ts";
 import type { ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
 
 export type LastHeartbeat = (node: NodeNumber) => HeartbeatRequest | undefined;
@@ -15,7 +15,7 @@ export class MoveBudget {
   readonly #map: ClusterMap;
   readonly #heartbeat: LastHeartbeat;
   readonly #dead: ReadonlySet<NodeNumber>;
-  readonly #partitionBytes: number;
+  readonly partitionBytes: number;
   /** For each DataNode, the number of partitions that its heartbeat may not show yet. */
   readonly #arriving = new Map<NodeNumber, number>();
 
@@ -24,7 +24,11 @@ export class MoveBudget {
     this.#map = map;
     this.#heartbeat = heartbeat;
     this.#dead = deadOf(map);
-    this.#partitionBytes = averagePartitionBytes(map, heartbeat, justJoined.length);
+    const heldBytes = (node: NodeNumber): number | undefined => {
+      const report = heartbeat(node);
+      return report && report.usedBytes - (report.storage?.shardBytes ?? 0);
+    };
+    this.partitionBytes = averagePartitionBytes(map, heldBytes, justJoined.length);
     this.#charge([...justJoined, ...map.partitions.flatMap(joiningIn)]);
   }
 
@@ -49,20 +53,7 @@ export class MoveBudget {
     const usage = this.#heartbeat(node);
     const replacesDead = this.#map.partitions[partition]?.sets[0]?.nodes.some((replica) => this.#dead.has(replica));
     return (
-      usage === undefined || count * this.#partitionBytes <= spareBytes(usage, replacesDead ? REPAIR_HEADROOM : MOVE_HEADROOM)
+      usage === undefined || count * this.partitionBytes <= spareBytes(usage, replacesDead ? REPAIR_HEADROOM : MOVE_HEADROOM)
     );
   }
-}
-
-/** The space that one replica of a partition takes. Shards do not count, because they do not move with it. */
-function averagePartitionBytes(map: ClusterMap, heartbeat: LastHeartbeat, unreported: number): number {
-  const up = upIn(map);
-  const replicas = map.partitions.flatMap(
-    ({ sets: [set] }) => set?.nodes.filter((node) => up.has(node) && heartbeat(node)) ?? [],
-  );
-  let sumBytes = 0;
-  for (const node of new Set(replicas))
-    sumBytes += (heartbeat(node)?.usedBytes ?? 0) - (heartbeat(node)?.storage?.shardBytes ?? 0);
-  // The newest replicas may be missing from the sum. Leaving them out errs on the safe side, by a factor of two at most.
-  return Math.max(0, sumBytes) / Math.max(1, replicas.length - unreported, replicas.length / 2);
 }

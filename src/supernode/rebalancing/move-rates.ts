@@ -1,11 +1,5 @@
-/** How fast partitions move: as measured since they began to move, or else as fast as is typical of one DataNode. */
+/** Estimates how long a move of partitions takes. */
 import { MIB, MIGRATION_FILES_PER_SEC, PARTITIONS_CHANGING_MAX } from "../../limits.ts";
-
-export interface Rates {
-  readonly partitionsPerSec: number;
-  readonly filesPerSec: number;
-  readonly bytesPerSec: number;
-}
 
 /** Partitions that change, files that are copied, and bytes. */
 export interface Work {
@@ -14,26 +8,18 @@ export interface Work {
   readonly sizeBytes: number;
 }
 
-/** The approximate duration at these rates, ms. */
-export function expectedMs(
-  { partitions, files, sizeBytes }: Work,
-  { filesPerSec, bytesPerSec, partitionsPerSec }: Rates,
-): number {
-  return Math.ceil(1_000 * (Math.max(files / filesPerSec, sizeBytes / bytesPerSec) + partitions / partitionsPerSec));
-}
-
-/** The rate that is assumed before anything was measured. A gigabit network allows it, beside some traffic of clients. */
+/** A gigabit network allows this rate, beside some traffic of clients. */
 const TYPICAL_BYTES_PER_SEC = 64 * MIB;
 /** Shorter measurements are ignored. */
 const MEASURED_MS_MIN = 2_000;
 
-/** Estimates the rates from the work done in the last `forMs`. A count of 0 says nothing, so the default rate is used. */
-export function ratesOf({ partitions, files, sizeBytes }: Work, forMs: number): Rates {
-  const measured = (count: number, otherwise: number): number =>
-    forMs >= MEASURED_MS_MIN && count > 0 ? (1_000 * count) / forMs : otherwise;
-  return {
-    partitionsPerSec: Math.min(PARTITIONS_CHANGING_MAX, measured(partitions, PARTITIONS_CHANGING_MAX)),
-    filesPerSec: measured(files, MIGRATION_FILES_PER_SEC),
-    bytesPerSec: measured(sizeBytes, TYPICAL_BYTES_PER_SEC),
-  };
+/** The duration on typical hardware. New plans use this, because an earlier move may have stood still or done other work. */
+export function typicalMs({ partitions, files, sizeBytes }: Work): number {
+  const copyingSec = Math.max(files / MIGRATION_FILES_PER_SEC, sizeBytes / TYPICAL_BYTES_PER_SEC);
+  return Math.ceil(1_000 * (copyingSec + partitions / PARTITIONS_CHANGING_MAX));
+}
+
+/** How many times longer than typical the finished work has taken. It is 1 until that can be measured. */
+export function slowdownOf(done: Work, forMs: number): number {
+  return forMs >= MEASURED_MS_MIN && done.partitions > 0 ? forMs / typicalMs(done) : 1;
 }

@@ -33,7 +33,7 @@ import type { Workers } from "../../workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import { type LastHeartbeat, MoveBudget } from "./move-budget.ts";
-import { type Rates, ratesOf } from "./move-rates.ts";
+import { slowdownOf } from "./move-rates.ts";
 import { RemainingTime } from "./remaining-time.ts";
 
 /** After a change of the plan, such as a new DataNode, rebalancing waits this long, because several often come together. */
@@ -96,6 +96,8 @@ export class Rebalancer {
   readonly #remaining = new RemainingTime();
   /** Totals of the changes that have ended since the last time that no partition had to move. */
   #moved = NOTHING_MOVED;
+  /** The partitions of these changes. One that moves again, because the plan has changed, still counts only once. */
+  readonly #done = new Set<number>();
   #movingSinceMs: number;
   /** When configurations last changed in the map. */
   #steppedMs = Number.NEGATIVE_INFINITY;
@@ -145,18 +147,20 @@ export class Rebalancer {
     const waits = carried.flatMap(({ of, waitsFor }) => (waitsFor === "" ? [] : [`partition ${of.partition}: ${waitsFor}`]));
     const blocked = [...this.#begins(map), ...this.#redirects].flatMap(({ next }) => this.#whyNot(map, next) ?? []);
     blocked.push(...[...this.#waitingForRoom(map).keys()].map((node) => `${nodeName(node)} has no room`));
-    const left = this.#itemsLeft(changing.length + this.#moves.length);
+    const open = new Set([...changing.map(([partition]) => partition), ...this.#moves.map(({ partition }) => partition)]);
+    const moved = this.#done.difference(open).size;
+    const left = this.#itemsLeft(open.size);
     const isDelayed = blocked.length + waits.length > 0;
     return {
       moving: changing.length,
       waiting: this.#moves.length,
-      moved: this.#moved.partitions,
+      moved,
       files: this.#moved.files + sum(({ files }) => files),
       chunks: this.#moved.chunks + sum(({ chunks }) => chunks),
       sizeBytes: this.#moved.sizeBytes + sum(({ sizeBytes }) => sizeBytes),
       // Reasons that block many partitions come first, because not all reasons are shown.
       waitsFor: [...new Set([...blocked, ...waits])].slice(0, WAITS_SHOWN),
-      copied: this.#copied(),
+      copied: moved + carried.filter(({ done }) => done).length,
       filesLeft: this.#filesLeft(map),
       remainingMs: isDelayed ? 0 : this.#remaining.estimateMs(left, this.#runtime.clock.monotonicMs()),
     };
@@ -186,11 +190,6 @@ export class Rebalancer {
     this.#joined = this.#joined.filter(({ atMs }) => nowMs - atMs < SPACE_REPORTED_MS);
     const justJoined = this.#joined.map(({ node }) => node);
     return new MoveBudget(map, this.#heartbeat, justJoined);
-  }
-
-  /** The number of partitions whose data is copied, including those that are still joint. */
-  #copied(): number {
-    return this.#moved.partitions + [...this.#carried.values()].filter(({ done }) => done).length;
   }
 
   /** The number of files and chunks that are copied. */
@@ -223,9 +222,14 @@ export class Rebalancer {
     return left;
   }
 
-  /** The measured or expected speed of moves. */
-  rates(): Rates {
-    return ratesOf(this.#moved, this.#runtime.clock.monotonicMs() - this.#movingSinceMs);
+  /** How many times longer than typical the moves in progress take. */
+  slowdown(): number {
+    return slowdownOf(this.#moved, this.#runtime.clock.monotonicMs() - this.#movingSinceMs);
+  }
+
+  /** The average space that one replica of a partition takes. */
+  partitionBytes(): number {
+    return this.#budget(this.#maps.map).partitionBytes;
   }
 
   async #step(): Promise<void> {
@@ -292,6 +296,7 @@ export class Rebalancer {
   #stepped({ changes, ended }: Steps): void {
     this.#worker.advance(ended.length);
     for (const partition of ended) {
+      this.#done.add(partition);
       const { files = 0, chunks = 0, sizeBytes = 0 } = this.#carried.get(partition) ?? {};
       this.#moved = {
         partitions: this.#moved.partitions + 1,
@@ -328,6 +333,7 @@ export class Rebalancer {
     this.#redirects = redirectsOf(map, new Set(stalled));
     if (this.#moves.length + changingIn(map).length > 0) return;
     this.#moved = NOTHING_MOVED;
+    this.#done.clear();
     this.#remaining.reset();
   }
 
