@@ -1,6 +1,8 @@
 /** Policies as pure logic: the parser, and the decisions beside a plain model of Amazon's rules. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { parseJson } from "../../src/base/json.ts";
+import { jsonMistakeIn } from "../../src/base/json-mistake.ts";
 import { BucketError } from "../../src/buckets/bucket-error.ts";
 import { decide, isPublic } from "../../src/buckets/policy/decide.ts";
 import { parsePolicy } from "../../src/buckets/policy/parse.ts";
@@ -264,3 +266,24 @@ fuzz(
   },
   { runs: 20, cpuMsMax: 400 },
 );
+
+test.each([
+  ['{\n "Version": "1"\n "Statement": []\n}', "line 3, column 2: expected a comma or }"],
+  ['{\r\n "Statement": [],\r\n}', "line 2, column 17: remove the comma before }"],
+  ["{\n // all\n}", "line 2, column 2: JSON has no comments"],
+  ["{\n\n “Statement”: []}", "line 3, column 2: expected a name in straight double quotes"],
+  ['{"Statement": [\n{}\n', "line 2, column 3: expected a comma or ], but the text ends"],
+  ['{"Id": "a",\n"Id": "b"}', "twice in one object (line 2, column 1)"],
+])("a mistake in the JSON is reported with its line: %j", (text, message) => {
+  expect(() => parsePolicy(text, "b")).toThrow(message);
+});
+
+test("a mistake is found in exactly the texts that JSON.parse refuses", () => {
+  const whole = '{"a":[1,-2.5e+3,null,{},[]],"b\\n":{"c":"d"}}';
+  for (let at = 0; at <= whole.length; at += 1)
+    for (const put of ["", ...'{}[],:"\\\n\t 0x\u00a0'])
+      for (const rest of [whole.slice(at), whole.slice(at + 1), ""]) {
+        const text = whole.slice(0, at) + put + rest;
+        expect(jsonMistakeIn(text) === undefined, text).toBe(parseJson(text) !== undefined);
+      }
+});

@@ -1,5 +1,6 @@
 /** Reads policies in Amazon's JSON. What is read here is enforced by decide.ts; everything else is refused. Pure. */
 import * as v from "valibot";
+import { jsonMistakeIn, placeIn } from "../../base/json-mistake.ts";
 import { BucketError } from "../bucket-error.ts";
 import {
   ACTIONS,
@@ -126,16 +127,16 @@ export function parseJson(text: string): unknown {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
-  } catch (error) {
-    throw malformed(`The policy is not JSON: ${error instanceof Error ? error.message : error}`);
+  } catch {
+    throw malformed(`The policy is not JSON: ${jsonMistakeIn(text)}.`);
   }
   const open: Set<string>[] = [];
-  for (const [token, name, colon] of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
+  for (const { 0: token, 1: name, 2: colon, index } of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
     if (token === "{") open.push(new Set());
     if (token === "}") open.pop();
     if (name === undefined || colon === undefined) continue;
     const field = String(JSON.parse(name));
-    if (open.at(-1)?.has(field)) throw malformed(`The field ${name} appears twice in one object.`);
+    if (open.at(-1)?.has(field)) throw malformed(`The field ${name} appears twice in one object (${placeIn(text, index)}).`);
     open.at(-1)?.add(field);
   }
   return parsed;
