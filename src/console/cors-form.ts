@@ -4,6 +4,7 @@ import { parseCount } from "../base/units.ts";
 import type { CorsRule } from "../buckets/settings.ts";
 import { corsRulesIn, corsXmlOf } from "../s3/gateway/cors.ts";
 import { parseXml } from "../s3/parse-xml.ts";
+import { requireXmlText } from "../s3/xml-shape.ts";
 import { fieldError, parseField } from "./fields.ts";
 import type { RuleForm } from "./rule-form.ts";
 
@@ -49,6 +50,7 @@ export const CORS_FORM: RuleForm<CorsRule> = {
 };
 
 function validate(rules: readonly CorsRule[]): void {
+  requireXmlText(rules);
   corsRulesIn(parseXml(corsXmlOf(rules)));
 }
 

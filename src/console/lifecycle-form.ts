@@ -4,6 +4,7 @@ import { formatMany, formatRoundSize, parseCount, parseSize } from "../base/unit
 import { DAY_MS, type LifecycleRule } from "../cluster/lifecycle.ts";
 import { rulesIn, xmlOf } from "../s3/gateway/lifecycle.ts";
 import { parseXml } from "../s3/parse-xml.ts";
+import { requireXmlText } from "../s3/xml-shape.ts";
 import { fieldError, isOn, parseField } from "./fields.ts";
 import type { RuleForm } from "./rule-form.ts";
 
@@ -62,6 +63,7 @@ export const LIFECYCLE_FORM: RuleForm<LifecycleRule> = {
 };
 
 function validate(rules: readonly LifecycleRule[]): void {
+  requireXmlText(rules);
   rulesIn(parseXml(xmlOf(rules)));
 }
 

@@ -14,6 +14,7 @@ import type { XmlNode } from "./parse-xml.ts";
 import type { S3Request } from "./request.ts";
 import { invalidValue, S3Error } from "./s3-error.ts";
 import { oneOf } from "./values.ts";
+import { asXmlText } from "./xml.ts";
 
 /** The owner of all buckets and objects. */
 export const OWNER = { ID: "qdfs", DisplayName: "qdfs" };
@@ -180,6 +181,8 @@ function encodeTags(tags: Tags): string {
 /** The tags of an object, as they are stored. @throws S3Error InvalidTag */
 export function checkedTags(tags: Tags): string {
   validateTags(tags, TAGS_MAX);
+  const bad = tags.flat().find((text) => asXmlText(text) !== text);
+  if (bad !== undefined) throw new S3Error("InvalidTag", `A tag cannot have the control character in ${JSON.stringify(bad)}.`);
   const encoded = encodeTags(tags);
   if (Buffer.byteLength(encoded) <= TAGS_BYTES_MAX) return encoded;
   throw new S3Error("InvalidTag", `The tags of an object have at most ${TAGS_BYTES_MAX} bytes together.`);

@@ -2,6 +2,7 @@
 import { assert } from "../base/errors.ts";
 import type { XmlNode } from "./parse-xml.ts";
 import { refused, S3Error } from "./s3-error.ts";
+import { asXmlText } from "./xml.ts";
 
 export interface XmlShape {
   readonly name: string;
@@ -45,6 +46,16 @@ function validateElement(node: XmlNode, { name, children }: XmlShape): void {
     seen.add(child.name);
     validateElement(child, shape);
   }
+}
+
+/**
+ * Refuses settings that an XML answer could not return. It checks every string in `value`, which is a parsed document or form.
+ * @throws S3Error MalformedXML
+ */
+export function requireXmlText(value: unknown): void {
+  if (typeof value === "object" && value !== null) for (const part of Object.entries(value).flat()) requireXmlText(part);
+  else if (typeof value === "string" && asXmlText(value) !== value)
+    throw new S3Error("MalformedXML", `XML does not allow the control character in ${JSON.stringify(value)}.`);
 }
 
 function hintFor(element: string): string {

@@ -10,6 +10,32 @@ export interface XmlElements {
 const DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 const ESCAPES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;" };
 
+/** XML 1.0 does not allow these characters, not even as references. Most parsers refuse a whole document that has one. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
+const FORBIDDEN = /[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/g;
+const FORBIDDEN_REFERENCE = /&#(?!9;|10;|13;)\d+;/g;
+/**
+ * These documents keep forbidden characters, because clients act on the names in them, and a changed name could be that of
+ * another object. Clients that cannot parse them list with `encoding-type=url`.
+ */
+const WITH_EXACT_NAMES: ReadonlySet<string> = new Set([
+  "ListBucketResult",
+  "ListVersionsResult",
+  "ListMultipartUploadsResult",
+  "ChangesResult",
+  "Delete",
+  "DeleteResult",
+]);
+
+/** Replaces each character that XML does not allow with U+FFFD. */
+export function asXmlText(text: string): string {
+  return text.replace(FORBIDDEN, "\ufffd");
+}
+
+function documentOf(root: string, name: string, content: string): string {
+  return DECLARATION + enclosed(name, WITH_EXACT_NAMES.has(root) ? content : content.replace(FORBIDDEN_REFERENCE, "\ufffd"));
+}
+
 function escaped(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: names of objects may contain them
   return text.replace(/[&<>"\x00-\x1f\ufffe\uffff]/g, (found) => ESCAPES[found] ?? `&#${found.charCodeAt(0)};`);
@@ -43,10 +69,10 @@ function isList(value: XmlValue): value is readonly XmlValue[] {
 /** A complete document, whose parts follow each other. Clients expect errors without a namespace. */
 export function xml(root: string, ...parts: readonly (XmlElements | string)[]): string {
   const name = root === "Error" ? root : `${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/"`;
-  return DECLARATION + enclosed(name, parts.map(contentOf).join(""));
+  return documentOf(root, name, parts.map(contentOf).join(""));
 }
 
 /** A document of STS, such as an AssumeRoleResponse. */
 export function stsXml(root: string, content: XmlElements): string {
-  return DECLARATION + enclosed(`${root} xmlns="https://sts.amazonaws.com/doc/2011-06-15/"`, elements(content));
+  return documentOf(root, `${root} xmlns="https://sts.amazonaws.com/doc/2011-06-15/"`, elements(content));
 }

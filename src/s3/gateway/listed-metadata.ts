@@ -9,7 +9,7 @@ import { FILES_IN_FLIGHT } from "../../limits.ts";
 import { headersOf, TAGGING, tagsOf } from "../attributes.ts";
 import { nameOf } from "../target.ts";
 import { isTrue } from "../values.ts";
-import type { XmlElements } from "../xml.ts";
+import { asXmlText, type XmlElements } from "../xml.ts";
 import type { Call } from "./call.ts";
 
 export interface ListedObject {
@@ -55,7 +55,7 @@ async function elementsOf(call: Call, { key, versionId, version: number }: Liste
   const headers = Object.entries(headersOf(request, version)).filter(([name]) => SHOWN.test(name));
   const tags = new URLSearchParams([...tagsOf(version.headers[TAGGING] ?? "")]);
   return {
-    UserMetadata: Object.fromEntries(headers.map(([name, value]) => [spelled(name), value])),
+    UserMetadata: Object.fromEntries(headers.map(([name, value]) => [spelled(name), asXmlText(value)])),
     UserTags: showsTags && tags.size > 0 ? tags.toString() : undefined,
   };
 }
