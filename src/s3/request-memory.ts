@@ -1,7 +1,7 @@
 /**
  * Admission control for S3 and the web console. A request reserves the memory that it needs besides the shared buffers for
  * chunks, and keeps it until its response has ended. If none is free, it waits for a bounded time in a bounded queue, and is then
- * refused.
+ * refused. While requests wait, responses whose clients have stopped reading are ended to make room for them.
  */
 import { QdfsError } from "../base/errors.ts";
 import { metric } from "../base/exposition.ts";
@@ -12,8 +12,19 @@ import type { Timers } from "../ports.ts";
 
 /** The limit even with a larger budget. It is enough for 50,000 downloads. */
 const REQUESTS_BYTES_MAX = 4096 * MIB;
-/** Waiting requests take some memory too. So the queue has one place for each such amount of the limit. */
-const BYTES_PER_PLACE = 256 * KIB;
+/** Waiting requests take some memory too, above all for the start of a body. Together they may take as much as the limit. */
+const WAITING_BYTES = { withBody: 256 * KIB, withoutBody: 24 * KIB } as const;
+/** A response gives way to waiting requests if its client has accepted nothing for this long. */
+export const GIVE_WAY_MS = 20_000;
+const SWEEP_MS = 1_000;
+
+/** The connection of a request. */
+export interface RequestConnection {
+  readonly hasBody: boolean;
+  /** How long the response has waited for the client to accept more of it. 0 if it is not waiting for the client. */
+  stalledMs(): number;
+  close(): void;
+}
 
 /** The memory of one request. */
 export interface Reservation {
@@ -26,7 +37,12 @@ export interface Reservation {
 export class RequestMemory {
   readonly bytesMax: number;
   readonly #bytes: Semaphore;
+  /** The connections that hold memory, each with the function that releases it. */
+  readonly #holders = new Map<RequestConnection, () => void>();
+  #waitingBytes = 0;
+  #isSweeping = false;
   #refusals = 0;
+  #stalledCount = 0;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
@@ -45,18 +61,24 @@ export class RequestMemory {
       ]) +
       metric("qdfs_s3_memory_refusals_total", "Requests that got SlowDown because they could not reserve memory.", [
         ["", this.#refusals],
-      ])
+      ]) +
+      metric(
+        "qdfs_s3_stalled_responses_total",
+        "Responses that were cut off because they were not read while memory was short.",
+        [["", this.#stalledCount]],
+      )
     );
   }
 
   /** Begins an empty reservation. */
-  reserve(timers: Timers): Reservation {
+  reserve(timers: Timers, connection?: RequestConnection): Reservation {
     let heldBytes = 0;
     let isReleased = false;
     let waiting: SlotRequest | undefined;
     const release = (): void => {
       isReleased = true;
       waiting?.cancel();
+      if (connection !== undefined) this.#holders.delete(connection);
       this.#bytes.give(heldBytes);
       heldBytes = 0;
     };
@@ -64,8 +86,7 @@ export class RequestMemory {
       // One request counts as at most half of the limit, so that even the largest can run beside others.
       const sizeBytes = Math.min(wantedBytes, Math.floor(this.bytesMax / 2) - heldBytes);
       if (sizeBytes > 0 && !this.#bytes.take(sizeBytes)) {
-        const mayWait = !isReleased && this.#bytes.waiting < this.bytesMax / BYTES_PER_PLACE;
-        waiting = mayWait ? this.#bytes.request(sizeBytes, timers, REQUEST_MEMORY_WAIT_MS) : undefined;
+        waiting = isReleased ? undefined : this.#enqueue(sizeBytes, connection?.hasBody ?? false, timers);
         if (!(await waiting?.granted)) {
           if (!isReleased) this.#refusals += 1;
           throw new QdfsError("OVERLOADED", "the server's memory budget (--memory) is in use by other requests. Try again later");
@@ -73,8 +94,36 @@ export class RequestMemory {
       }
       heldBytes += sizeBytes;
       if (isReleased) release();
+      else if (connection !== undefined && heldBytes > 0) this.#holders.set(connection, release);
     };
     return { add, release };
+  }
+
+  /** Returns undefined if the queue is full. */
+  #enqueue(sizeBytes: number, hasBody: boolean, timers: Timers): SlotRequest | undefined {
+    if (this.#waitingBytes >= this.bytesMax) return undefined;
+    const ownBytes = hasBody ? WAITING_BYTES.withBody : WAITING_BYTES.withoutBody;
+    const place = this.#bytes.request(sizeBytes, timers, REQUEST_MEMORY_WAIT_MS);
+    this.#waitingBytes += ownBytes;
+    void place.granted.then(() => {
+      this.#waitingBytes -= ownBytes;
+    });
+    if (!this.#isSweeping) this.#sweep(timers);
+    return place;
+  }
+
+  /** Ends as many stalled responses as the waiting requests need, the longest stalled first. Repeats while requests wait. */
+  #sweep(timers: Timers): void {
+    this.#isSweeping = this.#bytes.waiting > 0;
+    if (!this.#isSweeping) return;
+    timers.after(SWEEP_MS, () => this.#sweep(timers));
+    const holders = [...this.#holders].map(([connection, release]) => ({ connection, release, ms: connection.stalledMs() }));
+    for (const { connection, release, ms } of holders.sort((a, b) => b.ms - a.ms)) {
+      if (ms < GIVE_WAY_MS || this.#bytes.waiting === 0) return;
+      this.#stalledCount += 1;
+      connection.close();
+      release();
+    }
   }
 }
 

@@ -2,63 +2,60 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { freeBytes } from "../base/free-bytes.ts";
-import { MIB, S3_SILENT_MS } from "../limits.ts";
+import { S3_SILENT_MS } from "../limits.ts";
 import type { Runtime, Timers } from "../ports.ts";
 import { traffic } from "../telemetry/traffic.ts";
-import { limitSocketBuffer } from "../transport/descriptors.ts";
 import type { Answer, Gateway, Incoming } from "./gateway/gateway.ts";
 import { newRecord, type RequestRecord } from "./log/request-record.ts";
 import { requestMemory } from "./request-memory.ts";
 import type { RequestMeter } from "./request-meter.ts";
+import { RequestSocket } from "./request-socket.ts";
 import { traced } from "./tracing.ts";
 
 /** How long the body of a refused request is read and dropped. Then the connection is closed. */
 const LINGER_MS = 120_000;
 /** A body up to this size that comes in one piece is sent in the same call as its headers. */
 const SMALL_BODY_BYTES = 64 * 1024;
-/** Once requests have reserved this much memory, as 50 downloads do, the kernel buffers less for each further large one. */
-const CROWDED_BYTES = 4 * MIB;
-const UNSENT_BYTES_MAX = 64 * 1024;
-/**
- * The runtime reads all that the kernel has received, so only a small socket buffer keeps an upload within its reservation. That
- * slows down distant clients, so it applies only once this part of the memory for requests is in use.
- */
-const CROWDED_PART = 1 / 8;
-const RECEIVED_BYTES_MAX = 96 * 1024;
 
-/** Calls `begin` before it reads the body. Rejects if the answer cannot be sent completely. */
+interface RequestEvents {
+  /** Called before the body is read. */
+  readonly begin: () => void;
+  /** Called as soon as the request has turned out to be signed or allowed, perhaps more than once. */
+  readonly onAccepted: () => void;
+}
+
+/** Rejects if the answer cannot be sent completely. */
 export async function respond(
   gateway: Gateway,
   meter: RequestMeter,
   { timers, clock, tracer }: Runtime,
   request: IncomingMessage,
   response: ServerResponse,
-  begin: () => void,
+  { begin, onAccepted }: RequestEvents,
 ): Promise<void> {
   const { method = "", url = "", rawHeaders } = request;
   const { expect, traceparent } = request.headers;
   const peer = peerOf(request);
   const record = gateway.requestLog && newRecord("s3", method, peer.address);
+  const socket = new RequestSocket(request, requestMemory(), clock);
   let isAsked = expect === undefined;
   async function* body(): AsyncGenerator<Uint8Array> {
     isAsked = true;
     begin();
-    yield* piecesOf(request, timers, record);
+    yield* piecesOf(request, socket, timers, record);
   }
   const source = body();
-  const memory = requestMemory().reserve(timers);
+  const memory = requestMemory().reserve(timers, socket);
   response.once("close", memory.release);
-  const { usedBytes, bytesMax } = requestMemory();
-  if (usedBytes > CROWDED_PART * bytesMax && hasLargeBody(request))
-    limitSocketBuffer(request.socket, "received", RECEIVED_BYTES_MAX);
   const startMs = clock.monotonicMs();
   const answer = await traced(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, ...peer }),
+    gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, onAccepted, ...peer }),
   );
+  if (answer.status < 400) onAccepted();
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
   // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.
-  response.writeHead(answer.status, isAsked ? headers : { ...headers, connection: "close" });
+  response.writeHead(answer.status, isAsked && socket.liftLimits() ? headers : { ...headers, connection: "close" });
   // Most clients read the answer only after they have sent the whole body, so the rest of the body is read and dropped.
   // The reader of a refused form has stopped halfway. Once it is closed, the body flows only if somebody listens for it.
   if (isStillSending(request)) {
@@ -72,7 +69,7 @@ export async function respond(
   }
   if (record !== undefined && typeof answer.body === "object") {
     try {
-      await send(response, answer, record);
+      await send(response, socket, answer, record);
     } finally {
       if (record.sentBytes < Number(answer.headers["content-length"])) record.error = "IncompleteResponse";
       gateway.requestLog?.write(record, startMs);
@@ -83,7 +80,7 @@ export async function respond(
     if (answer.body) response.write(answer.body);
     await bodyEnd(request, timers);
     response.end();
-  } else await send(response, answer);
+  } else await send(response, socket, answer);
 }
 
 function peerOf({ socket }: IncomingMessage): Pick<Incoming, "address" | "tlsVersion"> {
@@ -92,10 +89,6 @@ function peerOf({ socket }: IncomingMessage): Pick<Incoming, "address" | "tlsVer
     address: socket.remoteAddress ?? "",
     tlsVersion: typeof protocol === "string" ? protocol.replace("TLSv", "") : undefined,
   };
-}
-
-function hasLargeBody({ headers }: IncomingMessage): boolean {
-  return headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 2 * MIB;
 }
 
 function isStillSending({ headers, readableEnded }: IncomingMessage): boolean {
@@ -118,13 +111,19 @@ async function bodyEnd(request: IncomingMessage, timers: Timers): Promise<void> 
 }
 
 /** The body. A piece is freed when the next one is requested. Closes the connection if nothing comes for S3_SILENT_MS. */
-async function* piecesOf(request: IncomingMessage, timers: Timers, record?: RequestRecord): AsyncGenerator<Uint8Array> {
+async function* piecesOf(
+  request: IncomingMessage,
+  socket: RequestSocket,
+  timers: Timers,
+  record?: RequestRecord,
+): AsyncGenerator<Uint8Array> {
   // If the request were destroyed instead, Bun would answer with status 200.
   const watch = () => timers.after(S3_SILENT_MS, () => request.socket.destroy());
   let cancel = watch();
   try {
     for await (const piece of request.iterator({ destroyOnReturn: false })) {
       cancel();
+      socket.received();
       traffic.receivedBytes += piece.length;
       if (record !== undefined) record.receivedBytes += piece.length;
       yield piece;
@@ -142,23 +141,32 @@ function lengthOf({ status, body = "" }: Answer, method: string): Record<string,
   return hasNone || typeof body !== "string" ? {} : { "content-length": String(Buffer.byteLength(body)) };
 }
 
-async function send(response: ServerResponse, { body, headers }: Answer, record?: RequestRecord): Promise<void> {
+async function send(
+  response: ServerResponse,
+  socket: RequestSocket,
+  { body, headers }: Answer,
+  record?: RequestRecord,
+): Promise<void> {
   if (body === undefined || typeof body === "string") {
+    socket.setWriting(true);
     response.end(body);
     return;
   }
   const sizeBytes = Number(headers["content-length"]);
-  if (sizeBytes > MIB && requestMemory().usedBytes > CROWDED_BYTES)
-    limitSocketBuffer(response.req.socket, "unsent", UNSENT_BYTES_MAX);
+  socket.willSend(sizeBytes);
   for await (const piece of body) {
     if (response.destroyed) return;
     traffic.sentBytes += piece.length;
     if (record !== undefined) record.sentBytes += piece.length;
+    socket.setWriting(true);
     // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
     if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) response.end(Buffer.from(piece));
     else if (piece.length > 0)
       await new Promise<void>((resolve, reject) => response.write(piece, (error) => (error ? reject(error) : resolve())));
+    socket.setWriting(false);
   }
+  socket.liftLimits();
+  socket.setWriting(true);
   if (!response.writableEnded) response.end();
 }
 

@@ -209,8 +209,8 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
         });
         return;
       }
-      const noteProof = () => response.statusCode < 400 && guard.proved(remoteAddress, remotePort);
-      respond(gateway, meter, runtime, request, response, begin).then(noteProof, (error: unknown) => {
+      const onAccepted = (): void => guard.proved(remoteAddress, remotePort);
+      respond(gateway, meter, runtime, request, response, { begin, onAccepted }).catch((error: unknown) => {
         // When a client disconnects, a write may fail before the response is marked as destroyed.
         const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));
         if (!hasLeft) runtime.log.warn("an answer was not sent completely", { error });

@@ -12,27 +12,33 @@ import { OpenLimit } from "./open-limit.ts";
 const WARN_MS = 60_000;
 /** Descriptors count as scarce at half of the process limit, or at this many, because each connection also costs memory. */
 const SCARCE_MAX = 16_384;
+/** Until this multiple of the scarce number is in use, a new connection has until the next check to authenticate. */
+const URGENT_FACTOR = 1.5;
+/** The runtime does not report closed connections, so they are looked for whenever this many more have authenticated. */
+const PRUNE_EVERY = 16_384;
 
 export class ConnectionGuard {
   readonly #runtime: Runtime;
   readonly #port: number;
-  /**
-   * The last authenticated address for each remote port. Keying by port bounds the size, since closed connections are not seen.
-   */
-  readonly #proved = new Map<number, string>();
+  /** The authenticated connections. Undefined if the guard cannot work on this system. */
+  #proved: Set<string> | undefined;
+  #pruneAt = PRUNE_EVERY;
+  /** The connections that the previous check has listed. */
+  #seen: ReadonlySet<string> = new Set();
   #warnedMs = Number.NEGATIVE_INFINITY;
   #cancel: Cancel = () => {};
 
-  constructor(runtime: Runtime, port: number) {
+  constructor(runtime: Runtime, port: number, limit: number | undefined = descriptorLimit()) {
     this.#runtime = runtime;
     this.#port = port;
-    const limit = descriptorLimit();
-    if (limit !== undefined) this.#arm(limit);
+    if (limit === undefined) return;
+    this.#proved = new Set();
+    this.#arm(limit);
   }
 
   /** Marks the connection from this address and port as authenticated, so that the guard never closes it. */
   proved(address: string, port: number): void {
-    this.#proved.set(port, address);
+    this.#proved?.add(keyOf({ address, port }));
   }
 
   stop(): void {
@@ -40,20 +46,34 @@ export class ConnectionGuard {
   }
 
   #arm(limit: number): void {
-    const scarce = Math.min(Math.floor(limit / 2), SCARCE_MAX);
     this.#cancel = this.#runtime.timers.after(untilNextTickMs(this.#runtime.clock.monotonicMs()), () => {
       try {
-        if (lowestFreeDescriptor() >= scarce) this.#shed(acceptedAt(this.#port, limit), scarce / 2);
+        this.#check(limit);
         this.#arm(limit);
       } catch (error) {
-        this.#runtime.log.warn("file descriptors are scarce, and connections cannot be limited here", { why: messageOf(error) });
+        this.#proved = undefined;
+        this.#runtime.log.warn("the number of connections cannot be limited on this system", { why: messageOf(error) });
       }
     });
   }
 
-  #shed(accepted: readonly Accepted[], keptMax: number): void {
+  #check(limit: number): void {
+    const scarce = Math.min(Math.floor(limit / 2), SCARCE_MAX);
+    const used = lowestFreeDescriptor();
+    const [proved, older] = [this.#proved, this.#seen];
+    if (proved === undefined || (used < scarce && proved.size < this.#pruneAt)) return;
+    const accepted = acceptedAt(this.#port, limit);
+    this.#seen = new Set(accepted.map(keyOf));
+    for (const key of proved) if (!this.#seen.has(key)) proved.delete(key);
+    this.#pruneAt = proved.size + PRUNE_EVERY;
+    if (used < scarce) return;
+    const isOverdue = (key: string): boolean => !proved.has(key) && (older.has(key) || used >= URGENT_FACTOR * scarce);
+    const overdue = accepted.filter((connection) => isOverdue(keyOf(connection)));
+    this.#shed(overdue, scarce / 2);
+  }
+
+  #shed(unproved: readonly Accepted[], keptMax: number): void {
     const { clock, log } = this.#runtime;
-    const unproved = accepted.filter(({ address, port }) => this.#proved.get(port) !== address);
     const byAddress = [...Map.groupBy(unproved, ({ address }) => address).values()].sort((a, b) => a.length - b.length);
     const slots = new OpenLimit("connections", keptMax);
     const ended = byAddress.flat().filter(({ address }) => slots.enter(address) !== undefined);
@@ -65,4 +85,8 @@ export class ConnectionGuard {
       from: ended.at(-1)?.address,
     });
   }
+}
+
+function keyOf({ address, port }: Pick<Accepted, "address" | "port">): string {
+  return `${address} ${port}`;
 }

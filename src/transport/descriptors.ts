@@ -13,8 +13,13 @@ export interface Accepted {
 }
 
 const [AF_INET, AF_INET6, SHUT_RDWR] = [2, 10, 2];
-/** The levels and numbers of the socket options TCP_NOTSENT_LOWAT and SO_RCVBUF. */
-const BUFFER_OPTIONS = { unsent: [6, 25], received: [1, 8] } as const;
+/** The levels and numbers of socket options. */
+const SO_RCVBUF = [1, 8] as const;
+const SO_BUF_LOCK = [1, 72] as const;
+const TCP_INFO = [6, 11] as const;
+const TCP_NOTSENT_LOWAT = [6, 25] as const;
+/** The position of `tcpi_last_data_sent` in `struct tcp_info`, in words of 32 bits. */
+const LAST_DATA_SENT = 11;
 /** The size of `struct sockaddr_storage`. */
 const SOCKADDR_BYTES = 128;
 
@@ -52,6 +57,7 @@ function loadLibc() {
   return dlopen("libc.so.6", {
     getsockname: naming,
     getpeername: naming,
+    getsockopt: { args: ["i32", "i32", "i32", "ptr", "ptr"], returns: "i32" },
     setsockopt: { args: ["i32", "i32", "i32", "ptr", "u32"], returns: "i32" },
     shutdown: { args: ["i32", "i32"], returns: "i32" },
   }).symbols;
@@ -59,22 +65,44 @@ function loadLibc() {
 
 let libc: ReturnType<typeof loadLibc> | undefined;
 
-let canSetOptions = process.platform === "linux";
+let hasOptions = process.platform === "linux";
+
+/** Reads or sets a socket option. Returns false if that fails, or if the C library cannot be called. */
+function socketOption(
+  call: "get" | "set",
+  socket: object,
+  [level, option]: readonly [number, number],
+  value: Uint32Array,
+): boolean {
+  const descriptor: unknown = Reflect.get(Object(Reflect.get(socket, "_handle")), "fd");
+  if (!hasOptions || typeof descriptor !== "number") return false;
+  try {
+    libc ??= loadLibc();
+    if (call === "set") return libc.setsockopt(descriptor, level, option, value, value.byteLength) === 0;
+    return libc.getsockopt(descriptor, level, option, value, Uint32Array.of(value.byteLength)) === 0;
+  } catch {
+    hasOptions = false;
+    return false;
+  }
+}
 
 /**
  * Limits how many unsent or received bytes the kernel keeps for a connection. Otherwise it buffers megabytes for each
- * transfer, and a container's memory limit counts them. It does nothing where the C library cannot be called.
+ * transfer, and a container's memory limit counts them. Returns whether the limit was set.
  */
-export function limitSocketBuffer(socket: object, buffer: keyof typeof BUFFER_OPTIONS, sizeBytes: number): void {
-  const descriptor: unknown = Reflect.get(Object(Reflect.get(socket, "_handle")), "fd");
-  if (!canSetOptions || typeof descriptor !== "number") return;
-  try {
-    libc ??= loadLibc();
-    const [level, option] = BUFFER_OPTIONS[buffer];
-    libc.setsockopt(descriptor, level, option, Uint32Array.of(sizeBytes), Uint32Array.BYTES_PER_ELEMENT);
-  } catch {
-    canSetOptions = false;
-  }
+export function limitSocketBuffer(socket: object, buffer: "unsent" | "received", sizeBytes: number): boolean {
+  return socketOption("set", socket, buffer === "unsent" ? TCP_NOTSENT_LOWAT : SO_RCVBUF, Uint32Array.of(sizeBytes));
+}
+
+/** Lets the kernel size the buffer again. Returns false if it cannot: the receive buffer needs Linux 5.14. */
+export function unlimitSocketBuffer(socket: object, buffer: "unsent" | "received"): boolean {
+  return socketOption("set", socket, buffer === "unsent" ? TCP_NOTSENT_LOWAT : SO_BUF_LOCK, Uint32Array.of(0));
+}
+
+/** How long ago the kernel last sent data on this connection. Undefined if that is unknown. */
+export function sinceLastSentMs(socket: object): number | undefined {
+  const info = new Uint32Array(LAST_DATA_SENT + 1);
+  return socketOption("get", socket, TCP_INFO, info) ? info[LAST_DATA_SENT] : undefined;
 }
 
 /** The connections that others have made to this port. Throws if the C library cannot be called. */

@@ -87,6 +87,7 @@ export class AdminApi implements AdminEndpoint {
     source: AsyncIterable<Uint8Array>,
     arrival: Arrival,
     record?: RequestRecord,
+    onAccepted?: () => void,
   ): Promise<S3Response> {
     const { callers, runtime, requiredRegion } = this.#parts;
     const [, version, name = ""] = PATH.exec(request.path) ?? [];
@@ -99,6 +100,7 @@ export class AdminApi implements AdminEndpoint {
     );
     recordSigner(record, signer);
     if (signed === undefined || signer === undefined) throw notManager();
+    onAccepted?.();
     const route = routeOf(request.method, name);
     const context = { ...arrival, signer, nowMs };
     const role = roleOf(context, route);

@@ -33,7 +33,7 @@ import { currentTraceparent } from "../tracing.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
 import type { SourceAddresses } from "../webhooks/source-addresses.ts";
 import { stsXml } from "../xml.ts";
-import { validateXml } from "../xml-shape.ts";
+import { requireXmlText, validateXml } from "../xml-shape.ts";
 import { NO_DOCUMENT } from "./acl.ts";
 import type { Call, S3Response } from "./call.ts";
 import { corsHeaders, preflight } from "./cors.ts";
@@ -75,7 +75,13 @@ export interface GatewayParts {
 export interface AdminEndpoint {
   /** Whether a request whose path begins with /minio/admin/ is for this API, and not for an object. */
   claims(request: S3Request): Promise<boolean>;
-  answer(request: S3Request, source: AsyncIterable<Uint8Array>, arrival: Arrival, record?: RequestRecord): Promise<S3Response>;
+  answer(
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    arrival: Arrival,
+    record?: RequestRecord,
+    onAccepted?: () => void,
+  ): Promise<S3Response>;
   /** The response for what `answer` has thrown. `report` logs a failure of the cluster, and returns the ID of the request. */
   refusal(
     thrown: unknown,
@@ -116,6 +122,8 @@ export interface Incoming {
   readonly memory?: Reservation | undefined;
   /** The gateway fills in what it finds out about the request. Undefined: nothing is logged. */
   readonly record?: RequestRecord | undefined;
+  /** Called when the signature has been verified, or an unsigned request has been authorized. The body may still be unread. */
+  readonly onAccepted?: (() => void) | undefined;
 }
 
 export type Answer = S3Response & Required<Pick<S3Response, "status" | "headers">>;
@@ -174,7 +182,7 @@ export class Gateway {
   }
 
   /** Handles one request. Never rejects: failures become error responses. */
-  async answer({ method, target, rawHeaders, body, memory, record, ...peer }: Incoming): Promise<Answer> {
+  async answer({ method, target, rawHeaders, body, memory, record, onAccepted, ...peer }: Incoming): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = (thrown: unknown) => {
       recordFailure(record, thrown);
@@ -193,14 +201,14 @@ export class Gateway {
       request = parseRequest(method, target, rawHeaders, this.#parts.domain);
       await this.#parts.client.freshTimeMs();
       if (request.path.startsWith("/minio/admin/") && this.#admin !== undefined && (await this.#admin.claims(request)))
-        return recorded(await this.#answerAdmin(this.#admin, request, body, peer, requestId, record));
+        return recorded(await this.#answerAdmin(this.#admin, request, body, peer, requestId, record, onAccepted));
       // Error responses need CORS headers too, or a web page cannot read them. Look them up first: the request may delete the
       // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.gateway.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
       answer = await (isSts
         ? this.#answerSts(request, body, peer, requestId, record)
-        : this.#carryOut(request, body, peer, memory, record)
+        : this.#carryOut(request, body, peer, { memory, record, onAccepted })
       ).catch(refuse);
       // The client's next request may reach another gateway, which must not answer it from its cache.
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
@@ -244,8 +252,7 @@ export class Gateway {
     request: S3Request,
     source: AsyncIterable<Uint8Array>,
     peer: Omit<Origin, "isSecure">,
-    memory: Reservation | undefined,
-    record: RequestRecord | undefined,
+    { memory, record, onAccepted }: Pick<Incoming, "memory" | "record" | "onAccepted">,
   ): Promise<S3Response> {
     const { runtime, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
     const { callers } = this;
@@ -272,6 +279,7 @@ export class Gateway {
       listeners: this.#listeners,
       identifyAgain,
       memory,
+      onAccepted,
       record,
       runtime,
       random: runtime.random,
@@ -315,13 +323,16 @@ export class Gateway {
     peer: Omit<Origin, "isSecure">,
     requestId: string,
     record: RequestRecord | undefined,
+    onAccepted: Incoming["onAccepted"],
   ): Promise<Answer> {
     if (record !== undefined) record.api = "admin";
     const { method, path } = request;
-    const answer = await admin.answer(request, source, this.arrivalOf(request, peer), record).catch((thrown: unknown) => {
-      const report = () => this.#refusal(thrown, method, path, requestId).headers?.["x-amz-request-id"];
-      return admin.refusal(thrown, path, requestId, record, report);
-    });
+    const answer = await admin
+      .answer(request, source, this.arrivalOf(request, peer), record, onAccepted)
+      .catch((thrown: unknown) => {
+        const report = () => this.#refusal(thrown, method, path, requestId).headers?.["x-amz-request-id"];
+        return admin.refusal(thrown, path, requestId, record, report);
+      });
     return { status: 200, ...answer, headers: { "x-amz-request-id": requestId, "cache-control": "no-store", ...answer.headers } };
   }
 
@@ -389,6 +400,7 @@ type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthoriz
   /** Looks the key or session of the request up again. */
   identifyAgain(): Promise<Identified>;
   readonly memory: Reservation | undefined;
+  readonly onAccepted: Incoming["onAccepted"];
 };
 
 /** Operations whose body is parsed before authorization, because policy conditions can refer to its content. */
@@ -406,6 +418,7 @@ function authorOf(signer: Signer | undefined): string {
 /** Carries out a request whose signer is known: finds its operation, has it authorized, and calls its handler. */
 async function carryOut(received: Received, arrival: Arrival): Promise<S3Response> {
   const { request, signer, nowMs, owners } = received;
+  if (signer !== undefined) received.onAccepted?.();
   const operation = operationOf(request);
   const { name, handler, headers, xml, isCached, showsEncryption } = operation;
   if (received.record !== undefined) received.record.operation ||= name;
@@ -415,6 +428,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
     // A user may have been removed or disabled while it held back the body.
     if (signer?.caller.kind === "user") await received.identifyAgain();
     if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
+    if (request.method === "PUT") requireXmlText(sent); // only these documents are stored
     return sent;
   };
   const document: Call["document"] = (ifEmpty) => {
@@ -426,6 +440,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const caller = signer?.caller;
   const own = (): ClusterAccess => (caller === undefined || caller.kind === "user" ? owners.gateway : owners.storeFor(caller));
   const store = AUTHORIZED_BY_HANDLER.includes(name) ? own() : await authorizer.permit();
+  if (signer === undefined && !AUTHORIZED_BY_HANDLER.includes(name)) received.onAccepted?.();
   // The caller of a batch may have its rights only from the bucket's policy, so that it cannot read the settings itself.
   const reader = AUTHORIZED_BY_HANDLER.includes(name) ? owners.gateway : store;
   if (changesObjects(request, name)) await refuseIfCopy(reader, WRITE_RULES.s3, request.bucket);
