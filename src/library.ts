@@ -2,6 +2,7 @@
  * The npm package: what `import … from "qdfs"` gives (docs/guides/library.md). Only this API stays compatible. On Node.js,
  * xxhash.ts and tcp.ts replace the parts of Bun that the client uses.
  */
+import { QdfsError } from "./base/errors.ts";
 import { loadHashes } from "./base/xxhash.ts";
 import { UserAdministration } from "./buckets/users/administration.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./client/connect.ts";
@@ -22,12 +23,29 @@ export const DEFAULT_ADDRESS: string = LOCAL_ADDRESS;
 
 /**
  * Finds the cluster and fetches its map. The caller closes the client.
- * @throws QdfsError CLUSTER_UNREACHABLE after about 4.5 s
+ * @throws QdfsError BAD_USAGE; CLUSTER_UNREACHABLE after about 4.5 s
  */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
+  refuseMisplacedAddress(options);
   await loadHashes();
   const client = await connectClient(options);
   const runtime = realRuntime("quiet");
   const can = (question: AccessQuestion) => explainAccess(client, runtime, question);
   return new Client(client, Object.assign(new UserAdministration(client, runtime), { can }));
+}
+
+/** The names under which other libraries take an address. */
+const ADDRESS_OPTION = /^(addr|address|(host|hostname|port|url|endpoint|server|supernode|cluster|token)s?)$/i;
+
+/** Plain JavaScript has no type checker, and an address that is overlooked would lead to the default cluster. */
+function refuseMisplacedAddress(options: ConnectOptions): void {
+  const usage = 'write connect({ addresses: ["HOST:PORT"] }), or put a token in that list';
+  if (typeof options !== "object" || options === null || Array.isArray(options) || options instanceof URL)
+    throw new QdfsError("BAD_USAGE", `connect takes an object with options: ${usage}`);
+  const addresses: unknown = options.addresses ?? [];
+  if (!Array.isArray(addresses) || addresses.some((address) => typeof address !== "string"))
+    throw new QdfsError("BAD_USAGE", `addresses must be an array of strings: ${usage}`);
+  const [misplaced] = Object.entries(options).find(([name, value]) => value && ADDRESS_OPTION.test(name)) ?? [];
+  if (misplaced !== undefined && !options.addresses)
+    throw new QdfsError("BAD_USAGE", `connect has no option ${misplaced}: ${usage}`);
 }

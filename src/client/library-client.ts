@@ -1,4 +1,5 @@
 /** The client of the npm package. It keeps the shapes that releases have promised, so that client.ts is free to change. */
+import { QdfsError } from "../base/errors.ts";
 import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
 import { explanationRow, withOldNames } from "./old-names.ts";
@@ -8,6 +9,21 @@ import type { UserManagement } from "./user-types.ts";
 /** Adds a missing leading "/". This also keeps programs away from internal names, which do not start with one. */
 function absolute(path: string): string {
   return path.startsWith("/") ? path : `/${path}`;
+}
+
+function asContent(content: Files.Content | string): Files.Content {
+  if (typeof content === "string") return new TextEncoder().encode(content);
+  return content instanceof Uint8Array ? content : checkedPieces(content);
+}
+
+/** Plain JavaScript can pass anything, such as a stream that has an encoding and therefore yields strings. */
+async function* checkedPieces(content: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  const refusal = (): QdfsError => new QdfsError("BAD_USAGE", "put takes a string, a Uint8Array, or a stream of Uint8Arrays");
+  if (!(Symbol.asyncIterator in Object(content) || Symbol.iterator in Object(content))) throw refusal();
+  for await (const piece of content) {
+    if (!ArrayBuffer.isView(piece)) throw refusal();
+    yield piece;
+  }
 }
 
 /** What `connect` returns. FileClient describes the methods for files. The others do what the commands of the same names do. */
@@ -22,8 +38,9 @@ export class Client implements Files.FileClient {
     this.users = users;
   }
 
-  put(path: string, content: Files.Content, options?: Files.PutOptions): Promise<Files.PutResult> {
-    return this.#client.put(absolute(path), content, options);
+  /** As FileClient.put. A string is stored as UTF-8. */
+  put(path: string, content: Files.Content | string, options?: Files.PutOptions): Promise<Files.PutResult> {
+    return this.#client.put(absolute(path), asContent(content), options);
   }
 
   patch(path: string, edits: readonly Files.Edit[], options?: Files.PatchOptions): Promise<Files.PutResult> {
