@@ -47,7 +47,8 @@ export async function actionFor(
 ): Promise<"skip" | "touch" | "copy"> {
   if (item.kind !== existing.kind) return "copy";
   const isSameTime = item.modifiedAtMs === existing.modifiedAtMs;
-  if (same === "time" && isSameTime && item.sizeBytes === existing.sizeBytes) return "skip";
+  const hasTime = item.modifiedAtMs !== 0; // A writer that gives no time leaves 0 in every version.
+  if (same === "time" && hasTime && isSameTime && item.sizeBytes === existing.sizeBytes) return "skip";
   if (!(await isSameContent(source, item, target, existing))) return "copy";
   // Setting the time of a local file is cheap. In a cluster, it is only worth a write if the next run compares by time.
   const needsTime = !isSameTime && (target.isLocal || same === "time");

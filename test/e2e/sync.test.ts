@@ -276,3 +276,16 @@ test("a directory that stays is not said to be deleted", async () => {
   writeFileSync(join(dir.path, "kept"), "a file in the place of the directory");
   expect((await cluster.run(up)).exit).toBe(4);
 });
+
+test("files without a time are compared by content, and a wrong pattern stops --delete", async () => {
+  using files = scratch();
+  const [file, kept] = [join(files.path, "a"), join(files.path, "kept")];
+  for (const content of ["one", "two"]) {
+    writeFileSync(file, content);
+    utimesSync(file, 0, 0);
+    expect((await cluster.ok(["sync", "--exclude", "./kept", files.path, "qdfs:/t"])).stderr).toContain("1 file, 3 B");
+  }
+  writeFileSync(kept, "the only copy");
+  const { exit, stderr } = await cluster.run(["sync", "--delete", "--exclude", kept, "qdfs:/t", files.path]);
+  expect([exit, existsSync(kept), stderr]).toEqual([2, true, expect.stringContaining("write --exclude /kept")]);
+});

@@ -1,7 +1,9 @@
+import { posix } from "node:path";
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { baseName, parseDirectoryPath } from "../../base/path.ts";
 import { unmarked } from "../../base/register-name.ts";
+import { shellCommand } from "../../base/shell.ts";
 import { lineOf } from "../../base/table.ts";
 import { parseCount, parseSize } from "../../base/units.ts";
 import { refuseMissing } from "../../sync/existence.ts";
@@ -41,6 +43,7 @@ export class FindCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const directory = parseDirectoryPath(this.directory ?? "/");
     const conditions = this.#conditions();
+    if (this.name !== undefined) warnOfPattern(output, this.name, directory);
     return await this.withClient(async (client) => {
       const listing = client.list(directory, { recursive: true });
       let looked = 0;
@@ -90,6 +93,16 @@ export class FindCommand extends ClientCommand {
     }
     return conditions;
   }
+}
+
+/** A pattern with a slash is matched against whole paths, which begin with a slash and do not end with one. */
+function warnOfPattern(output: Output, pattern: string, directory: string): void {
+  const trimmed = pattern.replace(/(?<=.)\/$/, "");
+  const isRelative = trimmed.includes("/") && !/^(\*\*|[/{!])/.test(trimmed);
+  const right = isRelative ? posix.join(directory, trimmed) : trimmed;
+  if (right === pattern) return;
+  const message = shellCommand`--name ${pattern} is compared with whole paths, such as /docs/a.txt; write --name ${right}`;
+  output.warning(message, { flag: "--name", pattern, message });
 }
 
 function named(pattern: string): Condition {

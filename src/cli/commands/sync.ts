@@ -1,3 +1,4 @@
+import { relative, resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
@@ -6,6 +7,7 @@ import { markerOf } from "../../base/register-name.ts";
 import { nameBelow } from "../../base/relative-path.ts";
 import type { Client } from "../../client/connect.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../sync/cluster-side.ts";
+import { type FilteredTrees, filterMistakes } from "../../sync/filter-mistakes.ts";
 import { type Ignored, ignoredBy } from "../../sync/ignored.ts";
 import { LocalSide, type LocalSideOptions } from "../../sync/local-side.ts";
 import type { TreeSide } from "../../sync/side.ts";
@@ -25,7 +27,8 @@ export class SyncCommand extends ClientCommand {
 
       A file has changed if its size or its modification time differs. If its content is still the same, only its time and its
       permission bits are copied, and the cluster keeps no new version. If permission bits alone have changed, that is noticed
-      only with --checksum, which compares them and the content instead of times.
+      only with --checksum, which compares them and the content instead of times. Files without a modification time are
+      always compared by content.
 
       Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
@@ -36,7 +39,8 @@ export class SyncCommand extends ClientCommand {
       case, the second is skipped, and the command fails.
 
       Patterns have the syntax of .gitignore. Excluded files are neither copied nor deleted. With --include alone, only matching
-      files are synchronized.
+      files are synchronized. Beside --exclude, --include only brings back excluded files. A pattern that cannot work, such as
+      ./uploads for /uploads, gets a warning. If it was meant to protect files from --delete, the command changes nothing and fails.
     `,
     examples: [
       ["Back up a directory", "$0 sync photos qdfs:/photos"],
@@ -77,6 +81,17 @@ export class SyncCommand extends ClientCommand {
       if (source !== undefined && target !== undefined && client.map.clusterId === other.map.clusterId)
         refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
       const to = sideOf(other, this.target, target, { ignored, refusesCollisions: !this.force, withAbandoned: true });
+      await this.#checkFilters(output, {
+        roots: [...spellingsOf(this.source, source), ...spellingsOf(this.target, target)],
+        scan: async (see) => {
+          const watching: Ignored = (item) => {
+            see(item);
+            return ignored(item);
+          };
+          await readThrough(sideOf(client, this.source, source, { ignored: watching }));
+          await readThrough(sideOf(other, this.target, target, { ignored: watching }));
+        },
+      });
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
         delete: this.deletes,
@@ -86,6 +101,26 @@ export class SyncCommand extends ClientCommand {
       return report.finish();
     });
   }
+
+  /** @throws QdfsError BAD_USAGE: --delete would reach files that a pattern was meant to protect */
+  async #checkFilters(output: Output, trees: FilteredTrees): Promise<void> {
+    const mistakes = await filterMistakes(this, trees);
+    for (const { flag, pattern, message } of mistakes) output.warning(message, { flag, pattern, message });
+    if (this.deletes && mistakes.some(({ exposesFiles }) => exposesFiles))
+      throw new QdfsError("BAD_USAGE", "nothing was copied or deleted, because a pattern would not limit --delete", {
+        hint: "correct the pattern, and try it with --dry-run",
+      });
+  }
+}
+
+function spellingsOf(text: string, location: Location | undefined): readonly string[] {
+  if (location !== undefined) return [text, location.path, `.${location.path}`];
+  return [text, resolve(text), `~/${relative(process.env.HOME ?? "/", text)}`];
+}
+
+/** Lists a tree. Unreadable items are skipped here, because the copy reports them. */
+async function readThrough(side: TreeSide): Promise<void> {
+  if (await side.exists()) for await (const _ of side.items(() => {}));
 }
 
 /** @throws QdfsError BAD_USAGE: each sync would copy the copy again, or delete its own source */
