@@ -5,6 +5,7 @@
 
 import { Command, Option } from "clipanion";
 import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
+import { quoted } from "../base/shell.ts";
 import { parseAddresses, parseSeconds } from "../base/units.ts";
 import type { Client, connect } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/types.ts";
@@ -15,6 +16,7 @@ import { adviceIfInterrupted } from "./entry/signals.ts";
 import type { CommandContext } from "./entry/verb.ts";
 import { parseLogFormat } from "./flags/log-format-flag.ts";
 import { addressesOf, type Location, readClusters } from "./locations/clusters.ts";
+import type { NamedPaths } from "./locations/named-paths.ts";
 import { Output } from "./output/output.ts";
 import { withTracer } from "./tracing.ts";
 
@@ -79,10 +81,50 @@ export abstract class ClientCommand extends QdfsCommand {
   #localToken: string | undefined;
   /** Why that token cannot be read. It is thrown only when the command needs the default cluster. */
   #localRefusal: unknown;
+  #namedPaths: NamedPaths | undefined;
+
+  /** Tells the command which cluster its arguments named before the parser got them. */
+  setNamedPaths(named: NamedPaths | undefined): void {
+    this.#namedPaths = named;
+  }
 
   override async execute(): Promise<Exit> {
     await this.#lookForLocalServer();
+    await this.requireOneCluster();
     return await super.execute();
+  }
+
+  /** @throws QdfsError BAD_USAGE: --supernode, -c and the paths do not all mean the same cluster */
+  protected async requireOneCluster(): Promise<void> {
+    const { cluster, inDefault } = this.#namedPaths ?? {};
+    for (const name of new Set([this.cluster, cluster])) await this.#requireFlagsAgree(name, this.cluster);
+    if (cluster === undefined || inDefault === undefined || this.supernode) return;
+    const hint = `begin each path with ${cluster}: to work there; \`qdfs sync\` copies between clusters`;
+    await this.#requireSame(cluster, this.#addressesOf(undefined), `${quoted(inDefault)} is in the default cluster`, hint);
+  }
+
+  /** Requires that a connection to `selected`, which --supernode overrides, leads to the cluster `name`. */
+  async #requireFlagsAgree(name: string | undefined, selected: string | undefined): Promise<void> {
+    if (name === undefined) return;
+    const flag = this.supernode || name === selected ? "--supernode" : "-c";
+    const hint = `leave out ${flag} or the name; QDFS_SUPERNODE selects a cluster only for paths that name none`;
+    await this.#requireSame(name, this.addresses(selected), `${flag} selects a cluster`, hint);
+  }
+
+  /** A cluster has many addresses, so if the two lists have none in common, the servers are asked for their cluster's id. */
+  async #requireSame(name: string, others: readonly string[], subject: string, hint: string): Promise<void> {
+    const saved = addressesOf(name);
+    if (saved === undefined || saved.some((address) => others.includes(address))) return;
+    const idAt = async (addresses: readonly string[]): Promise<string> => {
+      const client = await this.connectServing(name, { addresses });
+      await client.close();
+      return client.map.clusterId;
+    };
+    const [id, otherId] = await Promise.all([saved, others].map(idAt)).catch((error: unknown) => {
+      if (!(error instanceof QdfsError)) throw error;
+      throw new QdfsError(error.code, `${subject}, which may not be ${name}: ${error.message}`, { ...error.details, hint });
+    });
+    if (id !== otherId) throw new QdfsError("BAD_USAGE", `${subject}, which is not ${name}`, { hint });
   }
 
   /** Returns whether it has found a `qdfs server` with a list whose token was not known yet. */
@@ -112,6 +154,10 @@ export abstract class ClientCommand extends QdfsCommand {
    * @throws QdfsError BAD_USAGE, LOCAL_FILE; ACCESS_DENIED: this user may not use the server on this machine without a token
    */
   addresses(cluster = this.cluster): readonly string[] {
+    return this.#addressesOf(cluster);
+  }
+
+  #addressesOf(cluster: string | undefined): readonly string[] {
     const typed = this.supernode ?? (cluster === undefined ? supernodeOfVariable() : undefined);
     const named = typed ? parseAddresses(typed) : addressesOf(cluster);
     if (named === undefined && this.#localRefusal !== undefined) throw this.#localRefusal;
@@ -172,6 +218,7 @@ export abstract class ClientCommand extends QdfsCommand {
     b: Location | undefined,
     work: (clientOfA: Client, clientOfB: Client) => Promise<Result>,
   ): Promise<Result> {
+    for (const name of new Set([a?.cluster, b?.cluster])) await this.#requireFlagsAgree(name, name);
     const workBoth = async (client: Client) => {
       if (a === undefined || b === undefined || a.cluster === b.cluster) return await work(client, client);
       return await this.#connected((other) => work(client, other), b.cluster);

@@ -13,7 +13,7 @@ test.if(LONG)("a cluster is used by its name, and a sync goes from one to anothe
   using files = scratch();
   const env = { XDG_CONFIG_HOME: files.path };
   const qdfs = (...args: string[]) => home.ok(args, { env });
-  await qdfs("cluster", "add", "home", home.address);
+  expect((await qdfs("cluster", "add", "home", home.address)).stderr).toContain("the default cluster is now home");
   await qdfs("cluster", "add", "office", `http://${office.address}/`);
   expect((await qdfs("cluster", "ls")).stdout.toString()).toContain(`office  ${office.address}`);
 
@@ -30,6 +30,21 @@ test.if(LONG)("a cluster is used by its name, and a sync goes from one to anothe
 
   const { exit, stderr } = await home.run(["mv", "home:/d/a", "office:/a"], { env });
   expect([exit, stderr.includes("qdfs sync")]).toEqual([2, true]);
+  for (const line of [
+    `sync --delete --supernode ${home.address} qdfs:/d office:/`,
+    `diff --supernode ${home.address} qdfs:/d office:/d`,
+    `rm --supernode ${home.address} -c office /d/a`,
+    "rm -c home office:/d/a",
+    "mv qdfs:/b office:/c",
+    "rm /b office:/c",
+  ]) {
+    const refused = await home.run(line.split(" "), { env });
+    expect([line, refused.exit, refused.stderr]).toEqual([line, 2, expect.stringContaining("which is not office")]);
+  }
+  await qdfs("cp", "/d/a", "home:/same");
+  await qdfs("cp", "-c", "office", "/b", "office:/same");
+  await qdfs("rm", "--supernode", office.address.replace("127.0.0.1", "localhost"), "office:/same");
+  expect((await qdfs("find", "--name", "d/*")).stderr).toContain("write --name '/d/*'");
   const addressed = ["--supernode", home.address, "cat", "/nope"];
   for (const args of [["cat", "home:/nope"], addressed])
     expect((await home.run(args, { env })).stderr).toBe("qdfs: NOT_FOUND: /nope does not exist\n"); // and no advice

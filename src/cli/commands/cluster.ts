@@ -22,7 +22,8 @@ class ClusterAddCommand extends QdfsCommand {
   static override paths = [["cluster", "add"]];
   static override usage = Command.Usage({
     details: `
-      Saves the addresses of a cluster under a name, and replaces any that were saved under it.
+      Saves the addresses of a cluster under a name, and replaces any that were saved under it. The first saved cluster
+      becomes the default for commands that name none.
     `,
     examples: [["Name a cluster", "$0 cluster add home 10.0.0.9:7000,10.0.0.1:7101"]],
   });
@@ -36,6 +37,7 @@ class ClusterAddCommand extends QdfsCommand {
     tokenIn(parsed); // Throws if the addresses contain a damaged token.
     writeClusters(new Map(clusters).set(this.cluster, parsed.join(",")));
     output.row(rowOf(this.cluster, parsed));
+    if (clusters.size === 0) sayDefault(output, this.cluster);
     return Exit.DONE;
   }
 }
@@ -53,9 +55,11 @@ class ClusterRmCommand extends QdfsCommand {
 
   override async run(output: Output): Promise<Exit> {
     const others = new Map(readClusters());
+    const [first, second] = others.keys();
     if (!others.delete(this.cluster)) throw new QdfsError("NOT_FOUND", `there is no cluster called ${this.cluster}`);
     writeClusters(others);
     output.row({ name: this.cluster, removed: true });
+    if (first === this.cluster) sayDefault(output, second);
     return Exit.DONE;
   }
 }
@@ -64,6 +68,8 @@ export const CLUSTER_COMMANDS: CommandGroup = {
   details: `
     Saves clusters under names, so that you need not type their addresses. \`-c NAME\` selects a cluster for one command, and so
     does a path such as NAME:/docs/a.txt. Without a name, commands use QDFS_SUPERNODE, or else the first cluster in the list.
+
+    Only \`sync\` and \`diff\` work on two clusters. Other commands refuse paths and flags that mean different clusters.
   `,
   examples: [
     ["Name a cluster", "$0 cluster add home 10.0.0.9:7000,10.0.0.1:7101"],
@@ -75,6 +81,12 @@ export const CLUSTER_COMMANDS: CommandGroup = {
     { name: "cluster rm", summary: "forget a cluster", command: ClusterRmCommand },
   ],
 };
+
+function sayDefault(output: Output, name: string | undefined): void {
+  const variable = ["QDFS_SUPERNODE", "QDFS_SUPERNODE_FILE"].find((one) => process.env[one]);
+  const unless = variable === undefined ? "" : `, unless ${variable} is set, as it is here`;
+  output.notice(`the default cluster is now ${name ?? "the one on this machine"}: commands that name no cluster use it${unless}`);
+}
 
 function rowOf(name: string, addresses: readonly string[]) {
   const token = tokenIn(addresses); // must not be shown

@@ -8,6 +8,7 @@ import { atFlag, parseMoment } from "../flags/at-flag.ts";
 import { cacheSizeOption, parseCacheSize } from "../flags/cache-size-flag.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
 import { supernodeFileOption } from "../flags/supernode-flags.ts";
+import { readClusters } from "../locations/clusters.ts";
 import type { MountSettings } from "../mount/settings.ts";
 import type { Output } from "../output/output.ts";
 
@@ -86,9 +87,17 @@ export class MountCommand extends ClientCommand {
     description: "OPTION[,…] mount options in the format of /etc/fstab, as in ro,uid=1000",
   });
 
+  /** The file may be a pipe, so it is read only once. */
+  #given: string | undefined;
+
   override addresses(cluster = this.cluster): readonly string[] {
-    const given = secretOfFlag("--supernode", this.supernode, this.supernodeFile);
-    return given === undefined ? super.addresses(cluster) : parseAddresses(given);
+    this.#given ??= secretOfFlag("--supernode", this.supernode, this.supernodeFile);
+    return this.#given === undefined ? super.addresses(cluster) : parseAddresses(this.#given);
+  }
+
+  /** In /etc/fstab, a name that is not saved only labels a mount whose options give the address. */
+  protected override async requireOneCluster(): Promise<void> {
+    if (this.cluster !== undefined && readClusters().has(this.cluster)) await super.requireOneCluster();
   }
 
   override async run(output: Output): Promise<Exit> {

@@ -3,8 +3,6 @@
  * flag's value may begin with `-`, and so may a file name that cannot be a flag (`-dash.txt`).
  */
 import type { Command, Definition } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { parseLocation } from "../locations/clusters.ts";
 
 /** The names of the flags that take a value. */
 export function valueFlagsOf(definitions: readonly Definition[]): ReadonlySet<string> {
@@ -41,21 +39,6 @@ export function flagsFor(Child: new () => Command, own: object): readonly string
 
 /** A flag, or several one-letter flags in one word. */
 const FLAG = /^(--[a-zA-Z][^\s=]*(=.*)?|-[a-zA-Z]+|-[a-zA-Z]=.*)$/s;
-
-/**
- * Turns `home:/path` into `/path --cluster=home`, for commands that work on one cluster. `words` are those from `arrange`.
- * @throws QdfsError BAD_USAGE: there are several clusters
- */
-export function withoutClusters(words: readonly string[]): readonly string[] {
-  const end = words.indexOf("--");
-  const locations = words.map((word, index) => (end === -1 || index < end ? undefined : parseLocation(word)));
-  const named = new Set(locations.flatMap((location) => location?.cluster ?? []));
-  if (named.size > 1)
-    throw new QdfsError("BAD_USAGE", `this command works on one cluster, not on ${[...named].join(" and ")}`, {
-      hint: "`qdfs sync` copies between clusters",
-    });
-  return [...[...named].map((name) => `--cluster=${name}`), ...words.map((word, index) => locations[index]?.path ?? word)];
-}
 
 export function arrange(words: readonly string[], valueFlags: ReadonlySet<string>): readonly string[] {
   const flags: string[] = [];

@@ -4,14 +4,14 @@ import { Cli } from "clipanion";
 import { assert, Exit } from "../../base/errors.ts";
 import { formatVersion } from "../../base/version.ts";
 import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
-import { QdfsCommand } from "../base-command.ts";
+import { ClientCommand, QdfsCommand } from "../base-command.ts";
 import { SERVERS } from "../config/settings.ts";
 import { withAdvice } from "../locations/advice.ts";
-import { TAKE_LOCATIONS } from "../locations/clusters.ts";
+import { withoutClusters } from "../locations/named-paths.ts";
 import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
 import { StdoutClosed } from "../output/output.ts";
 import { endTracing } from "../tracing.ts";
-import { arrange, beforeDashes, valueFlagsOf, verbFirst, withoutClusters } from "./arguments.ts";
+import { arrange, beforeDashes, valueFlagsOf, verbFirst } from "./arguments.ts";
 import { helpOf } from "./help.ts";
 import { unknownCommand } from "./other-names.ts";
 import { overview } from "./overview.ts";
@@ -22,8 +22,6 @@ import { asUsageError } from "./usage-error.ts";
 import type { CommandContext, Runnable, Verb } from "./verb.ts";
 import { findVerb, VERBS } from "./verbs.ts";
 
-/** Commands whose arguments such as `http://db:7000` and `db:7000` are addresses, not paths in clusters named `http` or `db`. */
-const TAKE_ADDRESSES: readonly string[] = ["cluster", "health", "login", "mirror", "server"];
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
 /** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
 const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };
@@ -123,10 +121,11 @@ async function parse(
   );
   const locations = arranged.slice(beforeDashes(arranged).length + 1);
   refuseEmpty(runnable.name, locations);
-  const words = [...TAKE_LOCATIONS, ...TAKE_ADDRESSES].includes(verb.name) ? arranged : withoutClusters(arranged);
+  const { words, named: namedPaths } = withoutClusters(runnable.name, arranged);
   try {
     const command = cli.process([...runnable.name.split(" "), ...words], { verbs: VERBS });
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
+    if (command instanceof ClientCommand) command.setNamedPaths(namedPaths);
     return { command, locations };
   } catch (error) {
     throw asUsageError(error, runnable.name, rest, locations, definitions[0]);

@@ -1,0 +1,32 @@
+import { expect, test } from "bun:test";
+import { withoutClusters } from "../../src/cli/locations/named-paths.ts";
+
+test.each([
+  ["put", "-- office:/a /b", "not a local path"],
+  ["put", "-- qdfs:/a", "not a local path"],
+  ["get", "-- /a office:/b", "not a local path"],
+  ["backup", "-- office:/b", "not a local path"],
+  ["user export", "-- office:/b", "not a local path"],
+  ["mount", "-- / office:/mnt", "not a local path"],
+  ["import", "-- s3://b office:/b", "write /b -c office"],
+  ["token create", "--prefix=office:/b", "write /b -c office"],
+  ["cp", "-- a.txt office:/b", "looks like a local path"],
+  ["mv", "-- qdfs:/a /usr/new", "looks like a local path"],
+  ["rm", "-- home:/a office:/b", "one cluster"],
+])("%s %s is refused", async (command, line, text) => {
+  const error = await Promise.try(() => withoutClusters(command, line.split(" "))).catch((failure) => failure);
+  expect(`${error.message} ${error.details?.hint}`).toContain(text);
+});
+
+test.each([
+  ["put", "-- a /usr/b office:/c/", "--cluster=office -- a /usr/b /c/", undefined],
+  ["get", "-- office:/a", "--cluster=office -- /a", undefined],
+  ["get", "-- office:/a ./office:/a", "--cluster=office -- /a ./office:/a", undefined],
+  ["cp", "-- a /usr/b", "-- a /usr/b", undefined],
+  ["cp", "-- qdfs:/a office:/b", "--cluster=office -- /a /b", "qdfs:/a"],
+  ["cp", "-c=office -- office:/a/b /", "--cluster=office -c=office -- /a/b /", undefined],
+  ["user can", "-- ann s3:GetObject office:/b/k", "--cluster=office -- ann s3:GetObject /b/k", undefined],
+])("%s %s becomes %s", (command, line, expected, inDefault) => {
+  const { words, named } = withoutClusters(command, line.split(" "));
+  expect([words.join(" "), named?.inDefault]).toEqual([expected, inDefault]);
+});
