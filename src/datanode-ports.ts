@@ -134,8 +134,9 @@ export interface NodeWrites {
   readonly clockJumpMs?: number;
   /** This incarnation has moved (P35). */
   readonly moved?: boolean;
-  /** Why no DataNode may use this disk any more. */
+  /** Why no DataNode may use this disk. An empty text ends the refusal (P39). */
   readonly refused?: string;
+  readonly restoredAsOfMs?: number;
   /** How far this node has read the change log of a peer. */
   readonly cursors?: readonly { readonly diskId: string; readonly sequence: number }[];
   /** The scrub's position (datanode/repair/scrub-state.ts). */
@@ -186,6 +187,8 @@ export interface DiskState {
   readonly purgedThroughMs?: number | undefined;
   /** The puts that were under way when the last chunk was stored (datanode/garbage/unfinished-puts.ts). */
   readonly unfinishedPuts?: string | undefined;
+  /** Above 0 while an automatic restore is not confirmed: when the newest restored file was written, Unix epoch (P39). */
+  readonly restoredAsOfMs?: number | undefined;
   /** The incarnations of this disk, oldest first (P33). */
   readonly incarnations: readonly Run[];
   /** What it has heard of other disks (P34). */

@@ -47,6 +47,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   follow: { roles: SUPERNODES, mapIn: ({ map }) => map },
   scrub: { roles: ADMINS, audit: ({ start }) => (start ? { what: "scrub" } : undefined) },
   repair: { roles: ADMINS, audit: ({ since }) => (since === 0 ? { what: "repair" } : undefined) },
+  confirmRestore: { roles: ADMINS, command: () => "confirm-restore" },
   confirmClock: { roles: ADMINS, command: () => "confirm-clock" },
   auditRequests: { roles: ["gateway"] },
   purge: { roles: ADMINS }, // the DataNode audits it itself, because that depends on how far the purge is

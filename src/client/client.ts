@@ -49,6 +49,7 @@ import { hasMajorityWithout, type IsEnough, untilAnswering } from "./admin/answe
 import { auditEntries, auditSender, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { command, leave, removeAccount, removeSuperNode } from "./admin/commands.ts";
 import { type ClockConfirmation, confirmClock } from "./admin/confirm-clock.ts";
+import { confirmRestore } from "./admin/confirm-restore.ts";
 import { type Clocks, clocks, examine } from "./admin/examine.ts";
 import { type Explanation, explain } from "./admin/explain.ts";
 import { type ChunkHealth, chunkHealth } from "./admin/file-health.ts";
@@ -573,6 +574,11 @@ export class Client implements FileClient {
   /** Makes the DataNodes accept their clocks after a jump. `timeMs` is the present time, to within a day. Only for admins. */
   async confirmClock(timeMs: number): Promise<readonly ClockConfirmation[]> {
     return await confirmClock(this.#ports, timeMs);
+  }
+
+  /** Resumes expiry after an automatic restore from a backup. Returns false if there was none. Only for admins. */
+  async confirmRestore(): Promise<boolean> {
+    return await confirmRestore(this.#ports);
   }
 
   /** The present time by the clocks of the DataNodes. */

@@ -9,11 +9,13 @@ export const ALARM_KINDS = {
   /** Raised by DataNodes. */
   "disk-full": "new bytes are refused until there is room",
   corrupt: "copies are damaged or missing, and not repaired yet",
+  "read-error": "files in its directory cannot be read now, but may be intact",
   divergent: "files differ from the other replicas, though they should not",
   unreadable: "the store cannot be read",
   "scrub-late": "data was not verified within the scrub period",
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",
+  restored: "its directory was restored from a backup, and nobody has confirmed that yet",
   forged: "another DataNode invents cluster maps, so it is probably compromised",
   clock: "the clock of its machine is wrong",
   "cluster-time": "the time is in doubt, so expiry and the end of object locks may be delayed",

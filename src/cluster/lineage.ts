@@ -9,12 +9,12 @@
  *   reported.
  */
 
-import { nodeName } from "../base/ids.ts";
+import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import type { NodeWrites } from "../datanode-ports.ts";
 import type { Heard } from "../supernode-ports.ts";
-import type { ClusterMap, Node, Run } from "../wire/messages.ts";
-import { NO_ADDRESS } from "./map.ts";
+import type { ClusterMap, Run } from "../wire/messages.ts";
+import { NO_ADDRESS, nodeOf } from "./map.ts";
 
 /** Enough for a DataNode that was away while another one restarted often. The list is sent with every session. */
 const INCARNATIONS_KEPT_MAX = 64;
@@ -83,14 +83,30 @@ export function withIncarnation(incarnations: readonly Run[], id: string, from: 
   return [...incarnations, { id, from }].slice(-INCARNATIONS_KEPT_MAX);
 }
 
-/** The message for the operator of the refused process. `node`: the member as the map has it. */
-export function formatDiskRefusal({ number, grpc }: Pick<Node, "number" | "grpc">, problem: LineageError): string {
+/** The message for the operator of a refused DataNode. It suggests an empty directory only if files have further copies. */
+export function formatDiskRefusal(map: ClusterMap, number: NodeNumber, problem: LineageError): string {
   const name = nodeName(number);
+  const { grpc } = nodeOf(map, number);
   const at = grpc === NO_ADDRESS ? "" : `, last at ${grpc}`;
   const why =
     problem === "copied"
       ? `is a copy or an old backup. Another process has been started as ${name} since${at}. If that one is running, keep it`
       : `was put back to an older copy. It lacks changes that ${name} has confirmed. If there is a newer directory that was not refused, put it back`;
   const remove = shellCommand`qdfs remove --dead ${name}`;
-  return `${name} is refused: this data directory ${why}. Otherwise, also if both are refused, start with an empty directory: it then joins as a new DataNode, and \`${remove}\` gives it the copies. See \`qdfs help recovery\``;
+  const otherwise =
+    map.policy.n === 1
+      ? `Otherwise, to continue with the data in this directory, ${RESTORE_STEPS}`
+      : `If the other disks were restored from a backup, too, ${RESTORE_STEPS}. Only if the other DataNodes serve all files, start with an empty directory: it then joins as a new DataNode, and \`${remove}\` gives it the copies`;
+  return `${name} is refused: this data directory ${why}. ${otherwise}. See \`qdfs help recovery\``;
+}
+
+export const RESTORE_STEPS = "stop all servers, start one SuperNode or machine once with --restored, and then start the others";
+
+/**
+ * The reason for which a server's directory was refused, if a restore can end that refusal. Undefined for all other reasons, such
+ * as a removal. This reads the message, because every release stores a refusal as its message.
+ */
+export function lineageErrorIn(refusal: string): LineageError | undefined {
+  if (refusal.includes("data directory was put back to an older copy")) return "older";
+  return /data directory (at \S+ )?is a copy/.test(refusal) ? "copied" : undefined;
 }

@@ -6,9 +6,11 @@
  * * Every partition gets a joint configuration from its old set, with R = N, to the same set. So each file is read from
  *   all replicas and settled, and from then on all clients get the same answer.
  */
+
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
 import { formatMany } from "../base/units.ts";
+import { DATE_MS_MAX } from "../limits.ts";
 import type { ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from "../wire/messages.ts";
 import { NodeState } from "../wire/messages.ts";
 import { openGeneration } from "./generation.ts";
@@ -72,4 +74,8 @@ function readFromAll(configuration: Configuration): Configuration {
   const [from, to = from] = configuration.sets;
   if (from === undefined || to === undefined) return configuration;
   return { ...configuration, sets: [{ ...from, w: 1, r: from.nodes.length }, to] };
+}
+
+export function formatSnapshotTime(atMs: number): string {
+  return new Date(Math.min(atMs, DATE_MS_MAX)).toISOString().replace(/\.\d+Z$/, "Z");
 }

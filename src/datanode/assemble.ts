@@ -51,6 +51,7 @@ import { Witness } from "./replica/witness.ts";
 import { Startup } from "./startup.ts";
 import { stripeTiming } from "./stripes/stripe-timing.ts";
 import { Stripes } from "./stripes/stripes.ts";
+import { UnconfirmedRestore } from "./unconfirmed-restore.ts";
 
 export interface DataNodeParts {
   readonly runtime: Runtime;
@@ -220,6 +221,7 @@ function withServices(node: ReturnType<typeof withBackgroundWork>) {
     ...node,
     maintenance,
     dispatcher,
+    unconfirmedRestore: new UnconfirmedRestore(node),
     housekeeping: new Housekeeping(node),
     metrics: new NodeMetrics({ ...node, dispatcher }),
     startup: new Startup({ ...node, catchUp: repairs.catchUp }),

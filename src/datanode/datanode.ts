@@ -16,6 +16,8 @@ import type {
   ClusterMap,
   ConfirmClockReply,
   ConfirmClockRequest,
+  ConfirmRestoreReply,
+  ConfirmRestoreRequest,
   FollowReply,
   FollowRequest,
   Hello,
@@ -88,7 +90,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     this.#parts.heartbeats.start();
     this.#parts.clockCheck.worker.start();
     this.#parts.unownedData.later();
-    this.#parts.garbage.start();
+    this.#parts.unconfirmedRestore.startCollectors();
     void this.#parts.housekeeping.catchUp().then(() => this.repairs.antiEntropy.begin());
   }
 
@@ -177,6 +179,12 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
 
   repair(request: RepairRequest): Promise<RepairReply> {
     return this.#parts.maintenance.repair(request);
+  }
+
+  confirmRestore(_request: ConfirmRestoreRequest, caller?: Caller): Promise<ConfirmRestoreReply> {
+    if (caller?.grant?.prefixes.includes("/") === false)
+      return Promise.reject(new QdfsError("ACCESS_DENIED", "only an admin of all directories may confirm a restore"));
+    return this.#parts.unconfirmedRestore.confirm();
   }
 
   purge(request: PurgeRequest): Promise<PurgeReply> {

@@ -28,7 +28,6 @@ import { HttpControlDialer } from "../transport/http/control.ts";
 import { type PageHandler, portOf, startHttpServer } from "../transport/http/server.ts";
 import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
 import { ownHosts } from "../transport/own-hosts.ts";
-import { headCodec } from "../wire/codec.ts";
 import type { JoinRequest, Launch } from "../wire/messages.ts";
 import { DataNode } from "./datanode.ts";
 import { followedIncarnation, generationOf } from "./membership/adopted-map.ts";
@@ -39,8 +38,7 @@ import { knownSuperNodes, SuperNodes } from "./membership/supernodes.ts";
 import { beginIncarnation } from "./replica/witness.ts";
 import { keysOf, requireUnforgedMap, Trust } from "./secure-start.ts";
 import { StartupGate } from "./startup-gate.ts";
-
-const NEWEST_AMONG = 100;
+import { newestFileMs } from "./unconfirmed-restore.ts";
 
 /** Hexadecimal digits in the id of an incarnation. */
 const INCARNATION_DIGITS = 16;
@@ -242,10 +240,4 @@ function joinRequestOf(
     alone: dataDir.isAlone,
     writtenAtMs: newestFileMs(store),
   };
-}
-
-/** When the newest file was written. Repairs also log older ones, so this looks at the last NEWEST_AMONG changes. */
-function newestFileMs(store: NodeStore): number {
-  const last = store.changesAfter(Math.max(0, store.sequence - NEWEST_AMONG), NEWEST_AMONG);
-  return Math.max(0, ...last.map(({ erased, head }) => (erased ? 0 : headCodec.decode(head).current.writtenAtMs)));
 }

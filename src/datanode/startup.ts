@@ -1,11 +1,13 @@
 /**
  * Introduces a starting DataNode's disk to the other DataNodes, which refuse it if it is a copy or an older state (P33, P34). A
- * refusal is recorded on the disk, so that the next start is refused, too.
+ * refusal is recorded on the disk, so that the next start is refused, too, unless the cluster has been restored (P39).
  */
+
 import { QdfsError } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import { sleep } from "../base/sleep.ts";
 import { nodeOf } from "../cluster/map.ts";
+import type { NodeStore } from "../datanode-ports.ts";
 import { PROBE_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
 import type { JoinRequest } from "../wire/messages.ts";
@@ -22,6 +24,7 @@ import type { Witness } from "./replica/witness.ts";
 
 export interface StartupParts {
   readonly runtime: Runtime;
+  readonly store: NodeStore;
   readonly supernodes: SuperNodes;
   /** This node's request to join. */
   readonly joined: JoinRequest;
@@ -53,6 +56,7 @@ export class Startup {
    */
   async enter(): Promise<void> {
     const { maps, replica, self, witness } = this.#parts;
+    await this.#endStoredRefusal();
     if (nodeOf(maps.map, self).entering) await replica.write({ moved: true });
     await this.#greetOthers();
     await this.#announceIncarnation();
@@ -78,6 +82,19 @@ export class Startup {
     const noted = Promise.race([Promise.all([written, heartbeats.send(true)]), timeout]);
     this.#refusal = { error, noted };
     void noted.then(() => onFatal(error));
+  }
+
+  /**
+   * A disk with a stored refusal gets here only if a restored cluster has admitted it (P39). The refusal ends after the restored
+   * map is stored, so that no crash lets the disk serve with its old map.
+   * @throws QdfsError DISK_REFUSED
+   */
+  async #endStoredRefusal(): Promise<void> {
+    const { joined, maps, replica, self, store } = this.#parts;
+    const { refused } = store.diskState;
+    if (refused === undefined || this.#refusal !== undefined) return;
+    if (nodeOf(maps.map, self).run?.id !== joined.runs.at(-1)?.id) throw new QdfsError("DISK_REFUSED", refused);
+    await replica.write({ refused: "" });
   }
 
   /** Sends a request to every other DataNode, because each message carries this disk's incarnation and commit count. */

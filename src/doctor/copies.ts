@@ -145,7 +145,7 @@ function formatThin({ path, copies, n, lacking }: ThinFile): string {
  * Repair cannot help here. All copies are damaged, or disks were lost, or restored from snapshots that were taken while the file
  * was written (P39).
  */
-function lostFiles({ files, lost = [] }: Observations): readonly DoctorFinding[] {
+function lostFiles({ files, lost = [], status }: Observations): readonly DoctorFinding[] {
   const listed = (files?.thin ?? []).flatMap(({ path, lostVersion }) =>
     lostVersion === undefined ? [] : [{ path, version: lostVersion, isCurrent: true }],
   );
@@ -153,13 +153,21 @@ function lostFiles({ files, lost = [] }: Observations): readonly DoctorFinding[]
   // Old versions are discarded first, because discarding the current version makes the one before it current.
   const all = [...new Map([...listed, ...lost].map((one) => [nameOf(one), one])).values()].sort((a, b) => a.version - b.version);
   if (all.length === 0) return [];
-  const fix = all.slice(0, DOCTOR_EXAMPLES_MAX).map(({ path, version, isCurrent }) => {
+  const discards = all.slice(0, DOCTOR_EXAMPLES_MAX).map(({ path, version, isCurrent }) => {
     const effect = isCurrent ? "; the one before it becomes current" : "";
     return `${shellCommand`qdfs rm --discard ${String(version)} ${typedName(path)}`}   # permanently deletes this unreadable version${effect}`;
   });
+  // A copy that cannot be read may be intact, so nothing is given up while there is one.
+  const mayReturn = status?.raised.some(({ alarm }) => alarm.kind === "read-error") ?? false;
+  const fix = mayReturn
+    ? ["qdfs scrub --until-done   # after you have removed the cause of the read errors"]
+    : [
+        "qdfs scrub --until-done   # first: it takes back intact chunk files, also those that you copy from a backup",
+        ...discards,
+      ];
   const rest = { count: all.length, examples: all.map(nameOf), fix };
   const current = all.filter(({ isCurrent }) => isCurrent).length;
-  const why = "no DataNode has an intact copy";
+  const why = mayReturn ? "no DataNode can read an intact copy now" : "no DataNode has an intact copy";
   if (current > 0) return [finding("lost-chunks", "critical", `${formatFiles(current)} cannot be read: ${why}`, rest)];
   return [finding("lost-versions", "warning", `${formatMany(all.length, "old version")} cannot be read: ${why}`, rest)];
 }

@@ -15,10 +15,11 @@ import type { NodeStatus } from "../wire/messages.ts";
 import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
 import { clockFindings } from "./clocks.ts";
 import { diskFindings, diskStep } from "./disks.ts";
+import { outcomeOf } from "./exposure.ts";
 import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
 import { isListed, managedStart } from "./launch.ts";
 import { dyingDiskHints, machineFindings, replaceHints } from "./machines.ts";
-import { ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
+import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
 import { canFollowNewSuperNode, superNodeFindings } from "./supernodes.ts";
 
 export function serverFindings(observations: Observations): readonly DoctorFinding[] {
@@ -64,7 +65,8 @@ function nodeFindings(
   if (refused !== undefined) {
     const what = `${name} has ended, because its disk was refused`;
     const removal = isListed(observations.map) ? [] : [shellCommand`qdfs remove --dead ${name}   # after that`];
-    const fix = [replacement(observations.map, name), ...removal];
+    const restore = restoreHint(observations);
+    const fix = restore === undefined ? [replacement(observations.map, name), ...removal] : [restore];
     return [finding("disk-refused", "warning", what, { examples: formatAlarm(refused), fix })];
   }
   const again =
@@ -175,7 +177,7 @@ function returnHint(observations: Observations, number: NodeNumber): string {
   const { map, status } = observations;
   const name = nodeName(number);
   if (alarmAbout(status, number, "not-admitted")) return admission(name);
-  if (alarmAbout(status, number, "refused")) return replacement(map, name);
+  if (alarmAbout(status, number, "refused")) return restoreHint(observations) ?? replacement(map, name);
   const managed = diskStep(observations, number) ?? managedStart(map, "datanode", addressOf(map, number));
   return managed ?? `${nodeStart(map, number)}   # starts ${name} again; add any other flags that it had`;
 }
@@ -188,6 +190,15 @@ function admission(name: string): string {
   return shellCommand`qdfs admit ${name}   # if its old process will never run again`;
 }
 
+/** The way back if files cannot be read without the refused disks, which must then not be emptied. Otherwise undefined. */
+function restoreHint(observations: Observations): string | undefined {
+  const { map, status } = observations;
+  if (!map.nodes.some(({ number }) => alarmAbout(status, number, "refused"))) return undefined;
+  if (outcomeOf(map, answering(observations)).unreadable.length === 0) return undefined;
+  const start = isListed(map) ? "qdfs server LIST" : "qdfs supernode --data DIR";
+  return `${start} --restored   # if no newer disks can be started: stop all servers, start one with this flag added, and then the others. Changes that none of the disks has are lost`;
+}
+
 function replacement(map: ClusterMap, name: string): string {
   if (isListed(map)) return shellCommand`qdfs replace ${name}   # after you have emptied its directory`;
   return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
@@ -196,6 +207,7 @@ function replacement(map: ClusterMap, name: string): string {
 /** Commands that permanently remove these DataNodes. This needs a leader, and is refused while fewer than N others are up. */
 export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
   const { map } = observations;
+  if (restoreHint(observations) !== undefined) return [];
   const canRebuild = isListed(map) && !hasSeveral(map) && canFollowNewSuperNode(observations);
   if (ledStatus(observations) === undefined && !canRebuild) return [];
   const dead = deadOf(map);

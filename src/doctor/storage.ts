@@ -90,6 +90,16 @@ interface Told {
 
 const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>, Told>> = {
   corrupt: { severity: "warning", fix: (node) => [shellCommand`qdfs repair --node ${node}`, "qdfs scrub"] },
+  "read-error": {
+    severity: "warning",
+    fix: (node) => [
+      shellCommand`qdfs scrub --node ${node}   # after you have removed the cause: check the owner of the files, the mount and the disk`,
+    ],
+  },
+  restored: {
+    severity: "warning",
+    fix: () => ["qdfs confirm-restore   # if this is the right backup. What has expired in the meantime is then deleted"],
+  },
   divergent: {
     severity: "warning",
     fix: (node) => [shellCommand`qdfs repair --node ${node}`, shellCommand`qdfs scrub --node ${node}`],

@@ -97,7 +97,8 @@ export function diskStateAfter(state: DiskState, writes: NodeWrites): DiskState 
     unloggedCommits: state.unloggedCommits + (isRemembered(writes) ? 1 : 0),
     incarnations: writes.moved ? withMoved(state.incarnations) : state.incarnations,
     heard: writes.heard ?? state.heard,
-    refused: writes.refused ?? state.refused,
+    refused: (writes.refused ?? state.refused) || undefined,
+    restoredAsOfMs: (writes.restoredAsOfMs ?? state.restoredAsOfMs) || undefined,
     writtenAtMs: writes.writtenAtMs ?? state.writtenAtMs,
     clockJumpMs: writes.clockJumpMs ?? state.clockJumpMs,
   };

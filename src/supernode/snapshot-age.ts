@@ -3,8 +3,7 @@
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
-import { isUntouched } from "../cluster/snapshot.ts";
-import { DATE_MS_MAX } from "../limits.ts";
+import { formatSnapshotTime, isUntouched } from "../cluster/snapshot.ts";
 import type { Log } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 
@@ -47,8 +46,4 @@ export function formatMissingNodes(map: ClusterMap): readonly string[] {
   return [
     `after --restored, files cannot be used until ${andList(names)} ${names.length === 1 ? "is" : "are"} back, too. If a disk is lost, ${lost}`,
   ];
-}
-
-function formatSnapshotTime(atMs: number): string {
-  return new Date(Math.min(atMs, DATE_MS_MAX)).toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -101,6 +101,12 @@ export class UpCluster {
    * DATA_DIR_UNUSABLE: the SuperNode's directory is lost; as upSuperNodes
    */
   async start(): Promise<readonly Ready[]> {
+    const started = await Promise.race([this.#start(), this.#refusal.promise]);
+    if (started instanceof QdfsError) throw started;
+    return started;
+  }
+
+  async #start(): Promise<readonly Ready[]> {
     const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
     const names = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
     const isNew = (name: string): boolean => !existsSync(join(dataDir, name));
@@ -141,8 +147,7 @@ export class UpCluster {
     const keys = tokenIn([this.#address]) === undefined ? [] : ["--keys-from", supernode.dataDir];
     for (const one of planned.newcomers) supernodes.push(await this.#startSuperNode(one, ["--join", supernode.grpc, ...keys]));
     if (planned.newcomers.length > 0) this.#address = await addressOf(supernodes, keyFiles);
-    const refusal = await Promise.race([this.#allServe(), this.#refusal.promise]);
-    if (refusal !== undefined) throw refusal;
+    await this.#allServe();
     if (joining.members !== supernode.grpc && members.length > 0)
       this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
     for (const name of planned.removed)
@@ -178,7 +183,6 @@ export class UpCluster {
 
   #startSuperNode({ directory, port }: UpSuperNode, firstArgs: readonly string[]): Promise<Ready> {
     const { nodes, superFlags } = this.#options;
-    if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", "the cluster is stopping");
     const name = directory === SUPER ? "supernode" : directory;
     const child = this.#child("supernode", name, port, directory, ["--expect", String(nodes), ...superFlags], { firstArgs });
     this.#supernodes.push(child);
@@ -241,6 +245,7 @@ export class UpCluster {
     more: Pick<ChildOptions, "supernode" | "firstArgs">,
   ): ChildServer {
     const { dataDir, temporary, restart, nodes, say } = this.#options;
+    if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", "the cluster is stopping");
     const restarts = new RestartLoop({
       policy: RESTARTS,
       start: async () => {
@@ -309,7 +314,8 @@ export class UpCluster {
       const isChanging = allRun && voters < supernodes.length - 1 + (supernodes.length % 2);
       if (isLeaderless(status)) return "no SuperNode leads (`qdfs help recovery`)";
       if (isChanging) return `only ${voters} of ${supernodes.length} SuperNodes vote`;
-      const up = nodes.filter(({ node }) => node.state === NodeState.UP).length;
+      // Until a heartbeat brings its version, the state of a DataNode is that of the stored map, and its disk may yet be refused.
+      const up = nodes.filter(({ node, version }) => node.state === NodeState.UP && (version !== "" || nodes.length > 1)).length;
       if (waitingFor === "" && up >= this.#options.nodes) {
         if (state !== "ok") this.#options.say(`the cluster is ${state}: \`qdfs status\` says why`);
         return undefined;

@@ -54,12 +54,17 @@ export async function upSuperNodes(wanted: WantedSuperNodes): Promise<UpSuperNod
   const { dataDir, keyFiles, supernodes = 1 } = wanted;
   const directories = superNodeDirectories(dataDir);
   if (supernodes === 1 && directories.every((name) => name === SUPER)) return planSuperNodes(wanted, []);
+  return planSuperNodes(wanted, await storedSuperNodes(dataDir, keyFiles));
+}
+
+/** Reads the maps of the SuperNodes, which must not be running. */
+export async function storedSuperNodes(dataDir: string, keyFiles: KeyFiles | undefined): Promise<readonly StoredSuperNode[]> {
   const [{ keyOf }, { readIdentity }, { SqliteMapStore }] = await Promise.all([
     import("../storage/data-dir.ts"),
     import("../storage/files/identity.ts"),
     import("../storage/supernode/map-store.ts"),
   ]);
-  const stored = directories.flatMap((directory) => {
+  return superNodeDirectories(dataDir).flatMap((directory) => {
     const path = join(dataDir, directory);
     const identity = readIdentity(path);
     if (identity === undefined || !existsSync(join(path, "map.db"))) return [];
@@ -71,7 +76,6 @@ export async function upSuperNodes(wanted: WantedSuperNodes): Promise<UpSuperNod
       maps.close();
     }
   });
-  return planSuperNodes(wanted, stored);
 }
 
 /** `stored`: the directories that have a map. @throws QdfsError BAD_USAGE, DATA_DIR_UNUSABLE */

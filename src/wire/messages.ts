@@ -2744,6 +2744,13 @@ export interface AuditRequestsReply {
   readonly recorded: boolean;
 }
 
+export type ConfirmRestoreRequest = Readonly<Record<never, never>>;
+
+/** `changed` is false if there was no restore to confirm. */
+export interface ConfirmRestoreReply {
+  readonly changed: boolean;
+}
+
 /** The type of each message, by its name in the .proto files. */
 export interface Messages {
   readonly OperationId: OperationId;
@@ -2966,6 +2973,8 @@ export interface Messages {
   readonly AuditedRequests: AuditedRequests;
   readonly AuditedRequest: AuditedRequest;
   readonly AuditRequestsReply: AuditRequestsReply;
+  readonly ConfirmRestoreRequest: ConfirmRestoreRequest;
+  readonly ConfirmRestoreReply: ConfirmRestoreReply;
 }
 
 export type MessageName = keyof Messages;

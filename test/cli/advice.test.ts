@@ -6,7 +6,7 @@ import { QdfsError } from "../../src/base/errors.ts";
 import { withOrigins } from "../../src/cli/config/configure.ts";
 import { supernodeIn } from "../../src/cli/config/token-file.ts";
 import { withBareHost } from "../../src/cli/entry/slips.ts";
-import { formatDiskRefusal } from "../../src/cluster/lineage.ts";
+import { formatDiskRefusal, lineageErrorIn } from "../../src/cluster/lineage.ts";
 import { withOperatorAdvice } from "../../src/datanode/membership/enrollment.ts";
 
 const TOKEN = formatToken({ fingerprint: Buffer.alloc(16, 1), seed: Buffer.alloc(16, 2), addresses: ["[::1]:7000", "db:7000"] });
@@ -56,8 +56,10 @@ test.each([keyRefusalOf("0123"), keyRefusalOf(""), otherCluster("10.0.0.9:7000")
   },
 );
 
-test.each(["copied", "older"])("the refusal of a disk (%s) says what to do if the other directory is refused, too", (problem) => {
-  expect(formatDiskRefusal({ number: 2, grpc: "db:7101" }, problem)).toMatch(
-    /both are refused.*empty directory.*remove --dead dn-2/,
-  );
+test.each(["copied", "older"])("the refusal of a disk (%s) names a restore first, and never empties the only copy", (problem) => {
+  const refusal = (n: number) => formatDiskRefusal({ nodes: [{ number: 2, grpc: "db:7101" }], policy: { n } }, 2, problem);
+  expect(refusal(3)).toMatch(/--restored.*empty directory.*remove --dead dn-2/);
+  expect(refusal(1)).toContain("--restored");
+  expect(refusal(1)).not.toContain("empty");
+  expect(lineageErrorIn(refusal(1))).toBe(problem);
 });

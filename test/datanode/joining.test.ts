@@ -78,6 +78,7 @@ test.each([true, false])(
     const startup = new Startup({
       runtime,
       self: 1,
+      store: new MemoryNodeStore(),
       maps: { map },
       joined: { runs: [{ id: "this", from: 1 }] },
       supernodes: { hasAnswered },

@@ -213,6 +213,12 @@ describe("the diagnosis", () => {
     expect(examples[0]).toBe("dn-2 is refused: …");
   });
 
+  test("refused disks without which files cannot be read are restored, not emptied", () => {
+    const raised = [1, 2].map((node) => ({ node, alarm: { kind: "refused", count: 1, words: ["it is refused"] } }));
+    for (const kind of ["disk-refused", "unreadable"])
+      expect(found({ dead: [1, 2], status: { raised } }, kind).fix).toEqual([expect.stringContaining("--restored")]);
+  });
+
   test("a node that follows another SuperNode is away for everybody else", () => {
     const alarm = { kind: "elsewhere", count: 1, words: ["it follows generation 2 of another SuperNode"] };
     const world = { dead: [1], status: { raised: [{ node: 2, alarm }] } };
@@ -288,7 +294,7 @@ describe("the diagnosis", () => {
     const thin = [{ path: "/big", copies: 0, n: 3, lostVersion: 7, lacking: [] }];
     const world = { files: { checked: 1, isAll: true, thin, sameNames: [] } };
     expect(found(world, "lost-chunks")).toMatchObject({ severity: "critical", examples: ["/big@7"] });
-    expect(found(world, "lost-chunks").fix[0]).toStartWith("qdfs rm --discard 7 /big ");
+    expect(found(world, "lost-chunks").fix[1]).toStartWith("qdfs rm --discard 7 /big ");
     expect(kinds(world)).not.toContain("thin-files");
   });
 

@@ -40,7 +40,7 @@ test.each([
   if (after === "put again") await cluster.until(client.put("/f", someBytes(50, 2)));
   if (after === "deleted") await cluster.until(client.remove("/f"));
   const found = (await problems()).find(({ kind }) => kind === (after === "left alone" ? "lost-chunks" : "lost-versions"));
-  expect(found?.fix).toEqual([expect.stringMatching(/^qdfs rm --discard 1 \/f /)]);
+  expect(found?.fix).toEqual([expect.stringMatching(/^qdfs scrub /), expect.stringMatching(/^qdfs rm --discard 1 \/f /)]);
   const status = statusWithoutNames(await cluster.until(client.status()), { role: "reader", prefixes: ["/other"] });
   expect(JSON.stringify(status)).not.toContain("/f");
 

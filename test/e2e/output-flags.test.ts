@@ -63,6 +63,7 @@ const LINES = [
   "events",
   "scrub",
   "confirm-clock 2027-06-30",
+  "confirm-restore",
   "repair",
   "quorum",
   "storage",

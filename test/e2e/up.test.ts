@@ -1,6 +1,6 @@
 /** `qdfs up` starts again with data that somebody has changed meanwhile. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { cpSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { ServerProcess } from "../../src/tools/server-process.ts";
@@ -103,4 +103,47 @@ test.if(LONG)("it makes a cluster secure again that was made open, with one star
   await cluster.start("--secure");
   await cluster.run(["security", "secure", "--lock-out"], admin);
   expect(await cluster.run(["cat", "/a"], admin)).toBe("kept");
+});
+
+/** Puts back a copy of some servers' directories that lacks the file /new. */
+async function rollBack(cluster: ReturnType<typeof clusterIn>, nodes: number, names: readonly string[]): Promise<void> {
+  await cluster.start("--nodes", `${nodes}`);
+  await cluster.run(["put", "-", "/old"], undefined, "kept");
+  await cluster.stop();
+  cpSync(cluster.data, `${cluster.data}-saved`, { recursive: true });
+  await cluster.start();
+  await cluster.run(["put", "-", "/new"], undefined, "after the backup");
+  await cluster.stop();
+  for (const name of names) {
+    rmSync(join(cluster.data, name), { recursive: true });
+    cpSync(join(`${cluster.data}-saved`, name), join(cluster.data, name), { recursive: true });
+  }
+}
+
+test.if(LONG).each([
+  ["dn1", "/old\n"],
+  ["super", "/new\n/old\n"],
+])("with one DataNode, it restores a rolled-back %s by itself, and waits for a confirmation", async (name, listing) => {
+  using files = scratch();
+  await using cluster = clusterIn(files.path, PORT);
+  await rollBack(cluster, 1, [name]);
+  await cluster.start();
+  expect([await cluster.run(["cat", "/old"]), await cluster.run(["ls", "/"])]).toEqual(["kept", listing]);
+  await cluster.start();
+  expect(await cluster.run(["status", "--json"])).toMatch(/whose newest file is from 2\d{3}-/);
+  expect(await cluster.run(["confirm-restore", "--json"])).toContain('"changed":true');
+  await cluster.start();
+  expect(await cluster.run(["confirm-restore", "--json"])).toContain('"changed":false');
+});
+
+test.if(LONG)("with three DataNodes, rolled-back directories stay refused until it starts with --restored", async () => {
+  using files = scratch();
+  await using cluster = clusterIn(files.path, PORT);
+  await rollBack(cluster, 3, ["dn1", "dn2"]);
+  await expect(cluster.start()).rejects.toThrow("--restored");
+  for (const name of ["dn2", "dn3"]) renameSync(join(cluster.data, name), join(files.path, name));
+  await expect(cluster.start("--nodes", "1")).rejects.toThrow("DISK_REFUSED");
+  for (const name of ["dn2", "dn3"]) renameSync(join(files.path, name), join(cluster.data, name));
+  await cluster.start("--restored");
+  expect(await cluster.run(["cat", "/old"])).toBe("kept");
 });

@@ -9,7 +9,6 @@ import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import { refuseMinioVolume } from "../../minio/move-record.ts";
 import type { Ready } from "../../supervisor/child-protocol.ts";
 import { DirectoryReport } from "../../supervisor/directory-report.ts";
-import { UpCluster } from "../../supervisor/up-cluster.ts";
 import {
   DATA_DEFAULT,
   makeDataDir,
@@ -41,6 +40,7 @@ import { GatewayCommand } from "../serve/gateway-command.ts";
 import { awaitHosts, awaitMount, hasRunIn } from "../serve/late-boot.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
+import { SelfRestoringCluster } from "../serve/self-restoring-cluster.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../serve/service-command.ts";
 import type { StartupHooks } from "../serve/startup-hooks.ts";
@@ -188,7 +188,7 @@ export class UpCommand extends GatewayCommand {
       keyFile: flags.keyFile,
       quorum,
     };
-    const cluster = new UpCluster({
+    const cluster = new SelfRestoringCluster({
       nodes,
       supernodes,
       port,

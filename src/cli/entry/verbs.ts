@@ -255,6 +255,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/confirm-clock.ts")).ConfirmClockCommand,
   },
   {
+    name: "confirm-restore",
+    category: "Maintenance",
+    summary: "resume expiry after a start from a backup",
+    load: async () => (await import("../commands/confirm-restore.ts")).ConfirmRestoreCommand,
+  },
+  {
     name: "drain",
     category: "Maintenance",
     summary: "move all data off a DataNode, so that it can be removed",

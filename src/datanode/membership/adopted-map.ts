@@ -214,7 +214,8 @@ export class AdoptedMap {
     this.#onDisplaced = run;
   }
 
-  #refuseOther({ nodes, clusterId }: ClusterMap): void {
+  #refuseOther(map: ClusterMap): void {
+    const { nodes, clusterId } = map;
     const member = nodes.find(({ number }) => number === this.self);
     if (member === undefined) return;
     const { diskId, incarnations } = this.#disk;
@@ -225,7 +226,7 @@ export class AdoptedMap {
     } else {
       const problem = validateLineage(heardOf(member.run), incarnations);
       if (problem === undefined) return;
-      words = formatDiskRefusal(member, problem);
+      words = formatDiskRefusal(map, this.self, problem);
     }
     const error = new QdfsError("DISK_REFUSED", words);
     this.#onDisplaced(error);

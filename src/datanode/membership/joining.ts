@@ -1,13 +1,21 @@
 /** How a DataNode is admitted to its cluster. */
 
 import { isAwaitingFence } from "../../base/error-details.ts";
-import { codeOf, messageOf } from "../../base/errors.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
+import { deadline, retry } from "../../base/retry.ts";
+import { sleep } from "../../base/sleep.ts";
+import { formatDiskRefusal, lineageErrorIn } from "../../cluster/lineage.ts";
+import { isUntouched } from "../../cluster/snapshot.ts";
 import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
 import type { ClusterMap, JoinReply, JoinRequest } from "../../wire/messages.ts";
 import { isAway, retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
+
+/** How long a refused DataNode waits for a SuperNode, which may just be starting with a restore, and how often it asks. */
+const RESTORE_WAIT_MS = 10_000;
+const RESTORE_POLL_MS = 500;
 
 /**
  * Requests admission until a SuperNode decides. `known` is the stored map of a member that does not serve yet; the other members
@@ -41,17 +49,46 @@ export interface Admission {
 /**
  * Returns the first map. A new node waits to be admitted, and then stores its identity. A member reports its current addresses.
  * If no SuperNode answers, it continues with its stored map. But a member that has moved waits until a SuperNode admits it,
- * because its disk may be a copy (P35).
+ * because its disk may be a copy (P35). A refused member joins only a restored cluster, and never uses its stored map.
  * @throws QdfsError WRONG_CLUSTER, NOT_ALLOWED, … if it is refused; DISK_REFUSED, which is also recorded on the disk
  */
 export async function admit(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {
+  const { request, store } = admission;
+  const { refused, map: known } = store.diskState;
+  if (refused !== undefined && !(known && (await isRestoredSince(runtime, supernodes, known, request)))) {
+    // The message is worded again, because the one that an earlier release has stored does not mention a restore.
+    const problem = lineageErrorIn(refused);
+    throw new QdfsError("DISK_REFUSED", known && problem ? formatDiskRefusal(known, request.number, problem) : refused);
+  }
   try {
-    return await firstMap(runtime, supernodes, admission);
+    if (refused === undefined) return await firstMap(runtime, supernodes, admission);
+    return (await join(runtime, supernodes, request, known)).map; // the refusal ends when this map is stored
   } catch (error) {
     if (codeOf(error) === "DISK_REFUSED")
-      await admission.store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], refused: messageOf(error) });
+      await store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], refused: messageOf(error) });
     throw error;
   }
+}
+
+/**
+ * Whether the cluster was restored after this disk was refused, and still waits for the disk (P39). A refused disk adopts no map,
+ * and every restore begins a generation. So a later restore has a higher generation than the stored map.
+ */
+async function isRestoredSince(
+  runtime: Runtime,
+  supernodes: SuperNodes,
+  known: ClusterMap,
+  { diskId }: JoinRequest,
+): Promise<boolean> {
+  const policy = {
+    limit: deadline(runtime.clock, RESTORE_WAIT_MS),
+    on: isAway,
+    between: () => sleep(runtime.timers, RESTORE_POLL_MS),
+  };
+  const reply = await retry(policy, () => supernodes.call((supernode) => supernode.getMap())).catch(ignoreFailure);
+  if (reply === undefined) return false;
+  const { map } = reply;
+  return map.generation > known.generation && map.nodes.some((node) => node.diskId === diskId && isUntouched(map, node));
 }
 
 async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {

@@ -141,6 +141,7 @@ export class CommitBatch {
       scrub: last("scrub"),
       purgedThroughMs: last("purgedThroughMs"),
       unfinishedPuts: last("unfinishedPuts"),
+      restoredAsOfMs: last("restoredAsOfMs"),
       heard: last("heard"),
       moved: last("moved"),
       refused: last("refused"),

@@ -3,13 +3,13 @@
  * the incarnations of both disks, and every batch carries the sender's commit count. So a DataNode that knew a disk before
  * refuses a copy or an older state of it.
  *
- * A refused disk never serves again. In a secure cluster, one compromised DataNode could stop all the others this way. So in such
- * a cluster a refusal needs a proof that the refused DataNode itself signed earlier (access/signed-count.ts).
+ * A refused disk serves again only after a restore (P39). In a secure cluster, one compromised DataNode could stop all the others
+ * this way. So there a refusal needs a proof that the refused DataNode itself signed earlier (access/signed-count.ts).
  */
 import { type CountKey, countIn, isSignedCount, signedCount } from "../../access/signed-count.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { areIncarnations, formatDiskRefusal, heardOf, isId, validateLineage } from "../../cluster/lineage.ts";
+import { areIncarnations, formatDiskRefusal, heardOf, isId, lineageErrorIn, validateLineage } from "../../cluster/lineage.ts";
 import { nodeOf } from "../../cluster/map.ts";
 import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
 import type { DiskWitness, Runtime } from "../../ports.ts";
@@ -22,10 +22,11 @@ const STORE_EVERY_MS = 1_000;
 
 /**
  * Begins an incarnation of the disk (P33). The incarnation is durable before any other process hears of it.
- * @throws QdfsError DISK_REFUSED if the disk was refused in an earlier incarnation
+ * @throws QdfsError DISK_REFUSED if the disk was refused for a reason that no restore can end
  */
 export function beginIncarnation(store: NodeStore, id: string): readonly Run[] {
-  if (store.diskState.refused !== undefined) throw new QdfsError("DISK_REFUSED", store.diskState.refused);
+  const { refused } = store.diskState;
+  if (refused !== undefined && lineageErrorIn(refused) === undefined) throw new QdfsError("DISK_REFUSED", refused);
   store.addIncarnation(id, store.commits);
   return store.diskState.incarnations;
 }
@@ -98,7 +99,9 @@ export class Witness implements DiskWitness {
     const heard = isSame ? known : undefined; // the map decides between two disks
     const member = nodeOf(this.#options.map(), node);
     const problem = validateLineage(heard, runs) ?? validateLineage(heardOf(member.run), runs);
-    return problem && new QdfsError("DISK_REFUSED", formatDiskRefusal(member, problem), { proof: heard?.signed });
+    return (
+      problem && new QdfsError("DISK_REFUSED", formatDiskRefusal(this.#options.map(), node, problem), { proof: heard?.signed })
+    );
   }
 
   heard({ node, runs = [], diskId = "" }: Hello, commits: number, signed?: string): void {
@@ -141,7 +144,7 @@ export class Witness implements DiskWitness {
     const isCurrent = proof !== undefined && proof.restoredBy === (map().restoredBy ?? "");
     const problem = isCurrent ? validateLineage(proof, this.#store.diskState.incarnations) : undefined;
     if (problem !== undefined) {
-      onRefused(new QdfsError("DISK_REFUSED", formatDiskRefusal(nodeOf(map(), this.#self), problem)));
+      onRefused(new QdfsError("DISK_REFUSED", formatDiskRefusal(map(), this.#self, problem)));
       return;
     }
     if (this.#unproved.has(by)) return;

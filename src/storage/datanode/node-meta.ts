@@ -43,6 +43,7 @@ export class NodeMeta {
       followed: followedIn(meta("followed"), meta("recovery"), database.path),
       scrub: typeof scrub === "string" ? scrub : undefined,
       purgedThroughMs: Number(meta("purged")) || undefined,
+      restoredAsOfMs: Number(meta("restored")) || undefined,
       unfinishedPuts: meta("puts")?.toString(),
       unloggedCommits: storedCount(meta("facts") ?? 0, "count of commits", database.path),
       incarnations: incarnationsIn(meta("runs"), meta("moved"), database.path),
@@ -86,9 +87,11 @@ export class NodeMeta {
     if (writes.scrub !== undefined) this.#sql.putMeta.run("scrub", writes.scrub);
     if (writes.purgedThroughMs !== undefined) this.#sql.putMeta.run("purged", writes.purgedThroughMs);
     if (writes.unfinishedPuts !== undefined) this.#sql.putMeta.run("puts", writes.unfinishedPuts);
+    if (writes.restoredAsOfMs !== undefined) this.#sql.putMeta.run("restored", writes.restoredAsOfMs);
     if (writes.heard !== undefined) this.#sql.putMeta.run("heard", heardText(writes.heard));
     if (writes.moved) this.#sql.putMeta.run("moved", movedText(incarnations));
-    if (writes.refused !== undefined) this.#sql.putMeta.run("refused", writes.refused);
+    if (writes.refused === "") this.#sql.dropMeta.run("refused");
+    else if (writes.refused !== undefined) this.#sql.putMeta.run("refused", writes.refused);
     if (writes.writtenAtMs !== undefined) this.#sql.putMeta.run("written", writes.writtenAtMs);
     if (clockJumpMs !== this.#committed.clockJumpMs) this.#sql.putMeta.run("clock-jump", clockJumpMs);
     if (unloggedCommits !== this.#committed.unloggedCommits) this.#sql.putMeta.run("facts", unloggedCommits);

@@ -140,6 +140,7 @@ export function nodeStatements(database: Database) {
     cursor: database.prepare<[number]>("SELECT sequence FROM cursors WHERE disk = ?"),
     putCursor: database.prepare<[]>("INSERT OR REPLACE INTO cursors VALUES (?, ?)"),
     meta: database.prepare<[SqlValue]>("SELECT value FROM meta WHERE name = ?"),
+    dropMeta: database.prepare<[]>("DELETE FROM meta WHERE name = ?"),
     putMeta: database.prepare<[]>("INSERT OR REPLACE INTO meta VALUES (?, ?)"),
   };
 }

@@ -57,7 +57,7 @@ export class Admission {
     // The map and the heartbeats change while a join waits. So each change of the map begins with the applicant as it is then.
     const applicantNow = (map: ClusterMap): Applicant => {
       const applicant = applicantIn(map, request, enrolled);
-      if (applicant.member !== undefined) this.#joinChecks.checkRecords(applicant.member, request.runs);
+      if (applicant.member !== undefined) this.#joinChecks.checkRecords(map, applicant.member, request.runs);
       return applicant;
     };
     const applicant = applicantNow(maps.map);
@@ -165,7 +165,7 @@ function weightOf(map: ClusterMap, { weight, capacityBytes }: JoinRequest, membe
 function twin(member: Node, request: JoinRequest): QdfsError {
   return new QdfsError(
     "DISK_REFUSED",
-    `${nodeName(member.number)} is already running at ${member.grpc}. The data directory at ${request.grpc} is a copy. Start the DataNode there with an empty directory: it then joins as a new one`,
+    `${nodeName(member.number)} is already running at ${member.grpc}. The data directory at ${request.grpc} is a copy. To add a DataNode there, keep this copy elsewhere, and start with an empty directory: it then joins as a new one`,
   );
 }
 

@@ -31,11 +31,11 @@ export class JoinChecks {
    * change log.
    * @throws QdfsError DISK_REFUSED
    */
-  checkRecords(member: Node, incarnations: readonly Run[]): void {
+  checkRecords(map: ClusterMap, member: Node, incarnations: readonly Run[]): void {
     const logged = this.#catalogue.heard(member.diskId);
     // The map may have gone on to a later incarnation, or have forgotten all incarnations (P39).
     const loggedByIncarnation = logged?.run === member.run?.id ? logged : undefined;
-    requireLineage(member, incarnations, [
+    requireLineage(map, member, incarnations, [
       this.#membership.liveness(member.number)?.heartbeat,
       heardOf(member.run),
       loggedByIncarnation,
@@ -54,7 +54,7 @@ export class JoinChecks {
     const ask = async ({ grpc, state }: Node) => (state === NodeState.DOWN ? undefined : await this.#ask(grpc, member.number));
     const answers = await Promise.all(others.map(ask));
     const told = answers.map((answer) => (answer?.heard?.diskId === member.diskId ? believed(map, answer.heard) : undefined));
-    requireLineage(member, incarnations, told);
+    requireLineage(map, member, incarnations, told);
     return !answers.includes(undefined);
   }
 
@@ -89,11 +89,16 @@ export class JoinChecks {
 }
 
 /** @throws QdfsError DISK_REFUSED if the incarnations contradict anything that was heard of the disk */
-function requireLineage(member: Node, incarnations: readonly Run[], allHeard: readonly (Heard | undefined)[]): void {
+function requireLineage(
+  map: ClusterMap,
+  member: Node,
+  incarnations: readonly Run[],
+  allHeard: readonly (Heard | undefined)[],
+): void {
   if (incarnations.length === 0) return; // a program version that does not report incarnations
   for (const heard of allHeard) {
     const problem = validateLineage(heard, incarnations);
-    if (problem !== undefined) throw new QdfsError("DISK_REFUSED", formatDiskRefusal(member, problem));
+    if (problem !== undefined) throw new QdfsError("DISK_REFUSED", formatDiskRefusal(map, member.number, problem));
   }
 }
 

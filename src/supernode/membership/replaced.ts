@@ -2,10 +2,13 @@
 
 import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { RESTORE_STEPS } from "../../cluster/lineage.ts";
 import { hasSeveral, superNodeName } from "../../cluster/supernodes.ts";
 import type { ClusterMap, SuperNodeMember } from "../../wire/messages.ts";
 
 const HOW = "`qdfs supernode --recover-from HOST:PORT[,…] --data DIR`, with an empty DIR and the addresses of DataNodes";
+
+const IF_ALL_RESTORED = `But if all disks were restored from a backup, ${RESTORE_STEPS}`;
 
 const JOIN_AGAIN = "`qdfs supernode --join HOST:PORT --data DIR`, with an empty DIR";
 
@@ -24,7 +27,7 @@ export function superseded(map: ClusterMap, newer: number): QdfsError {
 export function copied({ clusterId }: ClusterMap): QdfsError {
   return new QdfsError(
     "SUPERSEDED",
-    `this SuperNode is refused: its data directory is a copy or an old backup, and another SuperNode has served cluster ${clusterId} since. Use that one. If it is lost, create a new one: ${HOW}`,
+    `this SuperNode is refused: its data directory is a copy or an old backup, and another SuperNode has served cluster ${clusterId} since. Use that one. If it is lost, create a new one: ${HOW}. ${IF_ALL_RESTORED}`,
     { clusterId },
   );
 }
@@ -49,7 +52,7 @@ export function stillServed(map: ClusterMap, address: string): QdfsError {
 export function outdated({ clusterId, version }: ClusterMap): QdfsError {
   return new QdfsError(
     "DATA_DIR_UNUSABLE",
-    `this SuperNode is refused: its data directory was put back to an older copy. DataNodes of cluster ${clusterId} have a newer cluster map. Put the newest directory back, or create a new SuperNode: ${HOW}`,
+    `this SuperNode is refused: its data directory was put back to an older copy. DataNodes of cluster ${clusterId} have a newer cluster map. Put the newest directory back, or create a new SuperNode: ${HOW}. ${IF_ALL_RESTORED}`,
     { clusterId, version },
   );
 }

@@ -82,6 +82,8 @@ export class MachineServers {
     const superNode = this.#superNodeAmong(usable);
     if (superNode !== undefined && this.#moving === undefined && this.#isDue(superNode))
       void this.#startSuperNode(superNode, ["--existing"]);
+    // A restore is refused while a DataNode serves, so they wait for the outcome of the first attempt.
+    if (superNode !== undefined && this.#onceArgs.length > 0 && this.#serverOf(superNode).failure === undefined) return;
     for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
       if (isMember(directory) && this.#isDue(directory) && !this.#lacksKeys(directory)) void this.#startDataNode(directory);
   }

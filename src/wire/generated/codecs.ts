@@ -5179,6 +5179,33 @@ function readAuditRequestsReply(r: StrictReader, outer: number): Message {
 function writeAuditRequestsReply(w: DirectWriter, m: Message): void {
   if (m.recorded != null) w.uint32(8).bool(m.recorded);
 }
+function readConfirmRestoreRequest(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeConfirmRestoreRequest(_w: DirectWriter, _m: Message): void {}
+function readConfirmRestoreReply(r: StrictReader, outer: number): Message {
+  const m: Message = { changed: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.changed = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeConfirmRestoreReply(w: DirectWriter, m: Message): void {
+  if (m.changed != null) w.uint32(8).bool(m.changed);
+}
 const Configuration = interned({ read: readConfiguration, write: writeConfiguration });
 
 const ClusterMap = asReceived({ read: readClusterMap, write: writeClusterMap });
@@ -5404,4 +5431,6 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   AuditedRequests: { read: readAuditedRequests, write: writeAuditedRequests },
   AuditedRequest: { read: readAuditedRequest, write: writeAuditedRequest },
   AuditRequestsReply: { read: readAuditRequestsReply, write: writeAuditRequestsReply },
+  ConfirmRestoreRequest: { read: readConfirmRestoreRequest, write: writeConfirmRestoreRequest },
+  ConfirmRestoreReply: { read: readConfirmRestoreReply, write: writeConfirmRestoreReply },
 };

@@ -37,4 +37,5 @@ export const RPCS = {
   purge: { service: "Maintenance", method: "Purge", request: "PurgeRequest", answer: "PurgeReply" },
   confirmClock: { service: "Maintenance", method: "ConfirmClock", request: "ConfirmClockRequest", answer: "ConfirmClockReply" },
   auditRequests: { service: "Maintenance", method: "AuditRequests", request: "AuditedRequests", answer: "AuditRequestsReply" },
+  confirmRestore: { service: "Maintenance", method: "ConfirmRestore", request: "ConfirmRestoreRequest", answer: "ConfirmRestoreReply" },
 } as const;

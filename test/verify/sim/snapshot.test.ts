@@ -8,8 +8,10 @@ import { warmUpChecksums } from "../../../src/base/checksum.ts";
 import { codeOf, messageOf } from "../../../src/base/errors.ts";
 import { sleep } from "../../../src/base/sleep.ts";
 import type { Client } from "../../../src/client/client.ts";
+import { formatDiskRefusal } from "../../../src/cluster/lineage.ts";
 import { diagnose } from "../../../src/doctor/diagnose.ts";
 import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
+import { permanentlyRemoved } from "../../../src/supernode/membership/membership.ts";
 import { type DataHost, SimCluster } from "../../../src/verify/sim/cluster.ts";
 import { contentOf, writerOf } from "../../../src/verify/sim/contents.ts";
 import type { Disk } from "../../../src/verify/sim/disk.ts";
@@ -17,6 +19,7 @@ import { notAsWished, unneededShard } from "../../../src/verify/sim/invariants/s
 import { anyQuorum } from "../../../src/verify/sim/member-faults.ts";
 import { Trace } from "../../../src/verify/sim/trace.ts";
 import { readableHead } from "../../../src/wire/codec.ts";
+import { writes } from "../../conformance/node-writes.ts";
 import { LONG } from "../../long.ts";
 import { codeFrom } from "../../refusal.ts";
 
@@ -172,8 +175,8 @@ async function expectWholeOrReported(client: Client, safe: number): Promise<void
     const lost = diagnose(await client.examine(PATHS.length)).find(({ kind }) => kind === "lost-chunks");
     if (lost === undefined) return expect(writerOf((await client.read(CHUNKED)).bytes)).toBe(version);
     expect(await codeFrom(client.read(CHUNKED))).toBe("CORRUPT");
-    expect(lost.fix).not.toBeEmpty();
-    for (const command of lost.fix) {
+    expect(lost.fix.slice(1)).not.toBeEmpty();
+    for (const command of lost.fix.slice(1)) {
       const [, number, path] = /^qdfs rm --discard (\d+) (\S+) /.exec(command) ?? [];
       const named = { version: Number(number) };
       expect([path, named.version > safe]).toEqual([CHUNKED, true]);
@@ -207,6 +210,47 @@ test.each(SEEDS)("after a restore, all reads return the newest version that any 
   };
   await restored.runtime.until(run(), 300_000);
   expect(restored.ended).toEqual([]);
+});
+
+test.each(SEEDS.slice(0, 10))("a restore ends the refusals before it, but no others (seed %d)", async (seed) => {
+  const restored = new RestoredCluster(2 * seed);
+  const { cluster, runtime, ended } = restored;
+  const wait = () => sleep(runtime.timers, 15_000);
+  const refuse = async (host: DataHost, refused = formatDiskRefusal(cluster.map, host.disk.number, "older")) => {
+    cluster.kill(host, "kill");
+    host.disk = host.disk.copy();
+    await host.disk.store.commit(writes({ refused }));
+  };
+  const refusedAtStart = async (...hosts: readonly DataHost[]): Promise<number> => {
+    for (const host of hosts) cluster.startDataNode(host);
+    await wait();
+    return ended.splice(0).length;
+  };
+  const run = async (): Promise<void> => {
+    await restored.saveAndPutBack();
+    const [hosts, newest] = [cluster.dataHosts, restored.newestOf("/d/a")];
+    for (const host of hosts) await refuse(host);
+    expect(await refusedAtStart(...hosts)).toBe(hosts.length); // no SuperNode answers
+    cluster.startSuperNode();
+    expect(await refusedAtStart(...hosts)).toBe(hosts.length); // it has not restored the cluster
+    cluster.kill(cluster.superHost, "kill");
+    await restored.startSuperNode();
+    const stale = hosts[0].disk.copy();
+    expect(await refusedAtStart(...hosts)).toBe(0);
+    expect((await (await restored.client()).read("/d/a")).version.version).toBe(newest);
+    expect(hosts.flatMap(({ disk }) => disk.store.diskState.refused ?? [])).toEqual([]);
+
+    cluster.kill(hosts[0], "kill");
+    hosts[0].disk = stale;
+    await refuse(hosts[1]);
+    expect(await refusedAtStart(hosts[0], hosts[1])).toBe(2); // their DataNodes have served since the restore
+
+    await refuse(hosts[2], permanentlyRemoved(hosts[2].disk.number).message);
+    for (const host of [cluster.superHost, ...hosts]) cluster.kill(host, "kill");
+    await restored.startSuperNode();
+    expect([await refusedAtStart(hosts[1]), await refusedAtStart(hosts[2])]).toEqual([0, 1]);
+  };
+  await runtime.until(run(), 300_000);
 });
 
 /** Copies stay for as long as it takes to save all disks (P41). */

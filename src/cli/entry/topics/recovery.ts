@@ -31,14 +31,17 @@ rebuilds the catalogue from their change logs. No file is lost.
 * After \`qdfs restore-backup\`, the first start does the same, without --recover-from.
 
 A DataNode is refused, because its directory is a copy or was rolled back to an older state: use the newest directory of that
-DataNode, if it still exists and was not refused, too. Otherwise start it with an empty directory, as a new DataNode. Run
-\`qdfs remove --dead\` for the old one, and the new one gets its files from the others.
+DataNode, if it still exists and was not refused, too. Otherwise, if the other DataNodes serve all files, start it with an empty
+directory, as a new DataNode. Run \`qdfs remove --dead\` for the old one, and the new one gets its files from the others. If they
+do not, keep the directory, and use --restored as follows.
 
 All disks were restored from a snapshot, those of the SuperNode and of all DataNodes: start the SuperNode first, once with
 --restored. When it is ready, start the DataNodes. It compares all copies of every file, and reports how old the data is.
 Of several SuperNodes, start only one in this way. The others join again with empty directories and --join HOST:PORT.
-Without the flag, servers may refuse a disk that lacks what others remember, and you have to restore it again. The flag is
-refused while DataNodes are running. When you take a snapshot, wait until no partition moves, and save the SuperNode first.
+With \`qdfs server\`, stop all machines, start one with --restored, and then the others. Without the flag, servers may refuse a
+disk that lacks what others remember; a later start with it ends that refusal. A server with one DataNode restores itself.
+The flag is refused while DataNodes are running.
+When you take a snapshot, wait until no partition moves, and save the SuperNode first.
 A large file that was written while the disks were saved may lack chunks. \`qdfs doctor\` names it, if --limit covers all
 files. \`qdfs rm --discard\` deletes the broken version, and the previous one is current again.
 

@@ -1,0 +1,18 @@
+/** Tells every DataNode that an automatic restore was intended (P39). */
+import { codeOf } from "../../base/errors.ts";
+import { isGone } from "../../cluster/standing.ts";
+import type { Node } from "../../wire/messages.ts";
+import type { ReadPorts } from "../files/read.ts";
+
+/** Returns false if no DataNode waited for it. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
+export async function confirmRestore({ holder }: ReadPorts): Promise<boolean> {
+  const confirmAt = async ({ grpc }: Node): Promise<boolean> => {
+    try {
+      return (await holder.server(grpc).confirmRestore({})).changed;
+    } catch (error) {
+      if (codeOf(error) === "NOT_ALLOWED") return false; // an older version pauses nothing
+      throw error;
+    }
+  };
+  return (await Promise.all(holder.map.nodes.filter((node) => !isGone(node)).map(confirmAt))).includes(true);
+}
