@@ -198,7 +198,7 @@ export interface Caller {
   readonly note?: ((event: AuditEvent) => void) | undefined;
 }
 
-/** The id of a key (access/keys.ts), and the owner of an S3 key for whom its holder speaks; empty: for itself. */
+/** The id of a key (access/keys.ts), and the S3 key's owner or file credential for which its holder speaks, if any. */
 export interface Proved {
   readonly keyId: string;
   readonly owner: string;
@@ -266,6 +266,8 @@ export interface Gate {
    * @throws QdfsError ACCESS_DENIED
    */
   callerOf(authorization: string | null, address: string): Caller;
+  /** The caller who presents this file credential (access/file-credential.ts). @throws QdfsError ACCESS_DENIED */
+  bearerOf?(credential: string, address: string): Caller;
   /**
    * A control call waits for this before `callerOf`. If the caller is unknown, the server makes sure that its accounts are the
    * newest ones. Undefined: there is nothing to wait for.

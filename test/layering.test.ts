@@ -101,6 +101,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "verify/reports": [...PURE, "client", "doctor", "s3", "console"],
   "verify/chaos": [...PURE, "client", "verify/bench", "verify/check", "verify/reports", "verify/s3"],
   "verify/sim": [...PURE, "verify/check", "verify/reports", "mount", "supernode", "datanode", "client", ...ADAPTERS],
+  "files-service": ["base", "limits.ts", "ports.ts", "wire", "client", "transport"],
   local: ["base", "limits.ts", "client"],
   sync: ["base", "limits.ts", "wire", "client", "local"],
   minio: [...BUCKETS, "base", "limits.ts", "ports.ts", "cluster", "client", "iam", "s3", "local"],
@@ -127,6 +128,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "iam",
     "s3",
     "console",
+    "files-service",
     "mount",
     "mount/fuse",
     ...VERIFY,
@@ -160,6 +162,7 @@ const ASSEMBLIES = [
   "s3/connections",
   "console/serve",
   "console/http-server",
+  "files-service/serve",
   "supernode/serve",
   "supernode/secure-start",
   "datanode/serve",
@@ -291,7 +294,7 @@ describe("imports", () => {
       return loads.filter(
         (loaded) =>
           isOfMachines(loaded) ||
-          ["supernode", "datanode", "verify/bench", ...ADAPTERS].includes(partOf(loaded)) ||
+          ["supernode", "datanode", "files-service", "verify/bench", ...ADAPTERS].includes(partOf(loaded)) ||
           loaded.endsWith("client/connect.ts"),
       );
     });

@@ -4,6 +4,7 @@
  *
  * While the cluster is only becoming secure, callers without a proof are let in, too. A wrong proof is refused even then.
  */
+import { BoundedCache } from "../base/bounded-cache.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, parseNodeName } from "../base/ids.ts";
@@ -12,10 +13,21 @@ import type { ClusterMap } from "../wire/messages.ts";
 import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
 import { AnonymousCallers } from "./anonymous-callers.ts";
 import type { AuditLog } from "./audit-log.ts";
+import {
+  bearerIn,
+  CREDENTIAL_ADVICE,
+  type FileCredential,
+  fileRoleOf,
+  isDerivedFrom,
+  parseCredential,
+} from "./file-credential.ts";
 import { certifiedNameOf, keyIdOf, publicPartOf, type ServerKeys } from "./keys.ts";
 import { RecentCallers } from "./last-seen.ts";
 import { keyIdNamedIn, keyRefusalOf, ProofChecker, proofAndOwner } from "./proof.ts";
 import { identityOf, validateExpiry } from "./table.ts";
+
+/** For how many file credentials the check of the signature is remembered. */
+const VERIFIED_MAX = 1_000;
 
 interface Known {
   readonly key: Uint8Array;
@@ -37,6 +49,7 @@ export class Gatekeeper implements Gate {
   #known: ReadonlyMap<string, Known>;
   /** The owners of S3 keys, by name. They cannot call a server directly, only through a gateway. */
   #owners: ReadonlyMap<string, Known> = new Map();
+  readonly #verified = new BoundedCache<string, FileCredential>(VERIFIED_MAX);
   readonly #anonymous = new AnonymousCallers();
   /** How many DataNodes have an account. */
   #enrolled = 0;
@@ -106,11 +119,13 @@ export class Gatekeeper implements Gate {
   catchUpFor(authorization: string | null): Promise<void> | undefined {
     if (this.#catchUp === undefined) return undefined;
     const { proof, owner = "" } = proofAndOwner(authorization);
-    return this.#catchUpFor({ keyId: keyIdNamedIn(proof), owner });
+    const keyId = parseCredential(bearerIn(proof) ?? "")?.keyId ?? keyIdNamedIn(proof);
+    return this.#catchUpFor({ keyId, owner });
   }
 
   #catchUpFor({ keyId, owner }: Proved): Promise<void> | undefined {
-    const isKnown = this.#known.has(keyId) && (owner === "" || this.#owners.has(owner));
+    const isOwnerKnown = owner === "" || this.#owners.has(owner) || this.#known.has(parseCredential(owner)?.keyId ?? "");
+    const isKnown = this.#known.has(keyId) && isOwnerKnown;
     return isKnown || keyId === "" ? undefined : this.#catchUp?.();
   }
 
@@ -127,6 +142,10 @@ export class Gatekeeper implements Gate {
 
   callerOf(authorization: string | null, address: string): Caller {
     return this.#noting(address, () => this.#callerOf(authorization, address));
+  }
+
+  bearerOf(credential: string, address: string): Caller {
+    return this.#noting(address, () => ({ address, node: 0, grant: this.#signerOf(credential).grant }));
   }
 
   #noting(address: string, identify: () => Caller): Caller {
@@ -159,8 +178,33 @@ export class Gatekeeper implements Gate {
     if (known === undefined) throw keyRefusalOf(keyId);
     this.#checkEnd(known);
     this.callers.saw(keyId);
-    const { node, grant } = owner === "" ? known : this.#ownerNamed(owner, known.grant);
+    const { node, grant } = owner === "" ? known : this.#spokenFor(owner, known.grant);
     return { address, node, grant, proved };
+  }
+
+  /** @throws QdfsError ACCESS_DENIED */
+  #spokenFor(owner: string, speaker: Grant): Known {
+    const isServer = speaker.role === "datanode" || speaker.role === "supernode";
+    return isServer && parseCredential(owner) ? this.#signerOf(owner) : this.#ownerNamed(owner, speaker);
+  }
+
+  /** The account that has signed a file credential, with only its rights to files. @throws QdfsError ACCESS_DENIED */
+  #signerOf(text: string): Known {
+    const denied = (why: string): QdfsError => new QdfsError("ACCESS_DENIED", `${why}. ${CREDENTIAL_ADVICE}`);
+    const verified = this.#verified.get(text);
+    const credential = verified ?? parseCredential(text);
+    if (credential === undefined) throw denied("this cluster is secure, so Files needs `authorization: Bearer CREDENTIAL`");
+    const known = this.#keyOf(credential.keyId) && this.#known.get(credential.keyId);
+    if (known === undefined || !(verified || isDerivedFrom(credential, known.key)))
+      throw denied("the credential is damaged, or its token is revoked or belongs to another cluster");
+    this.#verified.set(text, credential);
+    this.#checkEnd(known);
+    if (this.#clock.wallMs() > credential.untilMs) throw denied("the credential has expired");
+    const { grant } = known;
+    const role = fileRoleOf(grant);
+    this.callers.saw(known.keyId);
+    const untilMs = Math.min(credential.untilMs, grant.untilMs || Number.POSITIVE_INFINITY);
+    return { ...known, grant: { ...grant, role, untilMs, policies: false } };
   }
 
   /** The owner of an S3 key, for whom a gateway speaks. @throws QdfsError ACCESS_DENIED */

@@ -8,7 +8,10 @@ import { QdfsError } from "../base/errors.ts";
 import { isSigned, keyIdOf, publicPartOf, signatureOf } from "./keys.ts";
 import { LOGIN_ADVICE } from "./table.ts";
 
-/** After its proof, an S3 gateway names the account for which it speaks: `… for anna`. Only TLS protects this part. */
+/**
+ * After its proof, an S3 gateway names the account for which it speaks: `… for anna`. A server names a file credential there
+ * (file-credential.ts). Only TLS protects this part.
+ */
 const FOR = " for ";
 
 export function proofNaming(proof: string, owner: string): string {

@@ -43,6 +43,7 @@ const FRACTIONS = {
   // DataNodes and SuperNodes
   databaseCache: 0.08,
   garbage: 0.2,
+  fileMessages: 0.08,
 } as const;
 
 let processBytes = Number.POSITIVE_INFINITY;

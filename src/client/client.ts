@@ -10,6 +10,7 @@ import { requireMember } from "../cluster/leave.ts";
 import { validateStorage } from "../cluster/storage-plan.ts";
 import { requireMembersKnow } from "../cluster/store-level.ts";
 import type { KnownAccount, Observations } from "../doctor/observations.ts";
+import type { Grant } from "../ports.ts";
 import type { NamedChunk } from "../wire/extents.ts";
 import type {
   Account,
@@ -59,6 +60,7 @@ import { serverMetrics } from "./admin/server-metrics.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
 import { type ChunkRead, readChunk } from "./chunks/download.ts";
+import type { AnswerObserver } from "./cluster/peers.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend, setAttributes } from "./files/amend.ts";
 import { remove } from "./files/change.ts";
@@ -166,9 +168,15 @@ export class Client implements FileClient {
     return this.#assembled.holder.map;
   }
 
+  /** This client's identity and permissions. Undefined if the cluster has no authentication. */
+  get grant(): Grant | undefined {
+    return this.#assembled.holder.grant;
+  }
+
   /**
-   * Returns a client that acts with the permissions of the owner of an S3 key. Only gateways may use this. The new client is
-   * closed together with this one. In a cluster without authentication, returns this client.
+   * Returns a client that acts with the permissions of the owner of an S3 key, which only gateways may do, or with those of a
+   * file credential, which only servers may do. The new client is closed together with this one.
+   * In a cluster without authentication, returns this client.
    */
   onBehalfOf(owner: string): Client {
     const ports = this.#ports.onBehalfOf?.(owner);
@@ -178,6 +186,11 @@ export class Client implements FileClient {
   /** Returns a client whose writes succeed only while the leases named by `fence` are held (P51). It closes with this client. */
   fenced(fence: Fence): Client {
     return new Client({ ...this.#ports, fence }, this.#defaults);
+  }
+
+  /** Returns a client that shows the answers of DataNodes to `observer`. It closes with this client. */
+  observed(observer: AnswerObserver): Client {
+    return new Client({ ...this.#ports, peers: this.#ports.peers.observed(observer) }, this.#defaults);
   }
 
   get leftOut(): LeftOutMarks {

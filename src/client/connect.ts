@@ -31,6 +31,8 @@ export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 type InternalOptions = Partial<
   Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache">
 > & {
+  /** The credentials of a server, which has no token. */
+  readonly credentials?: Credentials | undefined;
   /** Finds the files of the DataNode with this disk ID, if they are on this machine. */
   readonly localFiles?: ((diskId: string) => LocalChunkFiles | undefined) | undefined;
 };
@@ -46,13 +48,14 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
   const token = tokenIn(given);
   let client: Client | undefined;
   const credentials =
-    token &&
-    credentialsOf(
-      await certificateFor(token, cacheDir, () => askCertificate(runtime, token)),
-      keyFromSeed(token.seed),
-      // Accept unauthenticated servers only if the map allows it. The first map always comes from an authenticated server.
-      { allowsOpen: () => (client?.map.security?.mode ?? SecurityMode.SECURE) !== SecurityMode.SECURE },
-    );
+    token === undefined
+      ? options.credentials
+      : credentialsOf(
+          await certificateFor(token, cacheDir, () => askCertificate(runtime, token)),
+          keyFromSeed(token.seed),
+          // Accept unauthenticated servers only if the map allows it. The first map always comes from an authenticated server.
+          { allowsOpen: () => (client?.map.security?.mode ?? SecurityMode.SECURE) !== SecurityMode.SECURE },
+        );
   const clusterId = () => client?.map.clusterId ?? "";
   const { localFiles } = options;
   // With several DataNodes, all bytes go through sockets, so that one disk that hangs cannot block the client.

@@ -22,6 +22,7 @@ import { openAuditLog } from "../storage/files/audit-files.ts";
 import { diskSpace } from "../storage/files/disk-space.ts";
 import type { KeyFiles } from "../storage/files/key-file.ts";
 import { keepReserve } from "../storage/files/reserve.ts";
+import type { OpenFiles } from "../transport/grpc/files.ts";
 import { GrpcServer } from "../transport/grpc/server.ts";
 import { HttpBulkClient } from "../transport/http/bulk-client.ts";
 import { HttpControlDialer } from "../transport/http/control.ts";
@@ -77,6 +78,8 @@ export interface DataNodeOptions {
   readonly launch?: Launch | undefined;
   /** Serves the web console. */
   readonly page?: PageHandler | undefined;
+  /** Opens the front end of the gRPC service Files. */
+  readonly openFiles?: OpenFiles | undefined;
   readonly runtime: Runtime;
 }
 
@@ -126,14 +129,15 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
 
     const late = new StartupGate(runtime);
     const services = late.services(audit);
-    const { host, httpPort, page } = options;
+    const { host, httpPort, page, openFiles } = options;
     const metrics = () => late.served().metrics();
     const ownCluster = () => dataDir.identity.clusterId;
     const served = { ...services, bulk: late.bulk, metrics, clusterId: ownCluster, isServing: () => late.isServing, page, gate };
     const http = startHttpServer(serving, { host, port: httpPort, ...served });
     undo.push(() => http.stop());
     const redirect = options.advertiseHttp ?? portOf(http.address);
-    const grpc = new GrpcServer(serving, { host, port: options.port, ...services, http: redirect, gate });
+    const frontEnd = openFiles && (() => openFiles({ runtime, http: http.address, credentials }));
+    const grpc = new GrpcServer(serving, { host, port: options.port, ...services, files: frontEnd, http: redirect, gate });
     const grpcAddress = await grpc.start();
     undo.push(() => grpc.stop());
 
@@ -198,6 +202,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       dataDir: dataDir.path,
       drain: async () => {
         stopReserve();
+        await grpc.drainFiles();
         const drained = grpc.drain(DRAIN_MS);
         await http.drain();
         await node.stop();

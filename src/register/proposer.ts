@@ -198,8 +198,8 @@ function intactOf(a: Uint8Array, b: Uint8Array): Uint8Array {
   return Buffer.compare(a, b) === 0 || readableHead(a) !== undefined ? a : b;
 }
 
-/** `acks` replicas hold the value, and `open` have not answered yet. */
-export type OnAccept = (acks: number, chosen: boolean, open: number) => void;
+/** `acks` replicas, the `holders`, hold the value, and `open` have not answered yet. */
+export type OnAccept = (acks: number, chosen: boolean, open: number, holders: ReadonlySet<NodeNumber>) => void;
 
 /**
  * Phase 1 folded into the accept (P24, folded.ts). `self` has promised the ballot, and knows that the value it accepted at `base`
@@ -317,7 +317,7 @@ class Proposing {
   #count(): void {
     assert(this.#open >= 0, "each replica answers a proposal at most once");
     const vote = this.#tally.vote();
-    this.#onAccept(this.#tally.count, vote === "won", this.#open);
+    this.#onAccept(this.#tally.count, vote === "won", this.#open, this.#tally.voters);
     const proposed = this.#outcome(vote);
     if (proposed !== undefined) this.#done.resolve(proposed);
     if (proposed === undefined || proposed.kind === "chosen") this.#askOwnInTime(vote);

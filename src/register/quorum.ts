@@ -91,6 +91,11 @@ export class Tally {
     return this.#yes.size;
   }
 
+  /** The nodes that have voted yes so far. */
+  get voters(): ReadonlySet<NodeNumber> {
+    return this.#yes;
+  }
+
   has(node: NodeNumber): boolean {
     return this.#yes.has(node);
   }

@@ -28,6 +28,7 @@ import { SqliteCatalogueStore } from "../storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../storage/supernode/event-store.ts";
 import { SqliteMapStore } from "../storage/supernode/map-store.ts";
 import { senderTo } from "../transport/anchor-sender.ts";
+import type { OpenFiles } from "../transport/grpc/files.ts";
 import { GrpcServer } from "../transport/grpc/server.ts";
 import { HttpControlDialer } from "../transport/http/control.ts";
 import { type PageHandler, portOf, startHttpServer } from "../transport/http/server.ts";
@@ -92,6 +93,8 @@ export interface SuperNodeOptions extends OwnAddress, KeyOptions {
   readonly auditAnchor?: string | undefined;
   /** Serves the web console. */
   readonly page?: PageHandler | undefined;
+  /** Opens the front end of the gRPC service Files. */
+  readonly openFiles?: OpenFiles | undefined;
   readonly runtime: Runtime;
 }
 
@@ -153,7 +156,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     undo.push(() => lastSeen?.save());
     const gatewayPorts = gate && new GatewayPorts(runtime.clock);
     const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts, launch: options.launch });
-    const { httpPort, page } = options;
+    const { httpPort, page, openFiles } = options;
     const metrics = () => front.metrics();
     const ownCluster = () => dataDir.identity.clusterId;
     let isServing = false;
@@ -161,7 +164,8 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     const http = startHttpServer(serving, { host, port: httpPort, ...served });
     undo.push(() => http.stop());
     const redirect = options.advertiseHttp ?? portOf(http.address);
-    const grpc = new GrpcServer(serving, { host, port: options.port, control: front.calls, http: redirect, gate });
+    const files = openFiles && (() => openFiles({ runtime, http: http.address, credentials }));
+    const grpc = new GrpcServer(serving, { host, port: options.port, control: front.calls, files, http: redirect, gate });
     grpc.setServing(false);
     const address = await grpc.start();
     undo.push(() => grpc.stop());
@@ -271,6 +275,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       founded,
       isSecure: access.security?.mode === SecurityMode.SECURE,
       drain: async () => {
+        await grpc.drainFiles();
         superNode.endWatches();
         await superNode.resign();
         await Promise.all([grpc.drain(DRAIN_MS / 2), http.drain()]);

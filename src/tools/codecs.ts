@@ -40,9 +40,14 @@ export function staleFiles(protos: protobuf.Root): readonly string[] {
     .map(([file]) => file);
 }
 
-/** The unary methods of all services. Code calls them by their names alone, so the type checker refuses a name used twice. */
+/**
+ * The control calls: the unary methods of all services but Files. Code calls them by their names alone, so the type checker
+ * refuses a name used twice.
+ */
 function rpcSource(protos: protobuf.Root): string {
-  const services = definitions(protos).filter((nested) => nested instanceof protobuf.Service);
+  const services = definitions(protos)
+    .filter((nested) => nested instanceof protobuf.Service)
+    .filter(({ name }) => name !== "Files");
   const rows = services.flatMap(({ name: service, methodsArray }) =>
     methodsArray
       .filter(({ requestStream, responseStream }) => !requestStream && !responseStream)

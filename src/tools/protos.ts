@@ -13,6 +13,7 @@
  */
 import protobuf from "protobufjs";
 import clusterText from "../../proto/qdfs/v1/cluster.proto" with { type: "text" };
+import filesText from "../../proto/qdfs/v1/files.proto" with { type: "text" };
 import headText from "../../proto/qdfs/v1/head.proto" with { type: "text" };
 import maintenanceText from "../../proto/qdfs/v1/maintenance.proto" with { type: "text" };
 import sessionText from "../../proto/qdfs/v1/session.proto" with { type: "text" };
@@ -62,7 +63,7 @@ function isSupported(field: protobuf.Field): boolean {
   return !isNested && (resolvedType instanceof protobuf.Type || !repeated);
 }
 
-export const PROTO_TEXTS: readonly string[] = [headText, sessionText, clusterText, maintenanceText];
+export const PROTO_TEXTS: readonly string[] = [headText, sessionText, clusterText, maintenanceText, filesText];
 export const root = parseProtos(PROTO_TEXTS);
 
 /** The messages, enums and services of qdfs.v1, in the order of the .proto files. */

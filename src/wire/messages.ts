@@ -370,6 +370,8 @@ export interface Mutate {
    */
   readonly originalAtMs?: number;
   readonly leftOut?: SetLeftOut | null;
+  /** asks for Mutated.nodes */
+  readonly nameNodes?: boolean;
 }
 
 /** Sets Head.left_out, either together with a put or a removal, or without any other change (store level 3). */
@@ -894,6 +896,8 @@ export interface Mutated {
   readonly acks: number;
   /** True if the outcome is final. False if the answer was sent before W replicas of every set had accepted it (Mutate.ack). */
   readonly chosen: boolean;
+  /** If Mutate.name_nodes: the replicas that have accepted it. Empty if an earlier attempt has made the change. */
+  readonly nodes?: readonly NodeNumber[];
 }
 
 export interface Settled {
@@ -2751,6 +2755,150 @@ export interface ConfirmRestoreReply {
   readonly changed: boolean;
 }
 
+export interface PutFileRequest {
+  /** in every request, a missing "/" at the beginning is added */
+  readonly path: Path;
+  readonly content: Uint8Array;
+  /** fail with ALREADY_EXISTS if the file exists */
+  readonly ifAbsent: boolean;
+  /** unless 0, fail with FAILED_PRECONDITION if this is not the current version */
+  readonly ifVersion: number;
+  /** optional with if_version: the version must also have this id */
+  readonly ifVersionId: string;
+  /** reply when this many replicas have the version on disk; 0: the cluster's W */
+  readonly ack: number;
+  readonly contentType: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  /** since the Unix epoch; 0: now */
+  readonly modifiedAtMs: number;
+}
+
+export interface PutFilePiece {
+  /** in the first piece, and only there */
+  readonly file: PutFileRequest | null;
+  /** at most 4,000,000 bytes */
+  readonly content: Uint8Array;
+  /** a stream that ends without such a piece stores nothing */
+  readonly last: boolean;
+  /** in the first piece: the expected size, from which a very large file gets larger chunks */
+  readonly sizeHintBytes: number;
+}
+
+export interface DeleteFileRequest {
+  readonly path: Path;
+  /** as in PutFileRequest */
+  readonly ifVersion: number;
+  readonly ifVersionId: string;
+}
+
+export interface FileChangeReply {
+  readonly version: number;
+  readonly versionId: string;
+  /** "linearizable", or "early-ack" if fewer than W replicas had the version */
+  readonly guarantee: string;
+  /** the DataNode that made the change, as in "dn-3" */
+  readonly coordinator: string;
+  /** the replicas that had confirmed it to the coordinator; may be empty after a failover */
+  readonly datanodes: readonly string[];
+  readonly sizeBytes: number;
+  readonly checksum: string;
+}
+
+export interface GetFileRequest {
+  readonly path: Path;
+  /** 0: the current one */
+  readonly version: number;
+  /** ask one replica instead of a quorum; the reply may be outdated */
+  readonly eventual: boolean;
+  readonly offset: number;
+  /** 0: up to the end */
+  readonly length: number;
+}
+
+export interface StatFileRequest {
+  readonly path: Path;
+  /** as in GetFileRequest */
+  readonly version: number;
+  readonly eventual: boolean;
+}
+
+export interface FileReply {
+  readonly file: FileInfo | null;
+  readonly content: Uint8Array;
+  /** "linearizable" or "eventual" */
+  readonly guarantee: string;
+  /** the replicas that said which version they hold */
+  readonly datanodes: readonly string[];
+}
+
+/** One version of a file. */
+export interface FileInfo {
+  readonly version: number;
+  /** tells it from the same version of an erased file of this name */
+  readonly versionId: string;
+  readonly sizeBytes: number;
+  /** "xxh3:" and 16 hex digits; empty after a multipart upload or a change in place */
+  readonly checksum: string;
+  readonly contentType: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly modifiedAtMs: number;
+  readonly writtenAtMs: number;
+  readonly by: string;
+  /** a symbolic link, whose content is its target */
+  readonly link: boolean;
+  /** this version is a deletion */
+  readonly deleted: boolean;
+}
+
+export interface ListFilesRequest {
+  /** a directory; empty: "/" */
+  readonly path: Path;
+  readonly recursive: boolean;
+  /** only the files of which this DataNode is a replica, as in "dn-3" */
+  readonly datanode: string;
+  /** do not wait for the newest changes */
+  readonly eventual: boolean;
+  /** 0, or more than 1,000: 1,000 */
+  readonly limit: number;
+  /** `nextAfter` of the previous page */
+  readonly after: string;
+}
+
+export interface ListFilesReply {
+  readonly entries: readonly ListedFile[];
+  /** empty on the last page */
+  readonly nextAfter: string;
+  /** says what may be missing, because DataNodes do not answer */
+  readonly incomplete: string;
+}
+
+export interface ListedFile {
+  readonly path: Path;
+  readonly version: number;
+  readonly sizeBytes: number;
+  readonly checksum: string;
+  readonly modifiedAtMs: number;
+  readonly directory: boolean;
+  readonly link: boolean;
+}
+
+export interface FileVersionsRequest {
+  readonly path: Path;
+  /** 0, or more than 100: 100 */
+  readonly limit: number;
+  /** `nextBelow` of the previous page */
+  readonly below: number;
+}
+
+export interface FileVersionsReply {
+  /** the newest first */
+  readonly versions: readonly FileInfo[];
+  /** 0 on the last page */
+  readonly nextBelow: number;
+  /** as in FileReply */
+  readonly datanodes: readonly string[];
+}
+
 /** The type of each message, by its name in the .proto files. */
 export interface Messages {
   readonly OperationId: OperationId;
@@ -2975,6 +3123,19 @@ export interface Messages {
   readonly AuditRequestsReply: AuditRequestsReply;
   readonly ConfirmRestoreRequest: ConfirmRestoreRequest;
   readonly ConfirmRestoreReply: ConfirmRestoreReply;
+  readonly PutFileRequest: PutFileRequest;
+  readonly PutFilePiece: PutFilePiece;
+  readonly DeleteFileRequest: DeleteFileRequest;
+  readonly FileChangeReply: FileChangeReply;
+  readonly GetFileRequest: GetFileRequest;
+  readonly StatFileRequest: StatFileRequest;
+  readonly FileReply: FileReply;
+  readonly FileInfo: FileInfo;
+  readonly ListFilesRequest: ListFilesRequest;
+  readonly ListFilesReply: ListFilesReply;
+  readonly ListedFile: ListedFile;
+  readonly FileVersionsRequest: FileVersionsRequest;
+  readonly FileVersionsReply: FileVersionsReply;
 }
 
 export type MessageName = keyof Messages;

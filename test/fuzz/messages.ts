@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import protobuf from "protobufjs";
 import clusterText from "../../proto/qdfs/v1/cluster.proto" with { type: "text" };
+import filesText from "../../proto/qdfs/v1/files.proto" with { type: "text" };
 import headText from "../../proto/qdfs/v1/head.proto" with { type: "text" };
 import maintenanceText from "../../proto/qdfs/v1/maintenance.proto" with { type: "text" };
 import sessionText from "../../proto/qdfs/v1/session.proto" with { type: "text" };
@@ -13,7 +14,7 @@ import { anyText, filePath } from "./texts.ts";
 
 /** The .proto files as anyone would load them: nothing is required, and nothing is checked. */
 const plain = new protobuf.Root();
-for (const text of [headText, sessionText, clusterText, maintenanceText]) protobuf.parse(text, plain);
+for (const text of [headText, sessionText, clusterText, maintenanceText, filesText]) protobuf.parse(text, plain);
 plain.resolveAll();
 
 function typeOf(name: string): protobuf.Type {

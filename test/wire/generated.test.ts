@@ -16,12 +16,15 @@ function wellFormed(fields: unknown): boolean {
   return Object.entries(fields).every(([name, value]) => name.isWellFormed() && wellFormed(value));
 }
 
-test("no call has the name of a message, which other compilers would not find then", () => {
+test("no call has the name of a message that its service uses, which other compilers would not find then", () => {
   const protos = [...new Bun.Glob("proto/qdfs/v1/*.proto").scanSync()].map((file) => readFileSync(file, "utf8")).join("\n");
-  const namesOf = (kind: string) => [...protos.matchAll(new RegExp(`^\\s*${kind} (\\w+)`, "gm"))].map(([, name]) => name);
-  const [calls, messages] = [namesOf("rpc"), new Set(namesOf("message"))];
-  expect(calls).toContain("SigningKeys");
-  expect(calls.filter((call) => messages.has(call))).toEqual([]);
+  const services = [...protos.matchAll(/^service .*?^}/gms)].map(([text]) => text);
+  expect(services.join()).toContain("rpc SigningKeys");
+  for (const service of services) {
+    const namesOf = (pattern: RegExp) => [...service.matchAll(pattern)].map(([, name]) => name);
+    const messages = namesOf(/\((?:stream )?(\w+)\)/g);
+    expect(namesOf(/^\s*rpc (\w+)/gm).filter((call) => messages.includes(call))).toEqual([]);
+  }
 });
 
 describe("protobufjs writes the same of any", () => {

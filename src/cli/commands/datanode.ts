@@ -16,6 +16,7 @@ import { parseRebalanceRate, rebalanceRateOption } from "../flags/rebalance-rate
 import { parseScrubPeriod, scrubPeriodOption } from "../flags/scrub-period-flag.ts";
 import { givenSupernode, supernodeFileOption } from "../flags/supernode-flags.ts";
 import type { Output } from "../output/output.ts";
+import { loadFiles } from "../serve/served-files.ts";
 import {
   formatReady,
   type Listening,
@@ -138,6 +139,7 @@ export class DataNodeCommand extends ServerCommand {
       supernodes,
       isGuess,
       launch: this.launch(),
+      openFiles: loadFiles,
       page,
     });
     return await this.serve(output, "datanode", server, dataDir, next);

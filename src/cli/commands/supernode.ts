@@ -27,6 +27,7 @@ import { isBySize } from "../flags/weights-rule.ts";
 import type { Output } from "../output/output.ts";
 import { MembershipNotices } from "../serve/membership-notices.ts";
 import { requireWritable, secretsFileOption, writeSecrets } from "../serve/secrets-file.ts";
+import { loadFiles } from "../serve/served-files.ts";
 import { NODES_MAX, parseDataDir, portOption, ServerCommand } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { endWithParent } from "../serve/serving.ts";
@@ -242,6 +243,7 @@ export class SuperNodeCommand extends ServerCommand {
       audit,
       auditAnchor: this.auditAnchor,
       launch: this.launch(),
+      openFiles: loadFiles,
       page: await this.pageFor(listening, runtime),
       keyFiles,
       onMap: (map) => notices.update(map),

@@ -12,6 +12,7 @@ import { forDataNodes, newToken } from "../locations/new-token.ts";
 import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../output/account-rows.ts";
 import type { Output } from "../output/output.ts";
 import { createKey, keysOf, protectUserSecrets } from "./key.ts";
+import { TokenCredentialCommand } from "./token-credential.ts";
 
 class TokenCreateCommand extends CreateAccountCommand {
   static override paths = [["token", "create"]];
@@ -136,6 +137,7 @@ export const TOKEN_COMMANDS: CommandGroup = {
       command: TokenRevokeCommand,
       ignoredFlags: FLAGS_OF_CREATE,
     },
+    { name: "token credential", summary: "derive a credential for gRPC clients", command: TokenCredentialCommand },
   ],
 };
 

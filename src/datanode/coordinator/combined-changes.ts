@@ -3,6 +3,7 @@
  * wait behind it. Each is applied to the head that results from the previous one. They become chosen together, or not at all.
  */
 
+import type { NodeNumber } from "../../base/ids.ts";
 import { KIB } from "../../limits.ts";
 import { type Decision, isInline } from "../../register/head.ts";
 import type { Proposed } from "../../register/proposer.ts";
@@ -24,7 +25,7 @@ export interface WaitingChange {
   /** The new version on top of a head that is about to be proposed. Undefined if this change needs a proposal of its own. */
   joining(head: Head): NewVersion | undefined;
   /** Called when this change was proposed together with an earlier one, and W replicas have accepted both. */
-  taken(decision: NewVersion, acks: number): void;
+  taken(decision: NewVersion, acks: number, holders: Iterable<NodeNumber>): void;
 }
 
 interface Companion {
@@ -66,8 +67,8 @@ export class CombinedChanges {
   }
 
   /** W replicas took the accept. Answers the writers of the changes that joined the first. */
-  chosen(acks: number): void {
-    for (const { change, decision } of this.#companions) change.taken(decision, acks);
+  chosen(acks: number, holders: Iterable<NodeNumber>): void {
+    for (const { change, decision } of this.#companions) change.taken(decision, acks, holders);
   }
 
   /**

@@ -6,7 +6,7 @@
 import { NO_BYTES } from "../../base/bytes.ts";
 import type { DetailsOf } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+import type { NodeNumber, Path } from "../../base/ids.ts";
 import { archivedName, isWritableWhenFull } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { replicasOf } from "../../cluster/map.ts";
@@ -53,12 +53,14 @@ export class FileChange implements WaitingChange {
   readonly #decider: Decider;
   /** Whether this change was proposed together with an earlier one, and is already chosen (P38). */
   #isDone = false;
+  /** The replicas that have accepted the last proposal with this change. */
+  #holders: Iterable<NodeNumber> = [];
 
   constructor(parts: FileChangeParts, mutate: Mutate, attempt: Attempt, answer: (mutated: Mutated) => void) {
     this.#parts = parts;
     this.#mutate = mutate;
     this.attempt = attempt;
-    this.#answer = answer;
+    this.#answer = mutate.nameNodes ? (mutated) => answer({ ...mutated, nodes: [...this.#holders] }) : answer;
     this.#decider = new Decider(parts, mutate);
   }
 
@@ -206,7 +208,8 @@ export class FileChange implements WaitingChange {
       this.#answer({ outcome, version, acks: held, chosen: true });
       return "done";
     }
-    const settled = await this.#parts.rounds.settle(this.attempt, at, prepared, (acks, chosen, open) => {
+    const settled = await this.#parts.rounds.settle(this.attempt, at, prepared, (acks, chosen, open, holders) => {
+      this.#holders = holders;
       // The value was already chosen, so the answer only waits for the requested number of acknowledgements.
       if (acks >= ack || (chosen && open === 0)) this.#answer({ outcome, version, acks, chosen: true });
     });
@@ -226,7 +229,8 @@ export class FileChange implements WaitingChange {
     return change?.kind === "changed" ? change : undefined;
   }
 
-  taken({ outcome, version }: NewVersion, acks: number): void {
+  taken({ outcome, version }: NewVersion, acks: number, holders: Iterable<NodeNumber>): void {
+    this.#holders = holders;
     this.#isDone = true;
     this.#answer({ outcome, version, acks, chosen: true });
     this.#reportDropped();
@@ -255,7 +259,8 @@ export class FileChange implements WaitingChange {
       await rounds.requireRoom(at.configuration);
 
     const next = queues.behind(path).length > changes.joined ? counter.next() : undefined;
-    const onAccept: OnAccept = (acks, chosen, open) => {
+    const onAccept: OnAccept = (acks, chosen, open, holders) => {
+      this.#holders = holders;
       const enough = early === 0 ? chosen : acks >= early || (chosen && open === 0);
       if (enough) this.#answer({ outcome, version, acks, chosen });
     };
@@ -264,7 +269,7 @@ export class FileChange implements WaitingChange {
     if (proposed.kind === "chosen") {
       if (next !== undefined) queues.hand(path, { ballot: { ...at.ballot, counter: next }, head: changes.head });
       rounds.heads.set(path, { ballot: at.ballot, head: changes.proposedHead, sizeBytes: value.head.length });
-      changes.chosen(proposed.acks);
+      changes.chosen(proposed.acks, this.#holders);
       this.#reportDropped();
       return "done";
     }

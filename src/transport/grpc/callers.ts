@@ -1,5 +1,6 @@
 /** Identifies the caller of a gRPC call. In a secure cluster, callers authenticate with the `authorization` metadata. */
 import type { ServerDuplexStream, ServerUnaryCall } from "@grpc/grpc-js";
+import { bearerIn } from "../../access/file-credential.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { Caller, Gate } from "../../ports.ts";
 import { authenticateCaller } from "../callers.ts";
@@ -16,12 +17,21 @@ export function callersBehind(gate: Gate | undefined): CallerOf {
   return (call) => authenticateCaller(gate, authorizationIn(call) ?? null, addressOf(call));
 }
 
+/** Like `callersBehind`, but also lets in the holders of file credentials. It is for reflection, which grpcurl needs. */
+export function callersOrBearers(gate: Gate | undefined, hasTls: (peer: string) => boolean): CallerOf {
+  const callerOf = callersBehind(gate);
+  return (call) => {
+    const credential = hasTls(call.getPeer()) ? bearerIn(authorizationIn(call)) : undefined;
+    return credential !== undefined && gate?.bearerOf ? gate.bearerOf(credential, addressOf(call)) : callerOf(call);
+  };
+}
+
 /** The address from which the call came, without its port. */
 export function addressOf(call: Pick<Call, "getPeer">): string {
   return call.getPeer().replace(PORT, "");
 }
 
-export function authorizationIn({ metadata }: Call): string | undefined {
+export function authorizationIn({ metadata }: Pick<Call, "metadata">): string | undefined {
   const [proof] = metadata.get("authorization");
   return typeof proof === "string" ? proof : undefined;
 }

@@ -6,6 +6,7 @@ import descriptor, { type IDescriptorProto, type IFileDescriptorProto } from "pr
 import healthText from "../../../proto/grpc/health/v1/health.proto" with { type: "text" };
 import reflectionText from "../../../proto/grpc/reflection/v1/reflection.proto" with { type: "text" };
 import clusterText from "../../../proto/qdfs/v1/cluster.proto" with { type: "text" };
+import filesText from "../../../proto/qdfs/v1/files.proto" with { type: "text" };
 import headText from "../../../proto/qdfs/v1/head.proto" with { type: "text" };
 import maintenanceText from "../../../proto/qdfs/v1/maintenance.proto" with { type: "text" };
 import sessionText from "../../../proto/qdfs/v1/session.proto" with { type: "text" };
@@ -13,7 +14,7 @@ import { assert } from "../../base/errors.ts";
 
 const { FileDescriptorProto } = descriptor;
 
-const QDFS_TEXTS: readonly string[] = [headText, sessionText, clusterText, maintenanceText];
+const QDFS_TEXTS: readonly string[] = [headText, sessionText, clusterText, maintenanceText, filesText];
 
 function packageOf(texts: readonly string[], keepCase: boolean): PackageDefinition {
   const root = new protobuf.Root();

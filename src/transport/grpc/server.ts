@@ -1,18 +1,20 @@
 /**
- * The gRPC port of a server, for programs in other languages (docs/guides/grpc.md): sessions, control calls, health checks and
- * reflection. Our own programs use the HTTP port (http/server.ts).
+ * The gRPC port of a server, for programs in other languages (docs/guides/grpc.md): Files, sessions, control calls, health
+ * checks and reflection. Our own programs use the HTTP port (http/server.ts).
  */
-import type { Server as TcpServer } from "node:net";
+import type { Socket, Server as TcpServer } from "node:net";
+import { TLSSocket } from "node:tls";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
 import { formatAddress } from "../../base/units.ts";
-import { BATCH_BYTES_MAX } from "../../limits.ts";
+import { BATCH_BYTES_MAX, DRAIN_MS } from "../../limits.ts";
 import type { Caller, Gate, Runtime } from "../../ports.ts";
 import type { ControlApi } from "../control-methods.ts";
 import { listenFailure } from "../listen-failure.ts";
 import { SessionHost } from "../session/host.ts";
 import type { ServerWire, SessionService } from "../session/wire.ts";
-import { admit, authorizationIn, type CallerOf, callersBehind } from "./callers.ts";
+import { admit, authorizationIn, type CallerOf, callersBehind, callersOrBearers } from "./callers.ts";
 import { addControlService } from "./control.ts";
+import { FILES_SERVICE, type FilesFrontEnd, FilesService } from "./files.ts";
 import { Health } from "./health.ts";
 import { methodDefinition, SERVER_OPTIONS } from "./options.ts";
 import { listenForGrpc } from "./port.ts";
@@ -29,6 +31,8 @@ export interface GrpcServerOptions {
   readonly sessions?: SessionService;
   /** The control calls that this server handles. */
   readonly control?: ControlApi;
+  /** Opens the front end of the service Files. If undefined, that service is not available. */
+  readonly files?: (() => Promise<FilesFrontEnd>) | undefined;
   /** Where HTTP/1 requests are redirected to: `HOST:PORT`, or `:PORT` on the same host. */
   readonly http?: string;
   /** Set in a secure cluster, where gRPC requires TLS and authentication. */
@@ -43,15 +47,23 @@ export class GrpcServer {
   readonly #server: Server;
   readonly #health: Health;
   readonly #sessions: SessionHost | undefined;
+  readonly #files: FilesService | undefined;
+  /** The connections with TLS, by the name that `getPeer` of their calls returns. */
+  readonly #tlsPeers = new Set<string>();
   #port: TcpServer | undefined;
 
   constructor(runtime: Runtime, options: GrpcServerOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.#server = new Server({ ...SERVER_OPTIONS, interceptors: [limitSlowRequests(runtime)] });
-    const { sessions, control, gate } = options;
+    const { sessions, control, files, gate } = options;
+    const hasTls = (peer: string): boolean => this.#tlsPeers.has(peer);
+    this.#files = files && new FilesService(runtime, files, gate, hasTls);
+    const interceptors = [...(this.#files ? [this.#files.interceptor] : []), limitSlowRequests(runtime)];
+    this.#server = new Server({ ...SERVER_OPTIONS, interceptors });
+    this.#files?.addTo(this.#server);
     const callerOf = callersBehind(gate);
     const services: string[] = [];
+    if (files !== undefined) services.push(FILES_SERVICE);
     if (sessions !== undefined) services.push("qdfs.v1.DataNode");
     if (control !== undefined) services.push("qdfs.v1.Cluster");
     if (control !== undefined && "follow" in control) services.push("qdfs.v1.Member", "qdfs.v1.Maintenance");
@@ -61,7 +73,11 @@ export class GrpcServer {
     if (this.#sessions !== undefined) this.#addSessions(this.#sessions, callerOf);
     if (control !== undefined) addControlService(this.#server, control, callerOf, gate);
     this.#health.addTo(this.#server);
-    addReflection(this.#server, [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"], callerOf);
+    addReflection(
+      this.#server,
+      [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"],
+      callersOrBearers(gate, hasTls),
+    );
   }
 
   /**
@@ -71,8 +87,16 @@ export class GrpcServer {
   async start(): Promise<string> {
     const { host, port, http, gate } = this.#options;
     const { injectConnection } = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
+    const grpc = (socket: Socket): void => {
+      if (socket instanceof TLSSocket) {
+        const peer = `${socket.remoteAddress}:${socket.remotePort}`;
+        this.#tlsPeers.add(peer);
+        socket.once("close", () => this.#tlsPeers.delete(peer));
+      }
+      injectConnection(socket);
+    };
     try {
-      this.#port = await listenForGrpc({ host, port, http, gate, grpc: injectConnection });
+      this.#port = await listenForGrpc({ host, port, http, gate, grpc });
     } catch (error) {
       throw listenFailure(error, host, port);
     }
@@ -90,6 +114,11 @@ export class GrpcServer {
     if (this.#options.gate !== undefined) this.#sessions?.recheck(this.#options.gate);
   }
 
+  /** Finishes the calls of Files. Call this before the rest of the server drains, because they need its HTTP port. */
+  async drainFiles(): Promise<void> {
+    await this.#files?.drain(DRAIN_MS / 4);
+  }
+
   /** Refuses new requests, waits up to `spanMs` for those in progress, and closes. */
   async drain(spanMs: number): Promise<void> {
     this.#health.setServing(false);
@@ -101,6 +130,7 @@ export class GrpcServer {
 
   /** Stops the server immediately, without waiting for requests in progress. */
   stop(): void {
+    void this.#files?.drain(0);
     this.#sessions?.stop();
     this.#port?.close();
     this.#server.forceShutdown();

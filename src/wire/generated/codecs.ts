@@ -559,7 +559,7 @@ function writePrecondition(w: DirectWriter, m: Message): void {
   if (m.attributes != null) w.uint32(34).string(m.attributes);
 }
 function readMutate(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null, fence: [], originalAtMs: 0, leftOut: null };
+  const m: Message = { path: "", operation: null, attempt: 0, budgetMs: 0, ack: 0, precondition: null, fence: [], originalAtMs: 0, leftOut: null, nameNodes: false };
   let change = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
@@ -582,6 +582,7 @@ function readMutate(r: StrictReader, outer: number): Message {
       case 130: m.fence.push(r.string()); break;
       case 136: m.originalAtMs = r.int64(); break;
       case 146: m.leftOut = m.leftOut == null && !r.merges ? readSetLeftOut(r, r.enter()) : r.merged(tag, m.leftOut, readSetLeftOut); break;
+      case 192: m.nameNodes = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -609,6 +610,7 @@ function writeMutate(w: DirectWriter, m: Message): void {
   if (m.fence != null) for (const value of m.fence) w.uint32(130).string(value);
   if (m.originalAtMs != null) w.uint32(136).int64(m.originalAtMs);
   if (m.leftOut != null) { w.uint32(146).fork(); writeSetLeftOut(w, m.leftOut); w.ldelim(); }
+  if (m.nameNodes != null) w.uint32(192).bool(m.nameNodes);
 }
 function readSetLeftOut(r: StrictReader, outer: number): Message {
   const m: Message = { expected: "", next: "" };
@@ -1732,7 +1734,7 @@ function writeFetched(w: DirectWriter, m: Message): void {
   if (m.held != null) w.uint32(16).bool(m.held);
 }
 function readMutated(r: StrictReader, outer: number): Message {
-  const m: Message = { outcome: null, version: null, acks: 0, chosen: false };
+  const m: Message = { outcome: null, version: null, acks: 0, chosen: false, nodes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1740,6 +1742,7 @@ function readMutated(r: StrictReader, outer: number): Message {
       case 18: m.version = m.version == null && !r.merges ? readVersion(r, r.enter()) : r.merged(tag, m.version, readVersion); break;
       case 24: m.acks = r.uint32(); break;
       case 32: m.chosen = r.bool(); break;
+      case 42: case 40: r.uint32s(tag, m.nodes); break;
       default: r.skip(tag);
     }
   }
@@ -1752,6 +1755,7 @@ function writeMutated(w: DirectWriter, m: Message): void {
   if (m.version != null) { w.uint32(18).fork(); writeVersion(w, m.version); w.ldelim(); }
   if (m.acks != null) w.uint32(24).uint32(m.acks);
   if (m.chosen != null) w.uint32(32).bool(m.chosen);
+  if (m.nodes?.length > 0) { w.uint32(42).fork(); for (const value of m.nodes) w.uint32(value); w.ldelim(); }
 }
 function readSettled(r: StrictReader, outer: number): Message {
   const m: Message = { ballot: null, head: NO_BYTES };
@@ -5206,6 +5210,311 @@ function readConfirmRestoreReply(r: StrictReader, outer: number): Message {
 function writeConfirmRestoreReply(w: DirectWriter, m: Message): void {
   if (m.changed != null) w.uint32(8).bool(m.changed);
 }
+function readPutFileRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", content: NO_BYTES, ifAbsent: false, ifVersion: 0, ifVersionId: "", ack: 0, contentType: "", metadata: {}, modifiedAtMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 18: m.content = r.bytes(); break;
+      case 24: m.ifAbsent = r.bool(); break;
+      case 32: m.ifVersion = r.uint64(); break;
+      case 42: m.ifVersionId = r.string(); break;
+      case 48: m.ack = r.uint32(); break;
+      case 58: m.contentType = r.string(); break;
+      case 66: r.entry(m.metadata); break;
+      case 72: m.modifiedAtMs = r.int64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writePutFileRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.content != null) w.uint32(18).bytes(m.content);
+  if (m.ifAbsent != null) w.uint32(24).bool(m.ifAbsent);
+  if (m.ifVersion != null) w.uint32(32).uint64(m.ifVersion);
+  if (m.ifVersionId != null) w.uint32(42).string(m.ifVersionId);
+  if (m.ack != null) w.uint32(48).uint32(m.ack);
+  if (m.contentType != null) w.uint32(58).string(m.contentType);
+  if (m.metadata != null) for (const key in m.metadata) w.uint32(66).fork().uint32(10).string(key).uint32(18).string(m.metadata[key]).ldelim();
+  if (m.modifiedAtMs != null) w.uint32(72).int64(m.modifiedAtMs);
+}
+function readPutFilePiece(r: StrictReader, outer: number): Message {
+  const m: Message = { file: null, content: NO_BYTES, last: false, sizeHintBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.file = m.file == null && !r.merges ? readPutFileRequest(r, r.enter()) : r.merged(tag, m.file, readPutFileRequest); break;
+      case 18: m.content = r.bytes(); break;
+      case 24: m.last = r.bool(); break;
+      case 32: m.sizeHintBytes = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writePutFilePiece(w: DirectWriter, m: Message): void {
+  if (m.file != null) { w.uint32(10).fork(); writePutFileRequest(w, m.file); w.ldelim(); }
+  if (m.content != null) w.uint32(18).bytes(m.content);
+  if (m.last != null) w.uint32(24).bool(m.last);
+  if (m.sizeHintBytes != null) w.uint32(32).uint64(m.sizeHintBytes);
+}
+function readDeleteFileRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", ifVersion: 0, ifVersionId: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.ifVersion = r.uint64(); break;
+      case 26: m.ifVersionId = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeDeleteFileRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.ifVersion != null) w.uint32(16).uint64(m.ifVersion);
+  if (m.ifVersionId != null) w.uint32(26).string(m.ifVersionId);
+}
+function readFileChangeReply(r: StrictReader, outer: number): Message {
+  const m: Message = { version: 0, versionId: "", guarantee: "", coordinator: "", datanodes: [], sizeBytes: 0, checksum: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.version = r.uint64(); break;
+      case 18: m.versionId = r.string(); break;
+      case 26: m.guarantee = r.string(); break;
+      case 34: m.coordinator = r.string(); break;
+      case 42: m.datanodes.push(r.string()); break;
+      case 48: m.sizeBytes = r.uint64(); break;
+      case 58: m.checksum = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFileChangeReply(w: DirectWriter, m: Message): void {
+  if (m.version != null) w.uint32(8).uint64(m.version);
+  if (m.versionId != null) w.uint32(18).string(m.versionId);
+  if (m.guarantee != null) w.uint32(26).string(m.guarantee);
+  if (m.coordinator != null) w.uint32(34).string(m.coordinator);
+  if (m.datanodes != null) for (const value of m.datanodes) w.uint32(42).string(value);
+  if (m.sizeBytes != null) w.uint32(48).uint64(m.sizeBytes);
+  if (m.checksum != null) w.uint32(58).string(m.checksum);
+}
+function readGetFileRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", version: 0, eventual: false, offset: 0, length: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.version = r.uint64(); break;
+      case 24: m.eventual = r.bool(); break;
+      case 32: m.offset = r.uint64(); break;
+      case 40: m.length = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeGetFileRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.version != null) w.uint32(16).uint64(m.version);
+  if (m.eventual != null) w.uint32(24).bool(m.eventual);
+  if (m.offset != null) w.uint32(32).uint64(m.offset);
+  if (m.length != null) w.uint32(40).uint64(m.length);
+}
+function readStatFileRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", version: 0, eventual: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.version = r.uint64(); break;
+      case 24: m.eventual = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeStatFileRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.version != null) w.uint32(16).uint64(m.version);
+  if (m.eventual != null) w.uint32(24).bool(m.eventual);
+}
+function readFileReply(r: StrictReader, outer: number): Message {
+  const m: Message = { file: null, content: NO_BYTES, guarantee: "", datanodes: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.file = m.file == null && !r.merges ? readFileInfo(r, r.enter()) : r.merged(tag, m.file, readFileInfo); break;
+      case 18: m.content = r.bytes(); break;
+      case 26: m.guarantee = r.string(); break;
+      case 34: m.datanodes.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFileReply(w: DirectWriter, m: Message): void {
+  if (m.file != null) { w.uint32(10).fork(); writeFileInfo(w, m.file); w.ldelim(); }
+  if (m.content != null) w.uint32(18).bytes(m.content);
+  if (m.guarantee != null) w.uint32(26).string(m.guarantee);
+  if (m.datanodes != null) for (const value of m.datanodes) w.uint32(34).string(value);
+}
+function readFileInfo(r: StrictReader, outer: number): Message {
+  const m: Message = { version: 0, versionId: "", sizeBytes: 0, checksum: "", contentType: "", metadata: {}, modifiedAtMs: 0, writtenAtMs: 0, by: "", link: false, deleted: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.version = r.uint64(); break;
+      case 18: m.versionId = r.string(); break;
+      case 24: m.sizeBytes = r.uint64(); break;
+      case 34: m.checksum = r.string(); break;
+      case 42: m.contentType = r.string(); break;
+      case 50: r.entry(m.metadata); break;
+      case 56: m.modifiedAtMs = r.int64(); break;
+      case 64: m.writtenAtMs = r.int64(); break;
+      case 74: m.by = r.string(); break;
+      case 80: m.link = r.bool(); break;
+      case 88: m.deleted = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFileInfo(w: DirectWriter, m: Message): void {
+  if (m.version != null) w.uint32(8).uint64(m.version);
+  if (m.versionId != null) w.uint32(18).string(m.versionId);
+  if (m.sizeBytes != null) w.uint32(24).uint64(m.sizeBytes);
+  if (m.checksum != null) w.uint32(34).string(m.checksum);
+  if (m.contentType != null) w.uint32(42).string(m.contentType);
+  if (m.metadata != null) for (const key in m.metadata) w.uint32(50).fork().uint32(10).string(key).uint32(18).string(m.metadata[key]).ldelim();
+  if (m.modifiedAtMs != null) w.uint32(56).int64(m.modifiedAtMs);
+  if (m.writtenAtMs != null) w.uint32(64).int64(m.writtenAtMs);
+  if (m.by != null) w.uint32(74).string(m.by);
+  if (m.link != null) w.uint32(80).bool(m.link);
+  if (m.deleted != null) w.uint32(88).bool(m.deleted);
+}
+function readListFilesRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.recursive = r.bool(); break;
+      case 26: m.datanode = r.string(); break;
+      case 32: m.eventual = r.bool(); break;
+      case 40: m.limit = r.uint32(); break;
+      case 50: m.after = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeListFilesRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.recursive != null) w.uint32(16).bool(m.recursive);
+  if (m.datanode != null) w.uint32(26).string(m.datanode);
+  if (m.eventual != null) w.uint32(32).bool(m.eventual);
+  if (m.limit != null) w.uint32(40).uint32(m.limit);
+  if (m.after != null) w.uint32(50).string(m.after);
+}
+function readListFilesReply(r: StrictReader, outer: number): Message {
+  const m: Message = { entries: [], nextAfter: "", incomplete: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.entries.push(readListedFile(r, r.enter())); break;
+      case 18: m.nextAfter = r.string(); break;
+      case 26: m.incomplete = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeListFilesReply(w: DirectWriter, m: Message): void {
+  if (m.entries != null) for (const value of m.entries) { w.uint32(10).fork(); writeListedFile(w, value); w.ldelim(); }
+  if (m.nextAfter != null) w.uint32(18).string(m.nextAfter);
+  if (m.incomplete != null) w.uint32(26).string(m.incomplete);
+}
+function readListedFile(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", version: 0, sizeBytes: 0, checksum: "", modifiedAtMs: 0, directory: false, link: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.version = r.uint64(); break;
+      case 24: m.sizeBytes = r.uint64(); break;
+      case 34: m.checksum = r.string(); break;
+      case 40: m.modifiedAtMs = r.int64(); break;
+      case 48: m.directory = r.bool(); break;
+      case 56: m.link = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeListedFile(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.version != null) w.uint32(16).uint64(m.version);
+  if (m.sizeBytes != null) w.uint32(24).uint64(m.sizeBytes);
+  if (m.checksum != null) w.uint32(34).string(m.checksum);
+  if (m.modifiedAtMs != null) w.uint32(40).int64(m.modifiedAtMs);
+  if (m.directory != null) w.uint32(48).bool(m.directory);
+  if (m.link != null) w.uint32(56).bool(m.link);
+}
+function readFileVersionsRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", limit: 0, below: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.limit = r.uint32(); break;
+      case 24: m.below = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFileVersionsRequest(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.limit != null) w.uint32(16).uint32(m.limit);
+  if (m.below != null) w.uint32(24).uint64(m.below);
+}
+function readFileVersionsReply(r: StrictReader, outer: number): Message {
+  const m: Message = { versions: [], nextBelow: 0, datanodes: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.versions.push(readFileInfo(r, r.enter())); break;
+      case 16: m.nextBelow = r.uint64(); break;
+      case 26: m.datanodes.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFileVersionsReply(w: DirectWriter, m: Message): void {
+  if (m.versions != null) for (const value of m.versions) { w.uint32(10).fork(); writeFileInfo(w, value); w.ldelim(); }
+  if (m.nextBelow != null) w.uint32(16).uint64(m.nextBelow);
+  if (m.datanodes != null) for (const value of m.datanodes) w.uint32(26).string(value);
+}
 const Configuration = interned({ read: readConfiguration, write: writeConfiguration });
 
 const ClusterMap = asReceived({ read: readClusterMap, write: writeClusterMap });
@@ -5433,4 +5742,17 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   AuditRequestsReply: { read: readAuditRequestsReply, write: writeAuditRequestsReply },
   ConfirmRestoreRequest: { read: readConfirmRestoreRequest, write: writeConfirmRestoreRequest },
   ConfirmRestoreReply: { read: readConfirmRestoreReply, write: writeConfirmRestoreReply },
+  PutFileRequest: { read: readPutFileRequest, write: writePutFileRequest },
+  PutFilePiece: { read: readPutFilePiece, write: writePutFilePiece },
+  DeleteFileRequest: { read: readDeleteFileRequest, write: writeDeleteFileRequest },
+  FileChangeReply: { read: readFileChangeReply, write: writeFileChangeReply },
+  GetFileRequest: { read: readGetFileRequest, write: writeGetFileRequest },
+  StatFileRequest: { read: readStatFileRequest, write: writeStatFileRequest },
+  FileReply: { read: readFileReply, write: writeFileReply },
+  FileInfo: { read: readFileInfo, write: writeFileInfo },
+  ListFilesRequest: { read: readListFilesRequest, write: writeListFilesRequest },
+  ListFilesReply: { read: readListFilesReply, write: writeListFilesReply },
+  ListedFile: { read: readListedFile, write: writeListedFile },
+  FileVersionsRequest: { read: readFileVersionsRequest, write: writeFileVersionsRequest },
+  FileVersionsReply: { read: readFileVersionsReply, write: writeFileVersionsReply },
 };

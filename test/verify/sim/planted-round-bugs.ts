@@ -92,7 +92,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       {
         file: "src/datanode/coordinator/file-change.ts",
         find: "changes.notChosen(proposed);",
-        replace: "changes.chosen(2);",
+        replace: "changes.chosen(2, []);",
       },
     ],
     recipe: "hot",

@@ -1,0 +1,4 @@
+import type { OpenFiles } from "../../transport/grpc/files.ts";
+
+/** Loads the front end of the gRPC service Files. A server does this at the first call, because most never get one. */
+export const loadFiles: OpenFiles = async (host) => await (await import("../../files-service/serve.ts")).openFiles(host);
