@@ -414,3 +414,24 @@ describe("a lost majority", () => {
     expect((await cluster.start(cluster.addMember(), { join: ["s4:1"] })).name).toBe("sn-4");
   });
 });
+
+describe("a leader that sends heartbeats but accepts no calls", () => {
+  test.each([1, 2, 3])("is replaced once (seed %d)", async (seed: number) => {
+    const cluster = await MembersCluster.of(3, seed);
+    const blocked = cluster.leader();
+    blocked.listener.close();
+    const next = cluster.leader(blocked);
+    await cluster.until(cluster.mark(next, 7));
+    expect(cluster.runtime.advanceUntil(() => !next.superNode.leads, 30_000)).toBe(false);
+    expect(cluster.leaders.map(({ host }) => host)).toEqual([next.host]);
+    expectOneChain(cluster);
+  });
+
+  test("keeps leading if the others have no majority without it", async () => {
+    const cluster = await MembersCluster.of(3);
+    const blocked = cluster.leader();
+    cluster.kill(cluster.members.find((member) => member !== blocked));
+    blocked.listener.close();
+    expect(cluster.runtime.advanceUntil(() => !blocked.superNode.leads, 30_000)).toBe(false);
+  });
+});

@@ -26,6 +26,7 @@ import type { KnownMap } from "../membership/known-map.ts";
 import { removed } from "../membership/replaced.ts";
 import { Election } from "./election.ts";
 import { LeaderLine } from "./leader-line.ts";
+import { LeaderProbe } from "./leader-probe.ts";
 import { Leadership } from "./leadership.ts";
 import { LEAD_MS, type Peers, SILENCE_MS } from "./peers.ts";
 import type { SharedRecords } from "./records.ts";
@@ -63,6 +64,7 @@ export class Voting {
   readonly #voter: Voter;
   readonly #election: Election;
   readonly #line: LeaderLine;
+  readonly #probe: LeaderProbe;
   /** Set from the moment this SuperNode wins an election until its term ends. */
   #leadership: Leadership | undefined;
   /** The term and monotonic time of the last heartbeat from another leader. */
@@ -77,6 +79,7 @@ export class Voting {
     this.#parts = parts;
     this.#voter = new Voter(store, known, onFatal);
     this.#line = new LeaderLine(control, superNodeName(peers.number));
+    this.#probe = new LeaderProbe(parts);
     const [onSilence, onElected] = [() => this.#onLeaderSilent(), (first: ClusterMap) => void this.#takeOver(first)];
     this.#election = new Election({ ...parts, voter: this.#voter, onSilence, onElected });
     known.onChange(() => this.#mapChanged());
@@ -170,9 +173,12 @@ export class Voting {
     if (!isMember || compareTerms(term, this.#voter.promised) < 0) return this.#reply(sender, false);
     if (resigning) return { ...this.#reply(sender, false), ...records.exchange(request) };
     this.#leadership?.stop(`${superNodeName(sender.number)} has taken over`);
-    this.#heard = { term, atMs: runtime.clock.monotonicMs() };
-    this.#line.connect(sender.address);
-    this.#standBy(SILENCE_MS);
+    // A leader that cannot be called counts as silent, so it is replaced if that is true for a majority.
+    if (this.#probe.check(sender)) {
+      this.#heard = { term, atMs: runtime.clock.monotonicMs() };
+      this.#line.connect(sender.address);
+      this.#standBy(SILENCE_MS);
+    }
     const own = records.exchange(request);
     return { ...this.#reply(sender, !proposed || (await this.#voter.accept(checkedMap(proposed)))), ...own };
   }
