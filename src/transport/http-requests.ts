@@ -3,6 +3,7 @@
 import { messageOf } from "../base/errors.ts";
 import type { Runtime } from "../ports.ts";
 import type { FetchRequest, TlsOptions } from "./fetch-options.ts";
+import { resolveUrl } from "./peer-addresses.ts";
 
 /** Sets a new time limit for the rest of a request. */
 export type SetRequestTimeout = (ms: number) => void;
@@ -74,8 +75,11 @@ export class HttpTimeout extends Error {
 
 /** As fetch, with TLS options also on Node.js. Follows no redirects, and ignores the proxy of the environment. */
 export async function fetchFrom(url: string, asked: FetchRequest, tls?: TlsOptions): Promise<Response> {
-  if (tls === undefined || typeof Bun !== "undefined")
-    return await fetch(url, { ...asked, tls, redirect: "error", proxy: false });
+  if (tls === undefined || typeof Bun !== "undefined") {
+    const resolved = await resolveUrl(url);
+    const headers = { ...resolved.headers, ...asked.headers };
+    return await fetch(resolved.url, { ...asked, headers, tls, redirect: "error", proxy: false });
+  }
   const { fetchOnNode } = await import("./node-fetch.ts");
   return await fetchOnNode(url, asked, tls);
 }

@@ -5,6 +5,7 @@ import { connect } from "node:net";
 import { freeBytes } from "../base/free-bytes.ts";
 import { CONNECT_MS, KIB } from "../limits.ts";
 import type { TlsOptions } from "./fetch-options.ts";
+import { peerAddresses } from "./peer-addresses.ts";
 
 /** The most that Bun reads from a socket at once. A shorter read means that no more data has arrived. */
 const PIECE_BYTES_MAX = 512 * KIB;
@@ -40,6 +41,12 @@ export interface TcpSocket {
 /** Rejects with the system's error if there is no connection. With `tls`, the server has been verified when this resolves. */
 export async function connectTcp(hostname: string, port: number, events: TcpEvents, tls?: LinkTls): Promise<TcpSocket> {
   if (typeof Bun === "undefined") return await connectOnNode(hostname, port, events, tls);
+  const socket = await connectOnBun(await peerAddresses.resolve(hostname), port, events, tls);
+  peerAddresses.reached(hostname, socket.remoteAddress);
+  return socket;
+}
+
+async function connectOnBun(hostname: string, port: number, events: TcpEvents, tls?: LinkTls): Promise<Bun.Socket> {
   const socket = {
     data: (from: Bun.Socket, bytes: Uint8Array) => {
       const hasMore = bytes.length >= PIECE_BYTES_MAX;

@@ -13,6 +13,7 @@ import { isSameSecret } from "../../base/same-secret.ts";
 import { isLoopback, parseAddress } from "../../base/units.ts";
 import { DISK_FAULTS } from "../../cluster/disk-problem.ts";
 import { listenFailure } from "../../transport/listen-failure.ts";
+import { peerAddresses } from "../../transport/peer-addresses.ts";
 import { LOCAL_ROUTE, type LocalAnswer } from "../machine-route.ts";
 import { RepairRequest } from "./repair-requests.ts";
 
@@ -164,13 +165,16 @@ interface Question {
 type Reply = { readonly proof: string; readonly body: string } | { readonly failure: string; readonly code: string | undefined };
 
 /** One request on its own connection. It never rejects. */
-function exchange(address: string, { route, nonce, proof, body }: Question, timeoutMs: number): Promise<Reply> {
+async function exchange(address: string, { route, nonce, proof, body }: Question, timeoutMs: number): Promise<Reply> {
   const { promise, resolve } = Promise.withResolvers<Reply>();
   const fail = ({ message, code }: { message: string; code?: string }): void => resolve({ failure: message, code });
   const headers = { [NONCE]: nonce, [PROOF]: proof, connection: "close" };
+  const { host: name, port } = parseAddress(address);
+  const host = await peerAddresses.resolve(name);
   // A separate agent bypasses any proxy in the environment.
-  const options = { ...parseAddress(address), path: route, method: body ? "POST" : "GET", headers, agent: new Agent() };
+  const options = { host, port, path: route, method: body ? "POST" : "GET", headers, agent: new Agent() };
   const asking = request(options, (response) => {
+    peerAddresses.reached(name, response.socket.remoteAddress);
     let text = "";
     response.setEncoding("utf8").on("error", fail);
     response.on("data", (more: string) => {
@@ -181,7 +185,7 @@ function exchange(address: string, { route, nonce, proof, body }: Question, time
   });
   asking.on("error", fail).end(body);
   const late = setTimeout(() => fail({ message: "timeout", code: "ETIMEDOUT" }), timeoutMs);
-  return promise.finally(() => {
+  return await promise.finally(() => {
     clearTimeout(late);
     asking.destroy();
   });

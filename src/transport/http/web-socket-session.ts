@@ -8,6 +8,7 @@ import type { Cancel, Credentials, DiskWitness, LamportCounter, Runtime } from "
 import type { Hello } from "../../wire/messages.ts";
 import { httpFailure, UNTRUSTED } from "../http-requests.ts";
 import { findLink, type Link } from "../links.ts";
+import { resolveUrl } from "../peer-addresses.ts";
 import { SessionPool } from "../session/pool.ts";
 import type { Wire, WireEvents } from "../session/wire.ts";
 import { parseError } from "./errors.ts";
@@ -18,11 +19,12 @@ const WEB_SOCKET_LOOK_MS = 1;
 export const SESSION_TARGET = "/session";
 
 /** Resolves when the WebSocket is open. After that, `events` has its errors. */
-function open(link: Link, events: WireEvents, runtime: Runtime, signal: AbortSignal): Promise<Wire> {
+async function open(link: Link, events: WireEvents, runtime: Runtime, signal: AbortSignal): Promise<Wire> {
   const { http, origin, server, headers, tls } = link;
   const lost = new QdfsError("NODE_UNREACHABLE", "connection lost", { http });
-  const url = `${origin.replace("http", "ws")}${SESSION_TARGET}`;
-  const socket = tls ? new WebSocket(url, { headers, tls }) : new WebSocket(url);
+  const { url, headers: named } = await resolveUrl(`${origin.replace("http", "ws")}${SESSION_TARGET}`);
+  signal.throwIfAborted();
+  const socket = tls || named ? new WebSocket(url, { headers: { ...named, ...headers }, tls }) : new WebSocket(url);
   socket.binaryType = "arraybuffer";
   let refusal: QdfsError | undefined;
   let cancelLook: Cancel = () => {};
@@ -42,7 +44,7 @@ function open(link: Link, events: WireEvents, runtime: Runtime, signal: AbortSig
     if (data instanceof ArrayBuffer) events.received(Buffer.from(data));
     else refusal = parseError(String(data));
   };
-  return new Promise((resolve, reject) => {
+  return await new Promise((resolve, reject) => {
     signal.addEventListener("abort", close);
     socket.onerror = (event) => {
       const isUntrusted = "message" in event && String(event.message).includes("TLS handshake failed");
