@@ -22,6 +22,8 @@ interface RequestEvents {
   readonly begin: () => void;
   /** Called as soon as the request has turned out to be signed or allowed, perhaps more than once. */
   readonly onAccepted: () => void;
+  /** Called when the gateway has dealt with the headers: it reads the body, or has an answer. */
+  readonly onChecked: () => void;
 }
 
 /** Rejects if the answer cannot be sent completely. */
@@ -31,7 +33,7 @@ export async function respond(
   { timers, clock, tracer }: Runtime,
   request: IncomingMessage,
   response: ServerResponse,
-  { begin, onAccepted }: RequestEvents,
+  { begin, onAccepted, onChecked }: RequestEvents,
 ): Promise<void> {
   const { method = "", url = "", rawHeaders } = request;
   const { expect, traceparent } = request.headers;
@@ -41,6 +43,7 @@ export async function respond(
   let isAsked = expect === undefined;
   async function* body(): AsyncGenerator<Uint8Array> {
     isAsked = true;
+    onChecked();
     begin();
     yield* piecesOf(request, socket, timers, record);
   }
@@ -52,6 +55,7 @@ export async function respond(
     gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, onAccepted, ...peer }),
   );
   if (answer.status < 400) onAccepted();
+  onChecked();
   meter.observe(method, answer.status, clock.monotonicMs() - startMs);
   const headers = { ...lengthOf(answer, method), ...sendable(answer.headers) };
   // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.

@@ -210,7 +210,9 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
         return;
       }
       const onAccepted = (): void => guard.proved(remoteAddress, remotePort);
-      respond(gateway, meter, runtime, request, response, { begin, onAccepted }).catch((error: unknown) => {
+      const onChecked = guard.spare(remoteAddress, remotePort);
+      respond(gateway, meter, runtime, request, response, { begin, onAccepted, onChecked }).catch((error: unknown) => {
+        onChecked();
         // When a client disconnects, a write may fail before the response is marked as destroyed.
         const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));
         if (!hasLeft) runtime.log.warn("an answer was not sent completely", { error });

@@ -13,7 +13,7 @@ const WARN_MS = 60_000;
 /** Descriptors count as scarce at half of the process limit, or at this many, because each connection also costs memory. */
 const SCARCE_MAX = 16_384;
 /** Until this multiple of the scarce number is in use, a new connection has until the next check to authenticate. */
-const URGENT_FACTOR = 1.5;
+const URGENT_FACTOR = 2;
 /** The runtime does not report closed connections, so they are looked for whenever this many more have authenticated. */
 const PRUNE_EVERY = 16_384;
 
@@ -22,6 +22,7 @@ export class ConnectionGuard {
   readonly #port: number;
   /** The authenticated connections. Undefined if the guard cannot work on this system. */
   #proved: Set<string> | undefined;
+  readonly #spared = new Set<string>();
   #pruneAt = PRUNE_EVERY;
   /** The connections that the previous check has listed. */
   #seen: ReadonlySet<string> = new Set();
@@ -39,6 +40,13 @@ export class ConnectionGuard {
   /** Marks the connection from this address and port as authenticated, so that the guard never closes it. */
   proved(address: string, port: number): void {
     this.#proved?.add(keyOf({ address, port }));
+  }
+
+  /** Spares a connection while the server checks its request. The caller must end that before it waits for the client. */
+  spare(address: string, port: number): Cancel {
+    const key = keyOf({ address, port });
+    this.#spared.add(key);
+    return () => void this.#spared.delete(key);
   }
 
   stop(): void {
@@ -67,7 +75,8 @@ export class ConnectionGuard {
     for (const key of proved) if (!this.#seen.has(key)) proved.delete(key);
     this.#pruneAt = proved.size + PRUNE_EVERY;
     if (used < scarce) return;
-    const isOverdue = (key: string): boolean => !proved.has(key) && (older.has(key) || used >= URGENT_FACTOR * scarce);
+    const isOverdue = (key: string): boolean =>
+      !proved.has(key) && !this.#spared.has(key) && (older.has(key) || used >= URGENT_FACTOR * scarce);
     const overdue = accepted.filter((connection) => isOverdue(keyOf(connection)));
     this.#shed(overdue, scarce / 2);
   }

@@ -1,6 +1,9 @@
 /** What the guard of an HTTP port knows of connections. */
 import { expect, test } from "bun:test";
+import { once } from "node:events";
 import { connect } from "node:net";
+import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { ConnectionGuard } from "../../src/transport/connection-guard.ts";
 import { acceptedAt } from "../../src/transport/descriptors.ts";
 
 test.if(process.platform === "linux")(
@@ -21,3 +24,26 @@ test.if(process.platform === "linux")(
     await new Promise((resolve) => socket.once("close", resolve));
   },
 );
+
+test.if(process.platform === "linux")("when descriptors are scarce, only unauthenticated connections are closed", async () => {
+  using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
+  const sockets = Array.from({ length: 9 }, () => connect({ host: "127.0.0.1", port: server.port }).on("error", () => {}));
+  const answers = () =>
+    Promise.all(
+      sockets.map((socket) => {
+        socket.write("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
+        return Promise.race([once(socket, "data").then(() => true), once(socket, "close").then(() => false)]).catch(() => false);
+      }),
+    );
+  await answers();
+  const runtime = new FakeRuntime();
+  const guard = new ConnectionGuard(runtime, server.port, 4);
+  for (const { localPort } of sockets.slice(0, 3))
+    for (const address of ["127.0.0.1", "127.0.0.2"]) guard.proved(address, localPort);
+  for (const { localPort } of sockets.slice(3, 6)) guard.spare("127.0.0.1", localPort);
+  for (const { localPort } of sockets.slice(6)) guard.spare("127.0.0.1", localPort)();
+  runtime.advance(5_000);
+  const open = await answers();
+  expect(open.slice(0, 6)).not.toContain(false);
+  expect(open.slice(6)).toContain(false);
+});
