@@ -132,6 +132,7 @@ export interface NodeWrites {
   /** The time of this write, Unix epoch. It later shows how old the disk's state is. */
   readonly writtenAtMs?: number;
   readonly clockJumpMs?: number;
+  readonly clockSteps?: string | undefined;
   /** This incarnation has moved (P35). */
   readonly moved?: boolean;
   /** Why no DataNode may use this disk. An empty text ends the refusal (P39). */
@@ -199,8 +200,9 @@ export interface DiskState {
   readonly refused: string | undefined;
   /** When the disk was last written to, accurate to about a second, Unix epoch; 0: never. */
   readonly writtenAtMs: number;
-  /** The size of a forward jump of the clock that was not accepted (P59); 0: none. */
+  /** The steps of the clock, as in cluster/time/stored-time.ts (P59). */
   readonly clockJumpMs: number;
+  readonly clockSteps?: string | undefined;
 }
 
 export interface NodeStore {

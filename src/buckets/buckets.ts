@@ -22,6 +22,7 @@ import type { Client } from "../client/client.ts";
 import type { NamesOptions, VersionId } from "../client/objects.ts";
 import { hasFeature } from "../cluster/features.ts";
 import { isKeeping, keptPeriods } from "../cluster/mirror-keep.ts";
+import { datesAhead } from "../cluster/time/steps.ts";
 import type { Periods } from "../cluster/versioning.ts";
 import { SETTINGS_KNOWN_MS } from "../limits.ts";
 import type { Runtime } from "../ports.ts";
@@ -203,7 +204,8 @@ export class Buckets {
     const isEmpty = left === undefined || !(await this.hasVersions(left.versioned, marker, marker));
     const { versioned, objectLock } = isEmpty ? settings : left;
     if (!hasLock) return { ...settings, versioned, objectLock };
-    return { ...settings, versioned: switched(versioned, true, await this.#switchTimeMs(true)), objectLock: objectLock ?? {} };
+    const turnOn = await this.#versioningSwitch(true);
+    return { ...settings, versioned: turnOn(versioned), objectLock: objectLock ?? {} };
   }
 
   /**
@@ -211,21 +213,21 @@ export class Buckets {
    * @throws BucketError InvalidBucketState: the bucket has object lock, which needs versioning; and as `changeEverywhere`
    */
   async setVersioning(name: string, isOn: boolean, by: string): Promise<void> {
-    const atMs = await this.#switchTimeMs(isOn);
+    const turn = await this.#versioningSwitch(isOn);
     const changed = ({ versioned, objectLock }: BucketSettings) => {
-      if (objectLock === undefined || isOn) return { versioned: switched(versioned, isOn, atMs) };
+      if (objectLock === undefined || isOn) return { versioned: turn(versioned) };
       throw new BucketError("InvalidBucketState", "A bucket with object lock must keep its versions.", { BucketName: name });
     };
     await this.changeEverywhere(name, changed, by);
   }
 
   /**
-   * The time at which versioning is turned on or off. The times that DataNodes store with versions may differ. So the slowest
+   * Returns what turns versioning on or off now. The times that DataNodes store with versions may differ. So the slowest
    * one counts when it is turned on, and the fastest when it is turned off. Then no version that has to stay is dropped.
    */
-  async #switchTimeMs(isOn: boolean): Promise<number> {
-    const { slowestMs, fastestMs } = await this.#client.clocks();
-    return isOn ? slowestMs : fastestMs;
+  async #versioningSwitch(isOn: boolean): Promise<(periods: Periods) => Periods> {
+    const { slowestMs, fastestMs, steps } = await this.#client.clocks();
+    return (periods) => switched(periods, isOn, isOn ? slowestMs : fastestMs, datesAhead(steps, fastestMs));
   }
 
   /**

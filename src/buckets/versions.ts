@@ -2,12 +2,15 @@
  * Versioning of buckets, and the ids by which S3 clients know versions. A version that was written while versioning was on has
  * an id of its own. Of the others, S3 clients see only the newest one, as "null". qdfs keeps the rest for a while.
  */
+
 import { codeOf } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import type { Client } from "../client/client.ts";
 import type { VersionId } from "../client/objects.ts";
 import type { FileVersion, VersionsOptions } from "../client/types.ts";
 import { isKept, type Periods } from "../cluster/versioning.ts";
+import { CLOCK_AGREEMENT_MS } from "../limits.ts";
+import type { TimeSpan } from "../wire/messages.ts";
 
 export const NULL = "null";
 
@@ -18,14 +21,24 @@ export function statusOf(periods: Periods): "Enabled" | "Suspended" | undefined 
   return last.toMs === undefined ? "Enabled" : "Suspended";
 }
 
-/** The periods after versioning was turned on or off. */
-export function switched(periods: Periods, isOn: boolean, nowMs: number): Periods {
+/**
+ * The periods after versioning was turned on or off. No version that was kept loses that status. `ahead`: the future dates that
+ * versions may have, because the clock has stepped back (P59).
+ */
+export function switched(periods: Periods, isOn: boolean, nowMs: number, ahead: readonly TimeSpan[] = []): Periods {
+  if (isOn) {
+    // A period that begins in the future is left from a clock that was ahead. The new period covers it.
+    const begun = periods.filter(({ fromMs }) => fromMs <= nowMs + CLOCK_AGREEMENT_MS);
+    if (statusOf(begun) === "Enabled") return periods;
+    return [...begun, { fromMs: Math.max(nowMs, begun.at(-1)?.toMs ?? 0) }];
+  }
   const last = periods.at(-1);
-  if (isOn === (statusOf(periods) === "Enabled") && last !== undefined) return periods;
-  if (isOn) return [...periods, { fromMs: Math.max(nowMs, last?.toMs ?? 0) }];
   // S3 suspends versioning even in a bucket that never had it.
-  const { fromMs } = last ?? { fromMs: nowMs };
-  return [...periods.slice(0, -1), { fromMs, toMs: Math.max(nowMs, fromMs) }];
+  if (last === undefined) return [{ fromMs: nowMs, toMs: nowMs }];
+  if (last.toMs !== undefined) return periods;
+  const endMs = Math.max(nowMs, last.fromMs + 1);
+  const later = ahead.filter(({ toMs }) => toMs > endMs).map(({ fromMs, toMs }) => ({ fromMs: Math.max(fromMs, endMs), toMs }));
+  return [...periods.slice(0, -1), { fromMs: last.fromMs, toMs: endMs }, ...later];
 }
 
 export function idOf(periods: Periods, version: FileVersion): string {

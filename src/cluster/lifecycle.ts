@@ -63,9 +63,15 @@ export function expiresAtMs({ expireAfterMs, expireFromMs }: LifecycleRule, writ
   return Math.min(dueAtMs(expireAfterMs, writtenAtMs), expireFromMs ?? Number.POSITIVE_INFINITY);
 }
 
-/** Whether the file is to be deleted now. `current`: its current version, which is not a deletion. */
-export function isExpired(rule: LifecycleRule, current: Version, nowMs: number): boolean {
-  return nowMs >= (expiresAtMs(rule, current.writtenAtMs) ?? Number.POSITIVE_INFINITY);
+/**
+ * Whether the file is to be deleted now. `current`: its current version, which is not a deletion. `passedMs` is that of P59. A
+ * rule's fixed date may be older than any jump of the clock, so no unconfirmed jump brings it closer.
+ */
+export function isExpired(rule: LifecycleRule, { writtenAtMs }: Version, passedMs: (sinceMs?: number) => number): boolean {
+  const { expireAfterMs, expireFromMs = Number.POSITIVE_INFINITY } = rule;
+  return (
+    passedMs() >= expireFromMs || (expireAfterMs !== undefined && hasPassed(expireAfterMs, writtenAtMs, passedMs(writtenAtMs)))
+  );
 }
 
 /** Whether an old version is to be discarded now. `newerOld`: how many old versions are newer. */

@@ -39,10 +39,10 @@ export function withRetention(policy: Policy, asked: Retention): Policy {
 
 /**
  * Versions that were superseded before this time are dropped with the file's next change; 0: age does not matter.
- * `wallMs` is called only if needed.
+ * `agoMs` returns the date of a given age.
  */
-export function keptSinceMs({ keepForMs = 0 }: Policy, wallMs: () => number): number {
-  return keepForMs === 0 ? 0 : Math.max(0, wallMs() - keepForMs);
+export function keptSinceMs({ keepForMs = 0 }: Policy, agoMs: (ageMs: number) => number): number {
+  return keepForMs === 0 ? 0 : Math.max(0, agoMs(keepForMs));
 }
 
 /** How long a deleted file stays in the trash. */

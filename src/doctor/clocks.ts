@@ -5,7 +5,7 @@ import { formatDuration } from "../base/units.ts";
 import { alarmAbout } from "../cluster/alarm.ts";
 import { hostOf } from "../cluster/hosts.ts";
 import { nodeOf } from "../cluster/map.ts";
-import { machineOf, middleOf } from "../cluster/time/agreement.ts";
+import { looksLikePauses, machineOf, middleOf } from "../cluster/time/agreement.ts";
 import { ClockState } from "../wire/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations, ServerAnswer, ServerObservation } from "./observations.ts";
@@ -57,13 +57,16 @@ function jumpFindings(clocks: readonly ServerClock[]): readonly DoctorFinding[] 
   if (report === undefined) return [];
   const shown = `${new Date(report.systemMs).toISOString().slice(0, 19)}Z`;
   const jump = `the clock of ${machineList(jumped)} shows ${shown}, ${formatOffset(report.systemMs - report.trackedMs)} the elapsed time`;
-  const aging =
+  const effect =
     report.jumpMs > 0
-      ? ". If it is confirmed, versions written since the jump expire, and lose their default retention, that much earlier"
-      : "";
-  const what = `${jump}: expiry and object locks ignore this jump until the clock is set or confirmed${aging}`;
-  const confirm = `${shellCommand`qdfs confirm-clock ${shown}`}   # only if this time is right: what has expired by then is deleted`;
-  return [finding("clock-jump", "warning", what, { fix: [`${setClock(jumped)}, if it is wrong`, confirm] })];
+      ? "data from before a jump is kept, and stays locked, that much longer"
+      : "new versions are dated by the elapsed time until the clock is set or confirmed";
+  const confirm = `${shellCommand`qdfs confirm-clock ${shown}`}   # only if this time is right; --dry-run shows what would expire`;
+  const isHarmless = looksLikePauses(report);
+  const what = `${jump}${isHarmless ? ", as after pauses of a virtual machine" : ""}: ${effect}`;
+  return [
+    finding("clock-jump", isHarmless ? "note" : "warning", what, { fix: [`${setClock(jumped)}, if it is wrong`, confirm] }),
+  ];
 }
 
 function skewFindings(clocks: readonly ServerClock[]): readonly DoctorFinding[] {

@@ -11,7 +11,7 @@ import { textBytes } from "../base/bytes.ts";
 import { assert, type ErrorCode } from "../base/errors.ts";
 import { isArchivedName } from "../base/register-name.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/locks.ts";
-import { isKept, type Periods } from "../cluster/versioning.ts";
+import { isKept, keptFromMs, type Periods } from "../cluster/versioning.ts";
 import { HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../limits.ts";
 import { plainExtents } from "../wire/extents.ts";
 import type { Mutate, Precondition, SetAttributes } from "../wire/messages.ts";
@@ -140,8 +140,8 @@ export interface Terms {
   readonly keepSinceMs: number;
   /** The time of the change. */
   readonly nowMs: number;
-  /** Returns the time by which object locks end (P59). Default: `nowMs`. */
-  readonly passedMs?: () => number;
+  /** Returns the time by which the lock of a version ends (P59). Default: `nowMs`. */
+  readonly passedMs?: (version: Version) => number;
   /** The `receivedAtMs` of the new version. It is never taken from a client, or from a version that is copied or restored. */
   readonly receivedAtMs?: number | undefined;
 }
@@ -208,7 +208,11 @@ export function decide(
     return { kind: "revised", outcome, head, content };
   }
 
-  const { version: next, content } = nextVersion(base, mutate, writeTimeOf(base, mutate, nowMs));
+  const { version: next, content } = nextVersion(
+    base,
+    mutate,
+    writeTimeOf(base, mutate, keptFromMs(besides.periods ?? [], nowMs)),
+  );
   const isReplaced =
     replacesCurrent(base, mutate) &&
     !mustStay(besides.periods ?? [], base.current, next.writtenAtMs) &&
@@ -318,7 +322,7 @@ function refusalOf(
   base: Head,
   mutate: Mutate,
   nowMs: number,
-  passedMs: () => number,
+  passedMs: (version: Version) => number,
   { archived }: ExternalLookups,
 ): ErrorCode | undefined {
   const live = isLive(base);
@@ -337,7 +341,8 @@ function refusalOf(
   const moved = mutate.remove?.moved;
   if (moved && (claimIdOf(base.current) !== moved.claim || !sameAttributes(base.current, moved.copy))) return "VERSION_DIFFERS";
   if (mutate.claim && claimIdOf(base.current) !== mutate.claim.expected) return "CONFLICT";
-  if (mutate.attributes) return live ? attributesRefusal(base.current, mutate.attributes, passedMs()) : "VERSION_DIFFERS";
+  if (mutate.attributes)
+    return live ? attributesRefusal(base.current, mutate.attributes, passedMs(base.current)) : "VERSION_DIFFERS";
   if (mutate.restore) {
     const version = keptVersion(base, mutate.restore.version);
     if (version === undefined || version.tombstone) return "NOT_FOUND";
@@ -347,7 +352,7 @@ function refusalOf(
     if (version === undefined || version.tombstone || version.operation.random !== mutate.amend.random) return "VERSION_DIFFERS";
     const headers = changedHeaders(version, mutate.amend.headers);
     if (textBytes(headers) > HEADERS_BYTES_MAX) return "BAD_USAGE";
-    if (!mayRelock(version.headers, headers, passedMs(), mutate.amend.bypass === true)) return "NOT_ALLOWED";
+    if (!mayRelock(version.headers, headers, passedMs(version), mutate.amend.bypass === true)) return "NOT_ALLOWED";
   }
   if (mutate.discard) {
     const { version, random, bypass = false } = mutate.discard;
@@ -355,7 +360,7 @@ function refusalOf(
     if (kept === undefined && !isArchived(base, version)) return "NOT_FOUND";
     const found = kept ?? archived;
     if (found !== undefined && found.operation.random !== random) return "VERSION_DIFFERS";
-    if (found !== undefined && isLocked(found.headers, passedMs(), bypass)) return "NOT_ALLOWED";
+    if (found !== undefined && isLocked(found.headers, passedMs(found), bypass)) return "NOT_ALLOWED";
     const ranges = base.older?.archived ?? [];
     const leavesGap = kept !== undefined || withoutArchived(ranges, version).length > ranges.length;
     if (leavesGap && ranges.length >= 2 * ARCHIVED_RANGES_MAX) return "BAD_USAGE";

@@ -101,5 +101,6 @@ export function diskStateAfter(state: DiskState, writes: NodeWrites): DiskState 
     restoredAsOfMs: (writes.restoredAsOfMs ?? state.restoredAsOfMs) || undefined,
     writtenAtMs: writes.writtenAtMs ?? state.writtenAtMs,
     clockJumpMs: writes.clockJumpMs ?? state.clockJumpMs,
+    clockSteps: writes.clockSteps ?? state.clockSteps,
   };
 }

@@ -983,13 +983,29 @@ export interface ClockReport {
   readonly systemMs: number;
   /** the last accepted or stored time, plus the elapsed time; 0: unknown */
   readonly trackedMs: number;
-  /** the time by which data expires and locks end */
+  /** the time by which data from before all unconfirmed jumps expires */
   readonly passedMs: number;
   /** it has accepted a time since its start */
   readonly verified: boolean;
-  /** the size of a forward jump that it has not accepted */
+  /** the total size of the forward jumps that are not confirmed */
   readonly jumpMs: number;
   readonly state: ClockState;
+  readonly steps?: ClockSteps | null;
+}
+
+/** The steps that the cluster time has made (src/cluster/time/steps.ts). */
+export interface ClockSteps {
+  /** the times that unconfirmed forward jumps have skipped */
+  readonly jumps: readonly TimeSpan[];
+  /** the times over which it has stepped back */
+  readonly setbacks: readonly TimeSpan[];
+  /** the times through which it has run before its last step */
+  readonly runs: readonly TimeSpan[];
+}
+
+export interface TimeSpan {
+  readonly fromMs: number;
+  readonly toMs: number;
 }
 
 /** The latest information that this node has about another node's disk (P34). */
@@ -2986,6 +3002,8 @@ export interface Messages {
   readonly Noted: Noted;
   readonly SequenceAt: SequenceAt;
   readonly ClockReport: ClockReport;
+  readonly ClockSteps: ClockSteps;
+  readonly TimeSpan: TimeSpan;
   readonly HeardDisk: HeardDisk;
   readonly Scanned: Scanned;
   readonly Memory: Memory;

@@ -1,9 +1,12 @@
 /** The rules by which a DataNode accepts or refuses the clocks' time (P59). */
 import { describe, expect, test } from "bun:test";
 import { DAY_MS } from "../../src/cluster/lifecycle.ts";
+import { LOCK } from "../../src/cluster/locks.ts";
 import { agreedTimeMs } from "../../src/cluster/time/agreement.ts";
-import { ClusterTime, type Readings, type StoredTime } from "../../src/cluster/time/cluster-time.ts";
+import { ClusterTime, type Readings } from "../../src/cluster/time/cluster-time.ts";
 import { ReportedTime } from "../../src/cluster/time/reported-time.ts";
+import { STEPS_MAX, setbackOver } from "../../src/cluster/time/steps.ts";
+import type { StoredTime } from "../../src/cluster/time/stored-time.ts";
 import { ClockState } from "../../src/wire/messages.ts";
 
 const START_MS = Date.UTC(2027, 0, 1);
@@ -15,10 +18,11 @@ class Machine {
   trueMs = START_MS;
   skewMs = 0;
   suspendedMs = 0;
+  pausedMs = 0;
   readonly clock = {
     wallMs: () => this.trueMs + this.skewMs,
-    monotonicMs: () => this.trueMs - START_MS - this.suspendedMs,
-    uptimeMs: () => this.trueMs - START_MS,
+    monotonicMs: () => this.trueMs - START_MS - this.pausedMs - this.suspendedMs,
+    uptimeMs: () => this.trueMs - START_MS - this.pausedMs,
   };
   time = new ClusterTime(this.clock, NEW_DISK);
   readonly #machineCount: number;
@@ -34,6 +38,16 @@ class Machine {
     this.time.check({ machineCount: this.#machineCount, clocksMs, peers: [], mayBegin: true, haveAllAnswered: true, ...more });
     const errorOf = (timeMs: number) => Math.round((timeMs - this.trueMs) / MINUTE_MS) * MINUTE_MS + 0;
     return { now: errorOf(this.time.nowMs()), passed: errorOf(this.time.passedMs()) };
+  }
+
+  /** The virtual machine stands still, and its clock is then set to the right time. */
+  pause(forMs: number): void {
+    this.trueMs += forMs;
+    this.pausedMs += forMs;
+  }
+
+  ageOf(dateMs: number): number {
+    return this.time.passedMs(dateMs) - dateMs;
   }
 
   reboot(offMs: number, skewMs = this.skewMs, stored = this.time.stored): void {
@@ -91,14 +105,14 @@ describe.each([1, 2])("%d machine(s)", (count) => {
   const check = (machine: Machine) => machine.check(Array(count - 1).fill(machine.skewMs));
 
   test.each([HOUR_MS, 30 * DAY_MS, YEAR_MS])(
-    "follow the elapsed time after a jump of %d ms, until the clock returns",
+    "date by the clock and expire by the elapsed time after a jump of %d ms, until the clock returns",
     (skewMs) => {
       const machine = new Machine(count);
       machine.skewMs = skewMs;
       machine.trueMs += 100 * DAY_MS;
-      expect(check(machine)).toEqual(RIGHT);
-      machine.reboot(MINUTE_MS);
-      expect(check(machine)).toEqual({ now: 0, passed: -MINUTE_MS });
+      expect(check(machine)).toEqual({ now: skewMs, passed: 0 });
+      machine.reboot(HOUR_MS);
+      expect(check(machine)).toEqual({ now: skewMs, passed: 0 });
       expect(machine.time.report().state).toBe(ClockState.JUMPED);
       machine.skewMs = 0;
       expect(check(machine)).toEqual(RIGHT);
@@ -155,6 +169,54 @@ describe.each([1, 2])("%d machine(s)", (count) => {
     expect([errorAfter(2_000), errorAfter(DAY_MS)]).toEqual([15, 100]);
   });
 
+  test.each([
+    [100, 0],
+    [1_000, 6 * DAY_MS],
+  ])("age data by the elapsed time through %d nightly pauses, at most %d ms late", (nights, lateMsMax) => {
+    const machine = new Machine(count);
+    const datesMs = Array.from({ length: nights }, (_, night) => {
+      machine.pause(16 * HOUR_MS);
+      const dateMs = machine.time.nowMs();
+      expect(dateMs).toBe(machine.trueMs);
+      check(machine);
+      if (night % 7 === 0) machine.reboot(8 * HOUR_MS);
+      else machine.trueMs += 8 * HOUR_MS;
+      check(machine);
+      return dateMs;
+    });
+    const lateMs = datesMs.map((dateMs, night) => (nights - night) * 8 * HOUR_MS - machine.ageOf(dateMs));
+    expect(Math.min(...lateMs)).toBe(0);
+    expect(Math.max(...lateMs)).toBeLessThanOrEqual(lateMsMax);
+    expect(machine.ageOf(machine.time.agoMs(100 * HOUR_MS))).toBe(100 * HOUR_MS);
+    expect(machine.time.report().steps?.jumps.length).toBe(Math.min(nights, STEPS_MAX));
+  });
+
+  test.each([
+    ["version 0.4.0 has refused a jump", { clockJumpMs: 3 * DAY_MS }],
+    ["the record is damaged", { clockJumpMs: 1, clockSteps: "{" }],
+  ])("date by the clock, and expire nothing early, if %s", (_, stored) => {
+    const machine = new Machine(count);
+    machine.reboot(4 * DAY_MS, 0, { writtenAtMs: START_MS, ...stored });
+    machine.reboot(0);
+    expect(check(machine)).toEqual({ now: 0, passed: -4 * DAY_MS });
+    expect([0, 1, 4].map((days) => machine.ageOf(START_MS + days * DAY_MS))).toEqual([0, 0, 0]);
+  });
+
+  test("remember a step back across a boot, and let no later jump shorten a lock that was set after it", () => {
+    const machine = new Machine(count);
+    machine.skewMs = DAY_MS;
+    const writtenAtMs = machine.time.nowMs();
+    machine.reboot(0, 0);
+    expect(check(machine)).toEqual(RIGHT);
+    const { steps } = machine.time.report();
+    const isAmbiguous = (hours: number) => Boolean(steps && setbackOver(steps, START_MS + hours * HOUR_MS));
+    expect([-1, 1, 25].map(isAmbiguous)).toEqual([false, true, false]);
+    machine.skewMs = YEAR_MS;
+    check(machine);
+    const headers = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(START_MS + 2 * DAY_MS).toISOString() };
+    expect(machine.time.lockTimeMs({ writtenAtMs, headers })).toBe(START_MS);
+  });
+
   test("count a suspend as elapsed time", () => {
     const machine = new Machine(count);
     machine.trueMs += DAY_MS;
@@ -187,7 +249,7 @@ test("a new disk does not accept a jump that the other disks of its machine refu
   const machine = new Machine();
   machine.reboot(0, 30 * DAY_MS, NEW_DISK);
   expect(machine.check([], { mayBegin: false }).passed).toBe(-START_MS);
-  expect(machine.check([], { peers: [{ trackedMs: START_MS, verified: false, jumpMs: 30 * DAY_MS }] })).toEqual(RIGHT);
+  expect(machine.check([], { peers: [{ trackedMs: START_MS, verified: false, jumpMs: 30 * DAY_MS }] }).passed).toBe(0);
 });
 
 test("a client follows the servers' time, and ignores answers that are late or have none", () => {

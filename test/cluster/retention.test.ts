@@ -22,7 +22,7 @@ describe("the policy of retention", () => {
       throw new Error("asked");
     };
     expect(keptSinceMs(policy, clock)).toBe(0);
-    expect(keptSinceMs({ ...policy, keepForMs: 5_000 }, () => 12_000)).toBe(7_000);
-    expect(keptSinceMs({ ...policy, keepForMs: 5_000 }, () => 3_000)).toBe(0); // a clock that is far behind
+    expect(keptSinceMs({ ...policy, keepForMs: 5_000 }, (ageMs) => 12_000 - ageMs)).toBe(7_000);
+    expect(keptSinceMs({ ...policy, keepForMs: 5_000 }, (ageMs) => 3_000 - ageMs)).toBe(0); // a clock that is far behind
   });
 });

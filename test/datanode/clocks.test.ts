@@ -1,10 +1,13 @@
 /** Wrong clocks in a simulated cluster without random faults (P59). */
+
 import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { bucketName } from "../../src/base/register-name.ts";
+import { Buckets } from "../../src/buckets/buckets.ts";
 import { shareLink } from "../../src/buckets/share-link.ts";
 import { addUser } from "../../src/buckets/users/changes.ts";
 import { UserRegister } from "../../src/buckets/users/register.ts";
+import { idOf, NULL, storedId, storedVersions } from "../../src/buckets/versions.ts";
 import { DAY_MS } from "../../src/cluster/lifecycle.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
 import { withClusterTime } from "../../src/cluster/time/running-time.ts";
@@ -85,7 +88,7 @@ test("without agreement, the cluster keeps its data, serves, and raises an alarm
   expect(await discards()).toEqual(["discarded"]);
 });
 
-test("a single machine ignores a jump, also after a restart, until the doctor's command confirms it", async () => {
+test("a single machine ends no lock by a jump, also after a restart, until the doctor's command confirms it", async () => {
   const { cluster, client, settle, discards, findings, alarms } = await withLockedFiles("one", "one", "one");
   cluster.runtime.wallSkewMs = 30 * DAY_MS;
   settle();
@@ -93,12 +96,12 @@ test("a single machine ignores a jump, also after a restart, until the doctor's 
   for (const node of [1, 2, 3]) cluster.restart(node);
   settle();
   expect(await discards()).toEqual(["NOT_ALLOWED"]);
-  expect(alarms(1)).toEqual(["clock", "cluster-time"]);
+  expect(alarms(1)).toEqual([]);
   const behindMs = cluster.runtime.clock.wallMs() - (await cluster.until(client.freshTimeMs()));
-  expect(behindMs / DAY_MS).toBeCloseTo(30);
+  expect(behindMs / DAY_MS).toBeCloseTo(0);
 
   const [jump] = await findings();
-  expect(JSON.stringify(jump)).toContain("versions written since the jump expire");
+  expect(jump.severity).toBe("note");
   const shownMs = Date.parse(/^qdfs confirm-clock (\S+)/.exec(jump.fix[1])?.[1] ?? "");
   expect(await cluster.until(codeFrom(client.confirmClock(shownMs - 30 * DAY_MS)))).toBe("WRONG_STATE");
   cluster.crash(3);
@@ -124,6 +127,57 @@ test.each([
   for (const node of order) cluster.restart(node);
   settle();
   expect(await discards()).toEqual(["NOT_ALLOWED"]);
+});
+
+test("after a jump, new locks and deletions age by the elapsed time, and older ones do not age by the jump", async () => {
+  const { cluster, client, settle } = await withLockedFiles("one", "one", "one");
+  const write = async (path: string) => {
+    const until = new Date(cluster.runtime.clock.wallMs() + 30_000).toISOString();
+    await client.put(path, BYTES, { headers: () => ({ [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: until }) });
+    await client.put(`/trash${path}`, BYTES);
+    await client.remove(`/trash${path}`);
+    const id = storedId((await client.versions(path))[0]);
+    return () => cluster.until(codeFrom(client.removeVersion(path, id)));
+  };
+  const due = async () =>
+    (await cluster.until(client.purge("/trash", { trash: true, olderMs: 30_000, dryRun: true }))).trashFiles;
+  const discardOld = await cluster.until(write("/old"));
+  cluster.runtime.wallSkewMs = 3 * DAY_MS;
+  const discardNew = await cluster.until(write("/new"));
+  settle();
+  expect([await discardOld(), await discardNew(), await due()]).toEqual(["NOT_ALLOWED", "NOT_ALLOWED", 0]);
+  cluster.runtime.advance(30_000);
+  expect([await discardOld(), await discardNew(), await due()]).toEqual([undefined, undefined, 2]);
+});
+
+test.each([
+  "ahead on right write",
+  "ahead on right write off",
+  "ahead on right write on write",
+  "on ahead write right off",
+  "on ahead write right off on write",
+  "behind on confirm write",
+  "on write behind confirm write off",
+])("no step of the clock makes a versioned bucket drop a version: %s", async (events) => {
+  const { cluster, client, settle } = await withLockedFiles("one", "one", "one");
+  const { runtime } = cluster;
+  const buckets = new Buckets(client, runtime);
+  await cluster.until(client.put(bucketName("/vault"), Buffer.from(JSON.stringify({ versioned: [] }))));
+  const write = async () => {
+    for (let count = 0; count < 25; count += 1) await cluster.until(client.put("/vault/key", BYTES));
+  };
+  for (const event of events.split(" ")) {
+    if (event === "write") await write();
+    else if (event === "confirm") await cluster.until(client.confirmClock(runtime.clock.wallMs()));
+    else if (event === "on" || event === "off") await cluster.until(buckets.setVersioning("vault", event === "on", ""));
+    else runtime.wallSkewMs = { ahead: YEAR_MS, behind: -2 * DAY_MS }[event] ?? 0;
+    settle();
+  }
+  const writtenCount = (await cluster.until(client.versions("/vault/key")))[0].version;
+  await write();
+  const periods = await cluster.until(buckets.versioned("vault"));
+  const kept = await cluster.until(Array.fromAsync(storedVersions({ client }, "/vault/key")));
+  expect(kept.filter((one) => one.version <= writtenCount && idOf(periods, one) !== NULL).length).toBe(writtenCount);
 });
 
 test("links and users are dated by the cluster time, whatever the caller's clock shows", async () => {

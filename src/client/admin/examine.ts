@@ -2,11 +2,13 @@
  * Collects the observations for the doctor (doctor/observations.ts): asks every server directly, the SuperNode about the cluster,
  * and replicas about files. Changes nothing.
  */
+
 import { codeOf, ignoreFailure, messageOf } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { withHealth } from "../../cluster/health.ts";
 import { isNewerMap } from "../../cluster/map.ts";
 import { hasSeveral, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
+import { doubtMs, NO_STEPS, withHistoryOf } from "../../cluster/time/steps.ts";
 import { commonLaunch } from "../../doctor/launch.ts";
 import {
   answering,
@@ -18,7 +20,7 @@ import {
 import { DOCTOR_ANSWER_MS } from "../../limits.ts";
 import type { Clock, SuperNodeApi } from "../../ports.ts";
 import { EventQueue } from "../../routing/event-queue.ts";
-import type { StatusReply } from "../../wire/messages.ts";
+import type { ClockSteps, StatusReply } from "../../wire/messages.ts";
 import { type ClusterMap, type GatewayPort, type Launch, ListKind, type MapReply, type NodeHealth } from "../../wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import { Listing } from "../files/listing.ts";
@@ -113,6 +115,8 @@ export interface Clocks {
   readonly fastestMs: number;
   /** A time that has certainly passed (P59). */
   readonly passedMs: number;
+  /** The recorded steps of the cluster time. `passedMs` includes none of the unconfirmed jumps. */
+  readonly steps: ClockSteps;
 }
 
 /** The range of the times that the answering DataNodes store with new versions. */
@@ -122,16 +126,19 @@ export async function clocks(ports: ReadPorts): Promise<Clocks> {
   const wallMs = ports.runtime.clock.wallMs();
   if (known.length === 0) {
     const nowMs = ports.holder.time.nowMs();
-    return { slowestMs: nowMs, fastestMs: nowMs, passedMs: nowMs };
+    return { slowestMs: nowMs, fastestMs: nowMs, passedMs: nowMs, steps: NO_STEPS };
   }
   const timesMs = known.flatMap(({ clockAheadMs, timeAheadMs = clockAheadMs, clockErrorMs, clock }) => [
     wallMs + timeAheadMs - clockErrorMs,
     wallMs + timeAheadMs + clockErrorMs,
-    ...(clock?.trackedMs && !clock.verified ? [clock.trackedMs] : []), // its time is an estimate, and may still go back to this
+    ...(clock?.trackedMs && !clock.verified ? [clock.trackedMs + doubtMs(clock.steps ?? NO_STEPS)] : []), // its time is an estimate, and may still go back to this
   ]);
   const slowestMs = Math.floor(Math.min(...timesMs));
   const passedMs = Math.min(slowestMs, Math.max(...known.map(({ clock }) => clock?.passedMs ?? slowestMs)));
-  return { slowestMs, fastestMs: Math.ceil(Math.max(...timesMs)), passedMs };
+  // The jumps are those of the DataNode whose passed time counts.
+  const reports = known.flatMap(({ clock }) => clock ?? []).sort((a, b) => b.passedMs - a.passedMs);
+  const [first = NO_STEPS, ...others] = reports.map(({ steps }) => steps ?? NO_STEPS);
+  return { slowestMs, fastestMs: Math.ceil(Math.max(...timesMs)), passedMs, steps: others.reduce(withHistoryOf, first) };
 }
 
 async function files(

@@ -5,6 +5,7 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { nodeOf, replicasOf } from "../../cluster/map.ts";
+import { dateAtMs, doubtMs } from "../../cluster/time/steps.ts";
 import { CLOCK_AGREEMENT_MS, RETRY_MAX_MS } from "../../limits.ts";
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
@@ -43,10 +44,14 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
   const { holder } = ports;
   const { olderMs = 0, trash = false, versions = false, uploads = false, versioned = [], dryRun = false } = options;
   await holder.refresh();
-  const { slowestMs, fastestMs, passedMs } = await clocks(ports);
-  if (olderMs > 0 && slowestMs - passedMs > CLOCK_AGREEMENT_MS)
+  const { slowestMs, fastestMs, passedMs, steps } = await clocks(ports);
+  if (olderMs > 0 && slowestMs - passedMs - doubtMs(steps) > CLOCK_AGREEMENT_MS)
     throw new QdfsError("WRONG_STATE", "nothing can be purged by its age while the cluster time is in doubt. See `qdfs doctor`");
-  const beforeMs = Math.max(0, Math.min(olderMs === 0 ? fastestMs : passedMs - olderMs, options.untilMs ?? Infinity));
+  const newestMs = Math.max(fastestMs, steps.setbacks.at(-1)?.toMs ?? 0);
+  const beforeMs = Math.max(
+    0,
+    Math.min(olderMs === 0 ? newestMs : dateAtMs(steps, passedMs - olderMs), options.untilMs ?? Infinity),
+  );
   const scope = { prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
 
   // Each file is purged by its first replica. If that changes during a pass, both DataNodes may leave the file to the other.

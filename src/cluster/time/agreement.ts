@@ -1,7 +1,7 @@
 /** Which machines' clocks count for the cluster time, and when they agree (P59). Pure. */
 import { nodeName } from "../../base/ids.ts";
-import { CLOCK_AGREEMENT_MS } from "../../limits.ts";
-import type { ClusterMap, Node } from "../../wire/messages.ts";
+import { CLOCK_AGREEMENT_MS, CLOCK_OFF_MS_MAX } from "../../limits.ts";
+import { type ClockReport, ClockState, type ClusterMap, type Node } from "../../wire/messages.ts";
 import { isGone } from "../standing.ts";
 
 /** With this many machines, a majority can outvote a wrong clock. */
@@ -40,6 +40,12 @@ export function agreedTimeMs(clocksMs: readonly number[], machineCount: number):
   const latestFirst = clocksMs.filter(isPossibleTime).sort((a, b) => b - a);
   const isAgreed = latestFirst.some((timeMs, at) => timeMs - (latestFirst[at + majority - 1] ?? 0) <= CLOCK_AGREEMENT_MS);
   return isAgreed ? latestFirst[majority - 1] : undefined;
+}
+
+/** Whether the only doubt is about jumps such as a paused virtual machine makes. They need no operator. */
+export function looksLikePauses({ state, steps }: ClockReport): boolean {
+  const jumps = steps?.jumps ?? [];
+  return state === ClockState.JUMPED && jumps.length > 0 && jumps.every(({ fromMs, toMs }) => toMs - fromMs <= CLOCK_OFF_MS_MAX);
 }
 
 /** The median of some times. Of two middle ones it is the later, because the mean of a right and a wrong time is wrong. */

@@ -1,19 +1,31 @@
 /**
- * The cluster time, as a DataNode keeps it (P59). It advances with the elapsed time, and is set only by clocks that pass a check:
+ * The time, as a DataNode keeps it (P59). The *tracked time* advances with the elapsed time, and is set only by clocks that pass a
+ * check. With three or more machines, the clocks of a majority must agree. With one or two, all clocks must agree, and must also
+ * match the elapsed time; a larger step forward is recorded as an unconfirmed jump (steps.ts).
  *
- * - With three or more machines, the clocks of a majority must agree.
- * - With one or two, all clocks must agree, and must also match the elapsed time. After a start, it is unknown how long the
- *   machine was off, so any time is accepted from the last stored one to CLOCK_OFF_MS_MAX later.
- *
- * In doubt, the two answers of this class differ, and each errs on the side that keeps data: `nowMs` is the best estimate, and
- * `passedMs` is a time that has certainly passed. datanode/health/clock-check.ts supplies the readings.
+ * In doubt, the answers of this class differ, and each errs on the side that keeps data: `nowMs` is the latest time that may be
+ * true, and `passedMs` is a time that has certainly passed. datanode/health/clock-check.ts supplies the readings.
  */
-import { CLOCK_AGREEMENT_MS, CLOCK_CHECK_MS, CLOCK_JUMP_MS_MAX, CLOCK_OFF_MS_MAX } from "../../limits.ts";
+import { assert } from "../../base/errors.ts";
+import { CLOCK_CHECK_MS, CLOCK_JUMP_MS_MAX, CLOCK_OFF_MS_MAX } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
-import { type ClockReport, ClockState } from "../../wire/messages.ts";
+import { type ClockReport, ClockState, type ClockSteps, type Version } from "../../wire/messages.ts";
 import { DAY_MS } from "../lifecycle.ts";
+import { retainedUntilMs } from "../locks.ts";
 import { agreedTimeMs, isPossibleTime, majorityOf, middleOf, VOTING_MACHINES_MIN } from "./agreement.ts";
 import { elapsedClock, type RunningTime, runningFrom } from "./running-time.ts";
+import {
+  dateAtMs,
+  doubtBeforeMs,
+  doubtMs,
+  NO_STEPS,
+  setbackOver,
+  withDoubtUpTo,
+  withHistoryOf,
+  withJump,
+  withStep,
+} from "./steps.ts";
+import { HAS_JUMPS, recordIn, type StepRecord, type StoredTime } from "./stored-time.ts";
 
 /** A system clock that is this close to the cluster time is used as it is, because NTP is more exact than our readings. */
 const EXACT_MS = 1_000;
@@ -25,14 +37,18 @@ const DRIFT_SHARE = 0.001;
 const BOOT_MS = 3_600_000;
 /** How long the DataNodes that start together may take to answer each other. */
 const PEERS_START_MS = 60_000;
+/** A smaller change of the cluster time is not recorded as a step. */
+const STEP_MS_MIN = 2 * EXACT_MS;
 
-/** What a DataNode's disk remembers. */
-export interface StoredTime {
-  /** The cluster time of the last commit; 0: unknown. */
-  readonly writtenAtMs: number;
-  /** The size of a forward jump that was not accepted, so that a restart does not accept it either; 0: none. */
-  readonly clockJumpMs: number;
-}
+/**
+ * A DataNode goes through the phases in this order, and may skip the first two.
+ * - `new`: it knows no time, so nothing expires.
+ * - `resumed`: it continues from a stored time, which lacks the time for which the machine was off.
+ * - `verified`: it has checked the clocks since its start, or has the time from a DataNode that has.
+ */
+type Phase = { readonly name: "new" } | { readonly name: "resumed" | "verified"; readonly tracked: RunningTime };
+
+type Peer = Pick<ClockReport, "trackedMs" | "verified" | "jumpMs" | "steps">;
 
 /** The result of asking the other DataNodes. All times refer to the present moment. */
 export interface Readings {
@@ -40,7 +56,7 @@ export interface Readings {
   readonly machineCount: number;
   /** The system clock of each other machine that has answered. */
   readonly clocksMs: readonly number[];
-  readonly peers: readonly Pick<ClockReport, "trackedMs" | "verified" | "jumpMs">[];
+  readonly peers: readonly Peer[];
   /** Whether a new disk may begin with its system clock, because no older DataNode could tell it the time. */
   readonly mayBegin: boolean;
   readonly haveAllAnswered: boolean;
@@ -51,35 +67,75 @@ export class ClusterTime {
   readonly elapsedMs: () => number;
   readonly #startedMs: number;
   #checkedMs: number;
-  /** The last accepted or stored time, plus the elapsed time. Undefined on a new disk. */
-  #tracked: RunningTime | undefined;
-  /** Whether a time was accepted since the start. Until then, `#tracked` lacks the time for which the machine was off. */
-  #isVerified = false;
-  #estimate: RunningTime;
+  #phase: Phase = { name: "new" };
+  #state: ClockState = ClockState.UNCHECKED;
+  /** 0 before the first check. */
+  #machineCount = 0;
+  /** The cluster time until the phase is `verified`. */
+  #guess: RunningTime;
   #passedLimitMs = 0;
-  /** With one or two machines, clocks may not go back behind `#floor`, nor run further ahead of `#tracked` than `#leadMs`. */
+  /** With one or two machines, the tracked time may not go back behind `#floor`, nor step forward by more than `#leadMs`. */
   #floor = { timeMs: 0, atMs: 0 };
   #leadMs = CLOCK_OFF_MS_MAX;
-  #jumpMs = 0;
-  #state: ClockState = ClockState.UNCHECKED;
+  /** Whether there was a jump that the record lacks, because version 0.4.0 has seen it. Only in the phase `resumed`. */
+  #hasUnrecordedJump = false;
+  #record: StepRecord;
+  /** The last answer of `nowMs`, minus the elapsed time. It changes when the cluster time steps. */
+  #offsetMs: number | undefined;
 
-  constructor(clock: Clock, { writtenAtMs, clockJumpMs }: StoredTime) {
+  constructor(clock: Clock, stored: StoredTime) {
+    const { writtenAtMs, clockJumpMs } = stored;
     this.#clock = clock;
     this.elapsedMs = elapsedClock(clock);
     this.#startedMs = this.elapsedMs();
     this.#checkedMs = this.#startedMs;
-    if (isPossibleTime(writtenAtMs)) this.#resume(writtenAtMs, clockJumpMs);
-    this.#estimate = runningFrom(this.#guessMs([clock.wallMs()], false), this.elapsedMs);
+    this.#record = recordIn(stored);
+    if (isPossibleTime(writtenAtMs)) {
+      this.#resume(writtenAtMs, clockJumpMs);
+      this.#offsetMs = writtenAtMs + this.#record.aheadMs - this.#startedMs;
+    } else this.#steps = NO_STEPS;
+    this.#guess = runningFrom(this.#guessMs([clock.wallMs()], false), this.elapsedMs);
   }
 
-  /** The time to store with new versions, and to show. Without any known time, a clock that is set forward counts at once. */
-  readonly nowMs = (): number => Math.max(this.#exact(this.#estimate()), this.#tracked === undefined ? this.#clock.wallMs() : 0);
+  /** The cluster time, which new versions get. Without a vote, it follows a clock that is set forward at once. */
+  readonly nowMs = (): number => {
+    const systemMs = this.#clock.wallMs();
+    if (this.#machineCount === 0) return this.#exact(this.#guess());
+    const isVerified = this.#phase.name === "verified";
+    const mayBeRight = isPossibleTime(systemMs) && (!this.#hasVote || this.#phase.name === "new");
+    if (isVerified && mayBeRight && this.#machineCount === 1) this.#takeBackJumps(systemMs);
+    const nowMs = Math.max(this.#exact(isVerified ? this.#expectedMs() : this.#guess()), mayBeRight ? systemMs : 0);
+    this.#recordStep(nowMs);
+    return nowMs;
+  };
 
-  /** The time by which data is deleted for its age, and locks end. Without agreement it stands still, possibly at 0. */
-  readonly passedMs = (): number => Math.min(this.#trackedMs(), this.#passedLimitMs);
+  /**
+   * The time by which something with the date `sinceMs` is deleted for its age. It leaves out the unconfirmed jumps since that
+   * date, by default all of them. Without agreement it stands still, possibly at 0.
+   */
+  readonly passedMs = (sinceMs = 0): number =>
+    Math.min(this.#trackedMs(), this.#passedLimitMs) + doubtBeforeMs(this.#steps, sinceMs);
+
+  /** The latest date that is certainly `ageMs` old. */
+  readonly agoMs = (ageMs: number): number => dateAtMs(this.#steps, this.passedMs() - ageMs);
+
+  /**
+   * The time by which the lock of a version ends. A lock may have been set by an earlier time than the version's date: after a
+   * step back, or by a client whose clock has not jumped.
+   */
+  readonly lockTimeMs = ({ writtenAtMs, headers }: Pick<Version, "writtenAtMs" | "headers">): number => {
+    if (retainedUntilMs(headers) <= writtenAtMs) return this.passedMs();
+    return this.passedMs(setbackOver(this.#steps, writtenAtMs)?.fromMs ?? writtenAtMs);
+  };
+
+  /** Whether the cluster time has been later than `timeMs`, and has stepped back. */
+  wasAfter(timeMs: number): boolean {
+    return (this.#steps.setbacks.at(-1)?.toMs ?? 0) > timeMs;
+  }
 
   get stored(): StoredTime {
-    return { writtenAtMs: this.#trackedMs(), clockJumpMs: this.#jumpMs };
+    const clockJumpMs = this.#jumpMs > 0 ? HAS_JUMPS : 0;
+    return { writtenAtMs: this.#trackedMs(), clockJumpMs, clockSteps: JSON.stringify(this.#record) };
   }
 
   report(): ClockReport {
@@ -87,42 +143,71 @@ export class ClusterTime {
       systemMs: this.#clock.wallMs(),
       trackedMs: this.#trackedMs(),
       passedMs: this.passedMs(),
-      verified: this.#isVerified,
+      verified: this.#phase.name === "verified",
       jumpMs: this.#jumpMs,
       state: this.#state,
+      steps: this.#steps,
     };
   }
 
-  /** Sets the cluster time by the machines' clocks, if they pass the check. */
+  /** Sets the time by the machines' clocks, if they pass the check. */
   check(readings: Readings): void {
     const { machineCount } = readings;
+    assert(machineCount > readings.clocksMs.length, "each machine has one clock");
+    this.#machineCount = machineCount;
     const clocksMs = [this.#clock.wallMs(), ...readings.clocksMs];
-    const hasVote = machineCount >= VOTING_MACHINES_MIN;
-    if (!this.#isVerified) this.#learnFrom(readings.peers);
+    if (this.#phase.name !== "verified") this.#learnFrom(readings.peers);
     const agreedMs = agreedTimeMs(clocksMs, machineCount);
-    const isWaiting = !hasVote && this.#awaitsPeers(readings, agreedMs);
+    const isWaiting = !this.#hasVote && this.#awaitsPeers(readings, agreedMs);
     const hasMajority = clocksMs.length >= majorityOf(machineCount);
 
     if (isWaiting || !hasMajority) this.#state = ClockState.UNCHECKED;
     else if (agreedMs === undefined) this.#state = ClockState.DISAGREED;
-    else if (hasVote || this.#isPlausible(agreedMs)) this.#accept(agreedMs);
-    else this.#refuse(agreedMs);
+    else if (this.#hasVote || this.#phase.name === "new") this.#trust(agreedMs);
+    else this.#compareWithElapsed(agreedMs);
 
     // Without any known time, earlier readings still count, because a clock may have been set back since.
-    const candidatesMs = this.#tracked === undefined ? [...clocksMs, this.#estimate()] : clocksMs;
-    if (!this.#isVerified) this.#estimate = runningFrom(this.#guessMs(candidatesMs, hasMajority), this.elapsedMs);
-    const reachedMs = hasVote ? agreedMs : Math.min(...clocksMs);
+    const candidatesMs = this.#phase.name === "new" ? [...clocksMs, this.#guess()] : clocksMs;
+    if (this.#phase.name !== "verified") this.#guess = runningFrom(this.#guessMs(candidatesMs, hasMajority), this.elapsedMs);
+    const reachedMs = this.#hasVote ? agreedMs : Math.min(...clocksMs) - doubtMs(this.#steps);
     if (reachedMs !== undefined) this.#passedLimitMs = Math.max(0, reachedMs + UNCHECKED_MS_MAX);
     this.#checkedMs = this.elapsedMs();
+    this.nowMs(); // records the step, if there was one
+    assert(this.#phase.name !== "new" || this.passedMs(Infinity) === 0, "nothing expires before a time is known");
+    const isCertain = this.#phase.name === "verified" && this.#jumpMs === 0;
+    assert(this.#state !== ClockState.AGREED || isCertain, "an agreed time is verified, and has no unconfirmed jump");
   }
 
   /** Accepts the system clock, because an operator says that it is right. */
   confirm(): void {
-    this.#restartAt(this.#clock.wallMs());
+    assert(this.#state === ClockState.JUMPED, "only a jump is confirmed");
+    this.#trust(this.#clock.wallMs());
+  }
+
+  get #hasVote(): boolean {
+    return this.#machineCount >= VOTING_MACHINES_MIN;
+  }
+
+  get #steps(): ClockSteps {
+    return this.#record.steps;
+  }
+
+  set #steps(steps: ClockSteps) {
+    this.#record = { ...this.#record, steps };
+  }
+
+  get #jumpMs(): number {
+    return this.#hasUnrecordedJump ? HAS_JUMPS : doubtMs(this.#steps);
   }
 
   #trackedMs(): number {
-    return this.#tracked === undefined ? 0 : this.#exact(this.#tracked());
+    return this.#phase.name === "new" ? 0 : this.#exact(this.#phase.tracked());
+  }
+
+  /** What the clocks show if they have not stepped since the last check. */
+  #expectedMs(): number {
+    assert(this.#phase.name !== "new", "a new disk expects no time");
+    return this.#phase.tracked() + doubtMs(this.#steps);
   }
 
   #exact(timeMs: number): number {
@@ -130,75 +215,111 @@ export class ClusterTime {
     return Math.abs(systemMs - timeMs) <= EXACT_MS ? systemMs : timeMs;
   }
 
-  /** Continues from a time that was right before the machine was off. */
-  #resume(timeMs: number, jumpMs: number): void {
-    this.#tracked = runningFrom(timeMs, this.elapsedMs);
-    this.#floor = { timeMs, atMs: this.elapsedMs() };
-    this.#jumpMs = Math.max(0, jumpMs);
-    this.#leadMs = jumpMs > 0 ? Math.min(CLOCK_OFF_MS_MAX, jumpMs - CLOCK_AGREEMENT_MS) : CLOCK_OFF_MS_MAX;
+  #recordStep(nowMs: number): void {
+    const elapsedMs = this.elapsedMs();
+    if (this.#offsetMs === undefined) this.#record = { ...this.#record, runFromMs: nowMs };
+    const toMs = this.#offsetMs === undefined ? nowMs : Math.ceil(this.#offsetMs + elapsedMs);
+    this.#offsetMs = nowMs - elapsedMs;
+    if (Math.abs(nowMs - toMs) > STEP_MS_MIN) {
+      const run = { fromMs: Math.min(this.#record.runFromMs, toMs), toMs };
+      this.#record = { ...this.#record, steps: withStep(this.#steps, run, nowMs), runFromMs: nowMs };
+    }
+    const aheadMs = this.#phase.name === "new" ? 0 : nowMs - this.#phase.tracked();
+    if (Math.abs(aheadMs - this.#record.aheadMs) > STEP_MS_MIN) this.#record = { ...this.#record, aheadMs };
   }
 
-  /** What looks like downtime to this disk may be a jump that the other disks have refused while this one was down or full. */
+  /** Continues from a time that was right before the machine was off. A jump of unknown size cannot be told from downtime. */
+  #resume(timeMs: number, jumpMs: number): void {
+    assert(this.#phase.name !== "verified", "a stored time never replaces a verified one");
+    this.#phase = { name: "resumed", tracked: runningFrom(timeMs, this.elapsedMs) };
+    this.#floor = { timeMs, atMs: this.elapsedMs() };
+    this.#hasUnrecordedJump = jumpMs > 0 && this.#steps.jumps.length === 0;
+    this.#leadMs = this.#hasUnrecordedJump ? CLOCK_JUMP_MS_MAX : CLOCK_OFF_MS_MAX;
+  }
+
+  /** What looks like downtime to this disk may be a jump that the other disks have seen while this one was down or full. */
   #awaitsPeers({ mayBegin, haveAllAnswered }: Readings, agreedMs = 0): boolean {
-    if (this.#tracked === undefined) return !mayBegin;
-    if (this.#isVerified || haveAllAnswered || this.elapsedMs() - this.#startedMs >= PEERS_START_MS) return false;
-    return this.#isPlausible(agreedMs) && agreedMs - this.#tracked() > CLOCK_JUMP_MS_MAX;
+    if (this.#phase.name === "new") return !mayBegin;
+    if (this.#phase.name === "verified" || haveAllAnswered || this.elapsedMs() - this.#startedMs >= PEERS_START_MS) return false;
+    return agreedMs - this.#expectedMs() > CLOCK_JUMP_MS_MAX;
   }
 
   /** DataNodes that kept running know how long this one was off. The others know a jump that it has missed, or a first time. */
-  #learnFrom(peers: Readings["peers"]): void {
+  #learnFrom(peers: readonly Peer[]): void {
     const knowing = peers.filter(({ trackedMs }) => isPossibleTime(trackedMs));
-    const verifiedMs = knowing.filter(({ verified }) => verified).map(({ trackedMs }) => trackedMs);
-    const [first] = knowing;
-    const missed = knowing.find(({ jumpMs, trackedMs }) => jumpMs > 0 && trackedMs > this.#trackedMs() - PEERS_START_MS);
-    if (verifiedMs.length > 0) this.#verify(middleOf(verifiedMs));
-    else if (this.#jumpMs === 0 && missed !== undefined) this.#resume(missed.trackedMs, missed.jumpMs);
-    else if (this.#tracked === undefined && first !== undefined) this.#resume(first.trackedMs, first.jumpMs);
+    const verified = knowing.filter((peer) => peer.verified);
+    const middleMs = middleOf(verified.map(({ trackedMs }) => trackedMs));
+    const source =
+      verified.find(({ trackedMs }) => trackedMs === middleMs) ??
+      knowing.find(({ jumpMs, trackedMs }) => jumpMs > this.#jumpMs && trackedMs > this.#trackedMs() - PEERS_START_MS) ??
+      (this.#phase.name === "new" ? knowing[0] : undefined);
+    if (source === undefined) return;
+    const known = source.steps ?? NO_STEPS;
+    this.#steps = { ...withHistoryOf(this.#steps, known), jumps: known.jumps };
+    if (source.verified) this.#verify(source.trackedMs);
+    else this.#resume(source.trackedMs, source.jumpMs);
   }
 
-  #isPlausible(timeMs: number): boolean {
-    if (this.#tracked === undefined) return isPossibleTime(timeMs);
+  /** Whether the elapsed time explains that a clock shows `clockMs`. */
+  #isPlausible(clockMs: number): boolean {
+    if (this.#phase.name === "new") return isPossibleTime(clockMs);
     // A clock may fall behind the elapsed time by a day, as that of a virtual machine can. That expires nothing early.
     const sinceFloorMs = this.elapsedMs() - this.#floor.atMs;
     const earliestMs = this.#floor.timeMs + Math.max(-CLOCK_JUMP_MS_MAX, sinceFloorMs - DAY_MS);
-    return timeMs >= earliestMs && timeMs <= this.#tracked() + this.#leadMs;
+    return clockMs >= earliestMs && clockMs <= this.#expectedMs() + this.#leadMs;
   }
 
-  #accept(timeMs: number): void {
+  /** Takes a time that needs no comparison with the elapsed time, and ends all doubt. */
+  #trust(timeMs: number): void {
     this.#state = ClockState.AGREED;
-    this.#jumpMs = 0;
-    if (!this.#isPlausible(timeMs)) this.#restartAt(timeMs);
-    if (!this.#isVerified) this.#verify(timeMs);
+    this.#steps = withDoubtUpTo(this.#steps, 0);
+    this.#verify(timeMs);
+    this.#raiseFloor(timeMs);
+  }
+
+  /** Takes the time of one or two machines as far as the elapsed time explains it. */
+  #compareWithElapsed(clockMs: number): void {
+    this.#takeBackJumps(clockMs);
+    // What remains of a jump after a correction may be small enough to be accepted.
+    if (clockMs - this.#trackedMs() <= Math.min(this.#leadMs, CLOCK_JUMP_MS_MAX)) this.#steps = withDoubtUpTo(this.#steps, 0);
+    const [isPlausible, expectedMs] = [this.#isPlausible(clockMs), this.#expectedMs()];
+    if (isPlausible) this.#accept(clockMs - doubtMs(this.#steps), clockMs - expectedMs);
+    else if (clockMs > expectedMs + EXACT_MS) {
+      if (this.#phase.name === "resumed") this.#verify(this.#trackedMs());
+      this.#steps = withJump(this.#steps, { fromMs: expectedMs, toMs: clockMs });
+    }
+    this.#state = isPlausible && this.#jumpMs === 0 ? ClockState.AGREED : ClockState.JUMPED;
+  }
+
+  /** A clock that goes back first undoes the unconfirmed jumps. */
+  #takeBackJumps(clockMs: number): void {
+    if (this.#steps.jumps.length > 0 && clockMs < this.#expectedMs() - EXACT_MS)
+      this.#steps = withDoubtUpTo(this.#steps, clockMs - this.#trackedMs());
+  }
+
+  /** Moves the tracked time by `stepMs`, to `timeMs`. */
+  #accept(timeMs: number, stepMs: number): void {
     // Each step uses up some of the lead, which recovers slowly. So many small jumps count as one large jump.
-    const leftMs = Math.min(DAY_MS, this.#leadMs - (timeMs - this.#estimate()));
+    const leftMs = this.#phase.name === "verified" ? Math.min(DAY_MS, this.#leadMs - stepMs) : CLOCK_JUMP_MS_MAX;
     const driftMs = DRIFT_SHARE * (this.elapsedMs() - this.#checkedMs);
-    this.#leadMs = Math.max(leftMs - driftMs, Math.min(leftMs + driftMs, CLOCK_JUMP_MS_MAX));
-    this.#track(timeMs);
+    this.#track(timeMs, Math.max(leftMs - driftMs, Math.min(leftMs + driftMs, CLOCK_JUMP_MS_MAX)));
+    this.#raiseFloor(timeMs);
+  }
+
+  #raiseFloor(timeMs: number): void {
     const atMs = this.elapsedMs();
     if (atMs - this.#startedMs > BOOT_MS && timeMs > this.#floor.timeMs) this.#floor = { timeMs, atMs };
   }
 
-  #refuse(timeMs: number): void {
-    this.#state = ClockState.JUMPED;
-    if (this.#isVerified) this.#jumpMs = Math.max(0, timeMs - this.#trackedMs());
-  }
-
-  /** Continues from this time, and forgets all earlier ones. */
-  #restartAt(timeMs: number): void {
-    this.#resume(timeMs, 0);
-    this.#verify(timeMs);
-  }
-
   #verify(timeMs: number): void {
-    if (this.#tracked === undefined || timeMs < this.#floor.timeMs) this.#floor = { timeMs, atMs: this.elapsedMs() };
-    this.#isVerified = true;
-    this.#leadMs = CLOCK_JUMP_MS_MAX;
-    this.#track(timeMs);
+    if (this.#phase.name === "new" || !this.#isPlausible(timeMs)) this.#floor = { timeMs, atMs: this.elapsedMs() };
+    this.#track(timeMs, CLOCK_JUMP_MS_MAX);
   }
 
-  #track(timeMs: number): void {
-    this.#tracked = runningFrom(timeMs, this.elapsedMs);
-    this.#estimate = this.#tracked;
+  #track(timeMs: number, leadMs: number): void {
+    this.#phase = { name: "verified", tracked: runningFrom(timeMs, this.elapsedMs) };
+    this.#leadMs = leadMs;
+    this.#hasUnrecordedJump = false;
   }
 
   /**
@@ -207,10 +328,10 @@ export class ClusterTime {
    */
   #guessMs(clocksMs: readonly number[], hasMajority: boolean): number {
     const plausibleMs = clocksMs.filter((timeMs) => this.#isPlausible(timeMs));
-    if (plausibleMs.length > 0) return Math.max(...plausibleMs);
-    if (this.#tracked === undefined) return this.#clock.wallMs();
-    // A clock that has jumped still shows how long the machine was off.
-    const withoutJumpMs = hasMajority ? clocksMs.filter(isPossibleTime).map((timeMs) => timeMs - this.#jumpMs) : [];
-    return Math.max(this.#tracked(), ...withoutJumpMs);
+    if (this.#phase.name === "new") return plausibleMs.length > 0 ? Math.max(...plausibleMs) : this.#clock.wallMs();
+    return Math.max(
+      this.#expectedMs(),
+      ...(plausibleMs.length === 0 && hasMajority ? clocksMs.filter(isPossibleTime) : plausibleMs),
+    );
   }
 }

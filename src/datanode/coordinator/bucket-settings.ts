@@ -52,7 +52,7 @@ export class BucketSettings {
   readonly #maps: AdoptedMap;
   readonly #contents: ContentSource;
   readonly #runtime: Runtime;
-  readonly #passedMs: () => number;
+  readonly #passedMs: (sinceMs?: number) => number;
   readonly #known = new BoundedCache<Path, Known>(BUCKETS_KNOWN_MAX);
   readonly #reading = new Map<Path, Promise<void>>();
   /** Buckets that had no trash when their settings were last read. */
@@ -62,7 +62,13 @@ export class BucketSettings {
   #onUnchecked: (delayMs: number, check: () => Promise<void>) => void = () => undefined;
   #onNoTrash: (bucket: Path) => void = () => undefined;
 
-  constructor(settler: Settler, maps: AdoptedMap, contents: ContentSource, runtime: Runtime, passedMs: () => number) {
+  constructor(
+    settler: Settler,
+    maps: AdoptedMap,
+    contents: ContentSource,
+    runtime: Runtime,
+    passedMs: (sinceMs?: number) => number,
+  ) {
     this.#settler = settler;
     this.#maps = maps;
     this.#contents = contents;
@@ -158,7 +164,7 @@ export class BucketSettings {
     const bytes = isInline(current) ? await this.#contents.inlineBytes(register, configuration, current) : NO_BYTES;
     const settings = decodeSettings(bytes);
     const { versioned, keep, notifications } = settings;
-    const periods = keep === undefined ? versioned : keptPeriods(versioned, keep, this.#passedMs());
+    const periods = keep === undefined ? versioned : keptPeriods(versioned, keep, this.#passedMs(keep.endedAtMs));
     // An older program does not know `keep`, and may have turned the trash off.
     const hasNoTrash = settings.hasNoTrash === true && periods.length === 0;
     return { periods, versioned, keep, rules: rulesInForce(settings), hasNoTrash, notifications };

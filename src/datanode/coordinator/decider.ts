@@ -88,6 +88,7 @@ export class Decider {
     const decision = this.#with(base, { periods }, hasNoTrash);
     if (decision.kind !== "changed") return decision;
     if (periods === undefined) {
+      if (this.#parts.clusterTime.wasAfter(this.#writtenAtMs)) return undefined; // the date depends on the periods
       if (base.current.version === 0) return decision;
       const dropsNothing = decision.head.history.length > base.history.length;
       return dropsNothing && buckets.probablyHasTrash(this.#path) ? decision : undefined;
@@ -141,9 +142,9 @@ export class Decider {
     const terms = {
       // Earlier versions of the users would keep former secret keys, perhaps from before they were sealed.
       keepVersions: this.#isArchive || hasNoTrash || this.#path === USERS ? 0 : policy.keepVersions,
-      keepSinceMs: keptSinceMs(policy, clusterTime.passedMs),
+      keepSinceMs: keptSinceMs(policy, clusterTime.agoMs),
       nowMs: this.#writtenAtMs,
-      passedMs: clusterTime.passedMs,
+      passedMs: clusterTime.lockTimeMs,
       receivedAtMs: this.#receivedAtMs,
     };
     const decision = decide(base, this.#mutate, terms, besides);

@@ -131,7 +131,7 @@ export class LifecycleCollector {
 
   async #abort(upload: Path, key: string, current: Version, { prefix, abortAfterMs }: LifecycleRule): Promise<void> {
     if (current.tombstone || abortAfterMs === undefined || !key.startsWith(prefix)) return;
-    if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.clusterTime.passedMs())) return;
+    if (!hasPassed(abortAfterMs, current.writtenAtMs, this.#parts.clusterTime.passedMs(current.writtenAtMs))) return;
     await this.#rate.spend(1);
     await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
   }
@@ -139,7 +139,7 @@ export class LifecycleCollector {
   async #applyOne(path: Path, key: string, head: Head, rule: LifecycleRule, settings: Settings): Promise<void> {
     const { coordinator, clusterTime } = this.#parts;
     const { current } = head;
-    const isDue = ruleApplies(rule, key, current) && isExpired(rule, current, clusterTime.passedMs());
+    const isDue = ruleApplies(rule, key, current) && isExpired(rule, current, clusterTime.passedMs);
     if (!current.tombstone && isDue) {
       await this.#rate.spend(1);
       await coordinator.remove(path, OPERATION_BUDGET_MS, current);
@@ -148,9 +148,8 @@ export class LifecycleCollector {
       await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
     }
     if (rule.discardAfterMs === undefined) return;
-    const nowMs = clusterTime.passedMs();
     await this.#discardOld(path, head, settings, {
-      isDue: (next, index) => isOldVersionExpired(rule, next.writtenAtMs, index, nowMs),
+      isDue: (next, index) => isOldVersionExpired(rule, next.writtenAtMs, index, clusterTime.passedMs(next.writtenAtMs)),
       applies: (version) => ruleApplies(rule, key, version),
     });
   }
@@ -162,10 +161,9 @@ export class LifecycleCollector {
     if (keep === undefined) return;
     const { policy } = maps.map;
     const { current } = head;
-    const nowMs = clusterTime.passedMs();
-    const hasLeftTrash = current.tombstone && nowMs - current.writtenAtMs >= tombstoneGraceMs(policy);
+    const hasLeftTrash = current.tombstone && current.writtenAtMs <= clusterTime.agoMs(tombstoneGraceMs(policy));
     const keptCount = hasLeftTrash ? 0 : Math.min(policy.keepVersions, head.history.length);
-    const sinceMs = keptSinceMs(policy, () => nowMs);
+    const sinceMs = keptSinceMs(policy, clusterTime.agoMs);
     const applies = (version: Version, next: Version): boolean =>
       isCovered(keep, version) && !mustStay(versioned, { ...version, headers: {} }, next.writtenAtMs);
     await this.#discardOld(path, head, settings, {
@@ -180,7 +178,6 @@ export class LifecycleCollector {
   /** Old versions were superseded in order. So the search ends at the first one that is too young. */
   async #discardOld(path: Path, head: Head, settings: Settings, { isDue, applies }: Expiry): Promise<void> {
     const { coordinator, clusterTime } = this.#parts;
-    const nowMs = clusterTime.passedMs();
     const count = head.history.length + archivedCount(head);
     /** The old version at this index, counting from the newest. */
     const at = async (index: number): Promise<Version | undefined> =>
@@ -192,8 +189,14 @@ export class LifecycleCollector {
     for (let index = count - 1; index >= Math.max(0, count - DISCARDED_MAX) && !this.worker.isStopped; index -= 1) {
       const next = await at(index - 1);
       if (next !== undefined && !isDue(next, index)) return;
-      if (version !== undefined && next !== undefined && applies(version, next) && !isLocked(version.headers, nowMs, false)) {
-        if (nowMs < keptUntilMs(settings.keep, version, next)) return;
+      if (
+        version !== undefined &&
+        next !== undefined &&
+        applies(version, next) &&
+        !isLocked(version.headers, clusterTime.lockTimeMs(version), false)
+      ) {
+        const untilMs = keptUntilMs(settings.keep, version, next);
+        if (clusterTime.passedMs(untilMs - (settings.keep?.forMs ?? 0)) < untilMs) return;
         await this.#rate.spend(1);
         // Meanwhile, the settings may have changed, or newer versions were discarded and this one is current again.
         const isUnchanged = isDeepStrictEqual(await coordinator.buckets.of(path), settings);

@@ -126,8 +126,8 @@ export class Purge {
     }
   }
 
-  #isLocked({ headers }: Version): boolean {
-    return isLocked(headers, this.#parts.clusterTime.passedMs(), false);
+  #isLocked(version: Version): boolean {
+    return isLocked(version.headers, this.#parts.clusterTime.lockTimeMs(version), false);
   }
 
   /** Whether the file is in a bucket with versioning that the purge does not name. @throws QdfsError QUORUM_UNAVAILABLE */

@@ -162,7 +162,7 @@ export class ReclaimService {
     const answers = await Promise.all(
       replicas.map((node) => peers.call(node, 0, { reclaim }, QUORUM_TIMEOUT_MS).catch(ignoreFailure)),
     );
-    const nowMs = clusterTime.passedMs();
+    const nowMs = clusterTime.passedMs(replacedAtMs);
     const writtenAtMs = Math.min(version.writtenAtMs, replacedAtMs, nowMs);
     const unread = answers.filter((answer) => writtenAtMs > (answer?.reclaimed?.unreadAfterMs || Number.POSITIVE_INFINITY));
     const graceMs = downloadGraceMs(unread.length === all.length ? 0 : version.sizeBytes);

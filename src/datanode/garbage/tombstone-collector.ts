@@ -131,10 +131,9 @@ export class TombstoneCollector {
    */
   async #removeUploads(): Promise<void> {
     const { maps, coordinator, clusterTime } = this.#parts;
-    const nowMs = clusterTime.passedMs();
     for (const [name, writtenAtMs] of [...this.#uploads]) {
       if (this.worker.isStopped) return;
-      if (nowMs - writtenAtMs < UPLOAD_KEPT_MS) continue;
+      if (clusterTime.passedMs(writtenAtMs) - writtenAtMs < UPLOAD_KEPT_MS) continue;
       if (!maps.isHome(name)) continue;
       try {
         await coordinator.remove(name, OPERATION_BUDGET_MS); // the next round finds its tombstone, and forgets the upload
@@ -190,7 +189,7 @@ export class TombstoneCollector {
     const watchedMs = runtime.clock.monotonicMs() - sinceMs;
     if (maps.numberOf(path) === undefined) return false;
     if (watchedMs < watchMs * (maps.isHome(path) ? 1 : TAKEOVER_FACTOR)) return false;
-    return this.#parts.clusterTime.passedMs() - writtenAtMs >= graceMs;
+    return this.#parts.clusterTime.passedMs(writtenAtMs) - writtenAtMs >= graceMs;
   }
 
   /** Undefined if the tombstone is erased, or need not be any more. Otherwise what the erase waits for. */

@@ -3,7 +3,14 @@ import { ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { formatDuration, isoTime } from "../../base/units.ts";
 import { DAY_MS } from "../../cluster/lifecycle.ts";
 import { nodeOf } from "../../cluster/map.ts";
-import { isPossibleTime, machineOf, machinesOf, middleOf, VOTING_MACHINES_MIN } from "../../cluster/time/agreement.ts";
+import {
+  isPossibleTime,
+  looksLikePauses,
+  machineOf,
+  machinesOf,
+  middleOf,
+  VOTING_MACHINES_MIN,
+} from "../../cluster/time/agreement.ts";
 import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CLOCK_AGREEMENT_MS, CLOCK_CHECK_MS, PROBE_MS } from "../../limits.ts";
@@ -148,7 +155,8 @@ export class ClockCheck {
 
   #setAlarms(machineCount: number): void {
     const { alarms, clusterTime, runtime } = this.#parts;
-    const { state, systemMs } = clusterTime.report();
+    const report = clusterTime.report();
+    const { state, systemMs } = report;
     const aheadMs = systemMs - clusterTime.nowMs();
     const offset = `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`;
     alarms.set("clock", Math.abs(aheadMs) > CLOCK_AGREEMENT_MS ? `the clock of this machine is ${offset} the cluster time` : "");
@@ -156,7 +164,7 @@ export class ClockCheck {
     // One machine of two goes on by the elapsed time while the other is down.
     if (state !== ClockState.UNCHECKED || machineCount < VOTING_MACHINES_MIN) this.#answeredMs = nowMs;
     const isPatient = state === ClockState.UNCHECKED && nowMs - this.#answeredMs < UNCHECKED_ALARM_MS;
-    alarms.set("cluster-time", isPatient ? "" : DOUBTS[state]);
+    alarms.set("cluster-time", isPatient || looksLikePauses(report) ? "" : DOUBTS[state]);
   }
 
   /** Checks do not wait for the disk. Commits for clients store the time, too. */
@@ -165,7 +173,8 @@ export class ClockCheck {
     const [{ stored }, { diskState }] = [clusterTime, store];
     const isDue =
       Math.abs(stored.writtenAtMs - diskState.writtenAtMs) >= STORE_EVERY_MS ||
-      Math.abs(stored.clockJumpMs - diskState.clockJumpMs) >= CLOCK_AGREEMENT_MS / 2;
+      (stored.writtenAtMs > 0 && stored.clockSteps !== diskState.clockSteps) ||
+      stored.clockJumpMs !== diskState.clockJumpMs;
     if (!isDue || this.#isStoring) return;
     this.#isStoring = true;
     // If the write fails, the next check tries again.

@@ -147,6 +147,7 @@ export class CommitBatch {
       refused: last("refused"),
       writtenAtMs: last("writtenAtMs"),
       clockJumpMs: last("clockJumpMs"),
+      clockSteps: last("clockSteps"),
     };
   }
 }

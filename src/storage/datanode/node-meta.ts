@@ -51,6 +51,7 @@ export class NodeMeta {
       refused: refused === undefined ? undefined : String(refused),
       writtenAtMs: storedCount(meta("written") ?? 0, "time of the last commit", database.path),
       clockJumpMs: storedCount(meta("clock-jump") ?? 0, "jump of the clock", database.path),
+      clockSteps: meta("clock-steps")?.toString(),
     };
   }
 
@@ -73,7 +74,7 @@ export class NodeMeta {
 
   /** Writes the metadata of a commit. Must run within a transaction. */
   write(writes: NodeWrites): void {
-    const { incarnations, unloggedCommits, clockJumpMs } = diskStateAfter(this.#committed, writes);
+    const { incarnations, unloggedCommits, clockJumpMs, clockSteps } = diskStateAfter(this.#committed, writes);
     if (writes.ceiling !== undefined) this.#sql.putMeta.run("ceiling", writes.ceiling);
     if (writes.map !== undefined) {
       this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
@@ -94,6 +95,7 @@ export class NodeMeta {
     else if (writes.refused !== undefined) this.#sql.putMeta.run("refused", writes.refused);
     if (writes.writtenAtMs !== undefined) this.#sql.putMeta.run("written", writes.writtenAtMs);
     if (clockJumpMs !== this.#committed.clockJumpMs) this.#sql.putMeta.run("clock-jump", clockJumpMs);
+    if (clockSteps && clockSteps !== this.#committed.clockSteps) this.#sql.putMeta.run("clock-steps", clockSteps);
     if (unloggedCommits !== this.#committed.unloggedCommits) this.#sql.putMeta.run("facts", unloggedCommits);
   }
 

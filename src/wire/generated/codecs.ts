@@ -1910,7 +1910,7 @@ function writeSequenceAt(w: DirectWriter, m: Message): void {
   if (m.clock != null) { w.uint32(58).fork(); writeClockReport(w, m.clock); w.ldelim(); }
 }
 function readClockReport(r: StrictReader, outer: number): Message {
-  const m: Message = { systemMs: 0, trackedMs: 0, passedMs: 0, verified: false, jumpMs: 0, state: 0 };
+  const m: Message = { systemMs: 0, trackedMs: 0, passedMs: 0, verified: false, jumpMs: 0, state: 0, steps: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1920,6 +1920,7 @@ function readClockReport(r: StrictReader, outer: number): Message {
       case 32: m.verified = r.bool(); break;
       case 40: m.jumpMs = r.int64(); break;
       case 48: m.state = r.enum("ClockState", [0,1,2,3]); break;
+      case 58: m.steps = m.steps == null && !r.merges ? readClockSteps(r, r.enter()) : r.merged(tag, m.steps, readClockSteps); break;
       default: r.skip(tag);
     }
   }
@@ -1933,6 +1934,43 @@ function writeClockReport(w: DirectWriter, m: Message): void {
   if (m.verified != null) w.uint32(32).bool(m.verified);
   if (m.jumpMs != null) w.uint32(40).int64(m.jumpMs);
   if (m.state != null) w.uint32(48).int32(m.state);
+  if (m.steps != null) { w.uint32(58).fork(); writeClockSteps(w, m.steps); w.ldelim(); }
+}
+function readClockSteps(r: StrictReader, outer: number): Message {
+  const m: Message = { jumps: [], setbacks: [], runs: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.jumps.push(readTimeSpan(r, r.enter())); break;
+      case 18: m.setbacks.push(readTimeSpan(r, r.enter())); break;
+      case 26: m.runs.push(readTimeSpan(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeClockSteps(w: DirectWriter, m: Message): void {
+  if (m.jumps != null) for (const value of m.jumps) { w.uint32(10).fork(); writeTimeSpan(w, value); w.ldelim(); }
+  if (m.setbacks != null) for (const value of m.setbacks) { w.uint32(18).fork(); writeTimeSpan(w, value); w.ldelim(); }
+  if (m.runs != null) for (const value of m.runs) { w.uint32(26).fork(); writeTimeSpan(w, value); w.ldelim(); }
+}
+function readTimeSpan(r: StrictReader, outer: number): Message {
+  const m: Message = { fromMs: 0, toMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.fromMs = r.int64(); break;
+      case 16: m.toMs = r.int64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeTimeSpan(w: DirectWriter, m: Message): void {
+  if (m.fromMs != null) w.uint32(8).int64(m.fromMs);
+  if (m.toMs != null) w.uint32(16).int64(m.toMs);
 }
 function readHeardDisk(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, diskId: "", run: "", commits: 0, signed: "" };
@@ -5605,6 +5643,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Noted: { read: readNoted, write: writeNoted },
   SequenceAt: { read: readSequenceAt, write: writeSequenceAt },
   ClockReport: { read: readClockReport, write: writeClockReport },
+  ClockSteps: { read: readClockSteps, write: writeClockSteps },
+  TimeSpan: { read: readTimeSpan, write: writeTimeSpan },
   HeardDisk: { read: readHeardDisk, write: writeHeardDisk },
   Scanned: { read: readScanned, write: writeScanned },
   Memory: { read: readMemory, write: writeMemory },

@@ -9,7 +9,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/coordinator/decider.ts",
-        find: "passedMs: clusterTime.passedMs,",
+        find: "passedMs: clusterTime.lockTimeMs,",
         replace: "passedMs: () => clusterTime.report().systemMs,",
       },
     ],
@@ -41,7 +41,13 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "clock-jump-accepted",
     wrong: "a single machine follows every jump of its clock (P59)",
-    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "hasVote || this.#isPlausible(agreedMs)", replace: "true" }],
+    edits: [
+      {
+        file: "src/cluster/time/cluster-time.ts",
+        find: "else this.#compareWithElapsed(agreedMs)",
+        replace: "else this.#trust(agreedMs)",
+      },
+    ],
     recipe: "wrong-clocks",
     seed: 3,
   },
@@ -54,8 +60,8 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
     edits: [
       {
         file: "src/datanode/garbage/lifecycle-collector.ts",
-        find: "current, clusterTime.passedMs()",
-        replace: "current, clusterTime.report().systemMs",
+        find: "current, clusterTime.passedMs",
+        replace: "current, () => clusterTime.report().systemMs",
       },
     ],
     test: "test/datanode/clocks.test.ts",
@@ -63,7 +69,7 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
   {
     name: "clock-jump-forgotten",
     wrong: "a restart accepts a jump of the clock that was refused before (P59)",
-    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "clockJumpMs: this.#jumpMs", replace: "clockJumpMs: 0" }],
+    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "this.#jumpMs > 0 ? HAS_JUMPS : 0", replace: "0" }],
     test: "test/datanode/clocks.test.ts",
   },
   {

@@ -8,7 +8,7 @@ export const COPY_PART_BUGS: readonly PartBug[] = [
     edits: [
       {
         file: "src/datanode/coordinator/bucket-settings.ts",
-        find: "keptPeriods(versioned, keep, this.#passedMs());",
+        find: "keptPeriods(versioned, keep, this.#passedMs(keep.endedAtMs));",
         replace: "versioned;",
       },
     ],

@@ -17,12 +17,8 @@ const PAUSE_MS = 150;
 export function checkTimeDuring(cluster: SimCluster, violations: Violations, isOver: () => boolean): void {
   const { clock, timers } = cluster.runtime;
   const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(clock.wallMs() + LOCKED_MS).toISOString() };
-  const firstProcesses = cluster.dataHosts.map(({ proc }) => proc);
-  // Without a majority to ask, a DataNode that starts cannot tell a clock that is ahead from a long downtime. P59 then takes the
-  // later time for new versions, which expires nothing early.
-  const mayBeLater = (): boolean =>
-    new Set(cluster.dataHosts.map(({ wall }) => wall)).size < VOTING_MACHINES_MIN &&
-    cluster.dataHosts.some(({ proc }, index) => proc !== firstProcesses[index]);
+  // Without a majority to ask, a clock that is ahead may be right. P59 then takes the later time, which expires nothing early.
+  const mayBeLater = new Set(cluster.dataHosts.map(({ wall }) => wall)).size < VOTING_MACHINES_MIN;
 
   const check = async (client: Client, path: string): Promise<void> => {
     // A disk that has never stored a time has nothing to compare a clock with, so the same holds until its first agreement.
@@ -31,7 +27,7 @@ export function checkTimeDuring(cluster: SimCluster, violations: Violations, isO
     const [stored] = await client.versions(path);
     if (stored === undefined) return violations.found("P59", `the locked version of ${path} is gone`);
     const earlyMs = clock.wallMs() - stored.writtenAtMs;
-    const wrongMs = isUnknown || mayBeLater() ? earlyMs : Math.abs(earlyMs);
+    const wrongMs = isUnknown || mayBeLater ? earlyMs : Math.abs(earlyMs);
     violations.check(wrongMs <= CLOCK_AGREEMENT_MS, "P59", () => `the time of ${path} is wrong by ${formatDuration(wrongMs)}`);
     await client.removeVersion(path, { version: stored.version, random: stored.operation.random });
     violations.found("P59", `${path} was discarded before the end of its lock`);
