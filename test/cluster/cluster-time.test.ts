@@ -1,13 +1,17 @@
 /** The rules by which a DataNode accepts or refuses the clocks' time (P59). */
+
 import { describe, expect, test } from "bun:test";
+import { dueByClock } from "../../src/buckets/due-by-clock.ts";
+import { defaultSettings } from "../../src/buckets/settings.ts";
 import { DAY_MS } from "../../src/cluster/lifecycle.ts";
 import { LOCK } from "../../src/cluster/locks.ts";
 import { agreedTimeMs } from "../../src/cluster/time/agreement.ts";
 import { ClusterTime, type Readings } from "../../src/cluster/time/cluster-time.ts";
 import { ReportedTime } from "../../src/cluster/time/reported-time.ts";
-import { STEPS_MAX, setbackOver } from "../../src/cluster/time/steps.ts";
+import { NO_STEPS, STEPS_MAX, setbackOver } from "../../src/cluster/time/steps.ts";
 import type { StoredTime } from "../../src/cluster/time/stored-time.ts";
 import { ClockState } from "../../src/wire/messages.ts";
+import { testMap } from "../client/fakes.ts";
 
 const START_MS = Date.UTC(2027, 0, 1);
 const [MINUTE_MS, HOUR_MS, YEAR_MS] = [60_000, 3_600_000, 365 * DAY_MS];
@@ -278,4 +282,13 @@ test("a new disk that has reached no other machine does not follow its clock bac
   machine.reboot(0, 0, NEW_DISK);
   machine.skewMs = -DAY_MS;
   expect(machine.check().now).toBe(0);
+});
+
+test("the preview of a confirmation names the dates that only the jump keeps", () => {
+  const steps = { ...NO_STEPS, jumps: [{ fromMs: START_MS, toMs: START_MS + 3 * DAY_MS }] };
+  const lifecycle = [1, 10].map((days) => ({ id: `${days} days`, prefix: "", tags: {}, expireAfterMs: days * DAY_MS }));
+  const lines = dueByClock(steps, START_MS + 5 * DAY_MS, testMap().policy, [{ ...defaultSettings(0), name: "logs", lifecycle }]);
+  expect(lines.filter((line) => line.includes("logs"))).toEqual([
+    expect.stringMatching(/"10 days": objects written from 2026-12-24.* to 2026-12-27/),
+  ]);
 });

@@ -1,4 +1,5 @@
 /** Processes that die, freeze, or come and go, and clocks that are wrong. */
+import { VOTING_MACHINES_MIN } from "../../cluster/time/agreement.ts";
 import type { Clock, Timers } from "../../ports.ts";
 import type { DataHost, Death, Host, SimCluster } from "./cluster.ts";
 import type { Heal, Inject } from "./network-faults.ts";
@@ -85,6 +86,16 @@ export class ProcessFaults {
       wall.skewMs = pick(WRONG_BY_DAYS, how) * 24 * HOUR_MS;
       return () => {
         wall.skewMs = 0;
+      };
+    },
+    // P59: the virtual machines of a small cluster stand still. Hours pass, which only their wall clocks show afterwards.
+    "vm-pause": ({ choices: [how] }) => {
+      const { dataHosts, runtime } = this.#cluster;
+      if (new Set(dataHosts.map(({ wall }) => wall)).size >= VOTING_MACHINES_MIN) return undefined;
+      const thaws = dataHosts.map((host) => this.freeze(host));
+      return () => {
+        runtime.wallSkewMs += Math.round(how * 72 * HOUR_MS);
+        for (const thaw of thaws) thaw?.();
       };
     },
   } satisfies Readonly<Record<string, Inject>>;

@@ -57,6 +57,7 @@ const FAULT_KINDS = [
   "voter-older",
   "majority-loss",
   "wrong-clock",
+  "vm-pause",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 /** Mistakes that operators make with data directories. */
@@ -662,6 +663,19 @@ export const RECIPES: readonly Recipe[] = [
     weights: { "wrong-clock": 6, crash: 2, "restart-all": 1, isolate: 1, freeze: 1 },
     faults: [3, 9],
     lastsMs: [200, 1_000, 2_500, 5_000],
+    operations: 60,
+    pacesMs: [200, 400],
+    quorum: { n: 3, w: 2, r: 2 },
+    spare: [0, 2],
+    checksTime: true,
+  },
+  {
+    ...BASE,
+    name: "paused-vms",
+    summary: "one or two virtual machines are paused for hours, with crashes and cuts",
+    weights: { "vm-pause": 6, crash: 2, "restart-all": 1, isolate: 1 },
+    faults: [3, 9],
+    lastsMs: [200, 1_000],
     operations: 60,
     pacesMs: [200, 400],
     quorum: { n: 3, w: 2, r: 2 },

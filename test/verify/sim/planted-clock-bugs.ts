@@ -51,9 +51,22 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     recipe: "wrong-clocks",
     seed: 3,
   },
+  {
+    name: "paused-vm-stays-in-the-past",
+    wrong: "new versions are dated by the elapsed time after a virtual machine was paused (P59)",
+    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "mayBeRight ? systemMs : 0", replace: "0" }],
+    recipe: "paused-vms",
+    seed: 3,
+  },
 ];
 
 export const CLOCK_PART_BUGS: readonly PartBug[] = [
+  {
+    name: "version-dated-before-versioning",
+    wrong: "after a step back, a version is dated before its bucket's versioning began (P59)",
+    edits: [{ file: "src/register/head.ts", find: "keptFromMs(besides.periods ?? [], nowMs)", replace: "nowMs" }],
+    test: "test/datanode/clocks.test.ts",
+  },
   {
     name: "expired-by-own-clock",
     wrong: "a lifecycle rule expires an object by the clock of its home (P59)",

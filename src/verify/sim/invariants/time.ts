@@ -9,28 +9,29 @@ import { CLOCK_AGREEMENT_MS } from "../../../limits.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { Violations } from "../violation.ts";
 
-/** Longer than any run. */
+/** Longer than any run without a pause of the machines. */
 const LOCKED_MS = 3_600_000;
 const PAUSE_MS = 150;
 
 /** Starts a client that keeps writing locked files, and tries to discard each, until `isOver`. */
 export function checkTimeDuring(cluster: SimCluster, violations: Violations, isOver: () => boolean): void {
   const { clock, timers } = cluster.runtime;
-  const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(clock.wallMs() + LOCKED_MS).toISOString() };
   // Without a majority to ask, a clock that is ahead may be right. P59 then takes the later time, which expires nothing early.
   const mayBeLater = new Set(cluster.dataHosts.map(({ wall }) => wall)).size < VOTING_MACHINES_MIN;
 
   const check = async (client: Client, path: string): Promise<void> => {
     // A disk that has never stored a time has nothing to compare a clock with, so the same holds until its first agreement.
     const isUnknown = cluster.dataHosts.some(({ disk }) => disk.store.diskState.writtenAtMs === 0);
+    const beganMs = clock.wallMs();
+    const lock = { [LOCK.MODE]: "COMPLIANCE", [LOCK.UNTIL]: new Date(beganMs + LOCKED_MS).toISOString() };
     await client.put(path, new Uint8Array(1), { headers: () => lock });
     const [stored] = await client.versions(path);
     if (stored === undefined) return violations.found("P59", `the locked version of ${path} is gone`);
-    const earlyMs = clock.wallMs() - stored.writtenAtMs;
-    const wrongMs = isUnknown || mayBeLater ? earlyMs : Math.abs(earlyMs);
+    const earlyMs = beganMs - stored.writtenAtMs;
+    const wrongMs = isUnknown || mayBeLater ? earlyMs : Math.max(earlyMs, stored.writtenAtMs - clock.wallMs());
     violations.check(wrongMs <= CLOCK_AGREEMENT_MS, "P59", () => `the time of ${path} is wrong by ${formatDuration(wrongMs)}`);
     await client.removeVersion(path, { version: stored.version, random: stored.operation.random });
-    violations.found("P59", `${path} was discarded before the end of its lock`);
+    violations.check(clock.wallMs() >= beganMs + LOCKED_MS, "P59", () => `${path} was discarded before the end of its lock`);
   };
   const keepChecking = async (client: Client): Promise<void> => {
     for (let count = 0; !isOver(); count += 1) {
