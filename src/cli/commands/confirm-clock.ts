@@ -4,7 +4,6 @@ import { Exit, ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { asQdfsError } from "../../buckets/bucket-error.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { dueByClock } from "../../buckets/due-by-clock.ts";
-import { realRuntime } from "../../runtime/runtime.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
 
@@ -37,6 +36,7 @@ export class ConfirmClockCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const timeMs = parseDate(this.date);
     if (timeMs === undefined) throw new QdfsError("BAD_USAGE", "DATE must be today's date, in the form 2027-06-30");
+    const { realRuntime } = await import("../../runtime/runtime.ts");
     return await this.withClient(async (client) => {
       const { steps, fastestMs } = await client.clocks();
       const buckets =

@@ -1,5 +1,5 @@
 /**
- * The time, as a DataNode keeps it (P59). The *tracked time* advances with the elapsed time, and is set only by clocks that pass a
+ * The time of a DataNode (P59). The *tracked time* advances with the elapsed time, and is set only by clocks that pass a
  * check. With three or more machines, the clocks of a majority must agree. With one or two, all clocks must agree, and must also
  * match the elapsed time; a larger step forward is recorded as an unconfirmed jump (steps.ts).
  *
