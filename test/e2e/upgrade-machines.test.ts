@@ -1,11 +1,11 @@
-/** What `qdfs server` of 0.3.0 has stored works after an upgrade, with mixed versions, and after a rollback. */
+/** What `qdfs server` of a release has stored works after an upgrade, with mixed versions, and after a rollback. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { MinioWriter } from "../minio/writer.ts";
 import { BINARY, PATIENCE_MS, until } from "./harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "./machine-objects.ts";
 import { ROOT_ENV, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
-import { FOURTH_RELEASE, releaseOf } from "./old-release.ts";
+import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "./old-release.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
 
@@ -26,10 +26,13 @@ async function storeLevel(machine: TestMachine): Promise<number> {
   return (await machine.rows(["status"]))[0].storeLevel;
 }
 
-test.if(WITH_MACHINES)(
-  `a moved volume, users, a list of machines and a mirror of ${FOURTH_RELEASE.commit} are upgraded, and can go back`,
-  async () => {
-    const old = releaseOf(FOURTH_RELEASE.commit);
+test.if(WITH_MACHINES).each([
+  { commit: FOURTH_RELEASE.commit, mirrorLevel: 2 },
+  { commit: FIFTH_RELEASE.commit, mirrorLevel: 3 },
+])(
+  "a moved volume, users, a list of machines and a mirror of $commit are upgraded, and can go back",
+  async ({ commit, mirrorLevel }) => {
+    const old = releaseOf(commit);
     await using network = await TestNetwork.create(4);
     const [node1, node2, node3, copy] = network.machines;
     const cluster = [node1, node2, node3];
@@ -47,7 +50,7 @@ test.if(WITH_MACHINES)(
       await until(async () => (await copy.run(["mirror", "verify", BUCKET], { env })).exit === 0, "the copy is complete");
       await objects.compare(copy);
       expect(await copy.rows(["versions", `/${BUCKET}/moved`])).toHaveLength(1);
-      expect(await storeLevel(copy)).toBe(2);
+      expect(await storeLevel(copy)).toBe(mirrorLevel);
     };
 
     const minio = new MinioWriter(join(node1.disks, "data1"));
