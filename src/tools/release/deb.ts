@@ -7,8 +7,11 @@ import { DIST, ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";
 import { manPage } from "./man-page.ts";
 
-/** These must stay as they were released: dpkg interrupts an upgrade that changes a file which the operator has edited. */
-const CONFIGURATIONS = ["qdfs.toml", "server.toml"];
+/**
+ * dpkg's conffiles. They must stay as they were released, because dpkg interrupts an upgrade that changes a file which the operator
+ * has edited. server.toml differs between releases, so it is a template that postinst copies if the file is missing.
+ */
+const CONFIGURATIONS = ["qdfs.toml"];
 /** The systemd units. The maintainer scripts also list them. */
 const UNITS = [
   { name: "qdfs", command: "up", description: "on one machine" },
@@ -63,6 +66,7 @@ export async function buildDeb(executable: string, architecture: string, outfile
   // A comment in qdfs.toml names this path.
   symlinkSync("operations/separate-servers.md", join(tree, "usr/share/doc/qdfs/install.md"));
   install("usr/share/man/man1/qdfs.1.gz", Buffer.from(Bun.gzipSync(await manPage(), { level: 9 })));
+  install("usr/share/qdfs/server.toml", read("deploy/debian/server.toml"));
   for (const file of CONFIGURATIONS) write(`etc/qdfs/${file}`, read(`deploy/debian/${file}`));
 
   // For dpkg, 1.0-rc.1 is newer than 1.0, and 1.0~rc.1 is older.
