@@ -20,7 +20,7 @@ import { MIB } from "../limits.ts";
 import type { Random } from "../ports.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
-import { fileFailure } from "./files/file-failure.ts";
+import { fileFailure, systemCode } from "./files/file-failure.ts";
 import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint } from "./files/fingerprint.ts";
 import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
@@ -187,7 +187,9 @@ function makeDirectory(path: string): void {
   else if (!there.isDirectory()) throw unusable(path, "it is not a directory");
   try {
     accessSync(path, constants.R_OK | constants.W_OK | constants.X_OK);
-  } catch {
+  } catch (error) {
+    if (systemCode(error) === "EROFS") throw unusable(path, "its file system is mounted read-only");
+    if (systemCode(error) !== "EACCES") throw error;
     throw unusable(path, "this user has no permission to read and write it");
   }
 }
