@@ -12,7 +12,7 @@ const ATTEMPTS = 3;
 const LOCKED_OBJECTS = 18;
 /** Large enough for direct shards, and small enough to fill the disks evenly. */
 const LARGE_BYTES = 2 * MIB;
-const EXPIRY = `<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>
+export const EXPIRY = `<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>
   <Expiration><Days>90</Days></Expiration></Rule></LifecycleConfiguration>`;
 const PUBLIC_READ = JSON.stringify({
   Version: "2012-10-17",

@@ -106,12 +106,12 @@ export class Host {
     Object.assign(machine.variables, this.clock.env);
   }
 
-  /** Gives the service the site's current list and root key, for its next start. */
-  configure(): void {
+  /** Gives the service the site's root key, and its current list unless there are `args`, for its next start. */
+  configure(args?: readonly string[]): void {
     const { hosts, network, flags, variables, rootKey } = this.site;
     const list = hosts.flatMap(({ machine, bays }) => bays.map(({ path }) => `http://${machine.address}${path}`));
     const env = { ...variables, MINIO_ROOT_USER: rootKey.accessKey, MINIO_ROOT_PASSWORD: rootKey.secretKey };
-    this.#settings = [[...list, "--cluster-secret-file", network.secretFile, ...flags], env];
+    this.#settings = [args ?? [...list, "--cluster-secret-file", network.secretFile, ...flags], env];
   }
 
   /** Starts the server, and restarts it as the Debian package's unit does. */
@@ -154,7 +154,7 @@ export class Site implements AsyncDisposable {
   rootKey = ROOT_KEY;
   subnet = SUBNETS[0];
 
-  private constructor(
+  constructor(
     readonly network: TestNetwork,
     readonly flags: readonly string[],
     readonly variables: Readonly<Record<string, string>>,
