@@ -3,3 +3,6 @@
  * They run with QDFS_LONG=1, as in `npm run test:all`.
  */
 export const LONG = process.env.QDFS_LONG === "1";
+
+/** In CI as root, a test installs what it lacks, or fails. Everywhere else it is skipped, and says so. */
+export const MUST_NOT_SKIP = process.env.CI === "true" && process.getuid?.() === 0;

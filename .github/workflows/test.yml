@@ -19,3 +19,14 @@ jobs:
           node-version: 20
       # As root, because tests install the programs that they lack, and mount small disks.
       - run: sudo env "PATH=$PATH" .ci/run
+
+  ordinary-user:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      # As a new contributor runs it: without root, and without anything in HOME.
+      - run: env -i "PATH=$PATH" "HOME=$(mktemp -d)" npm test

@@ -1,6 +1,8 @@
 /** A real browser, for tests of the page. */
+
 import { readFileSync } from "node:fs";
 import { type Browser, chromium, firefox, type Page } from "playwright-core";
+import { MUST_NOT_SKIP } from "../long.ts";
 
 /** The names of each browser's executable. The first is also the name of Debian's package. */
 const PROGRAMS = { Chromium: ["chromium", "chromium-browser", "google-chrome"], Firefox: ["firefox-esr", "firefox"] };
@@ -17,7 +19,7 @@ export function findBrowser(engine: Engine): string | undefined {
   const find = () => PROGRAMS[engine].map((program) => Bun.which(program)).find((path) => path !== null);
   const found = find();
   if (found !== undefined) return found;
-  if (process.env.CI !== "true") {
+  if (!MUST_NOT_SKIP) {
     process.stderr.write(`NOT TESTED: the web console in ${engine}. To install it: apt-get install ${debianPackage}\n`);
     return undefined;
   }

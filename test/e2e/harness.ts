@@ -1,5 +1,5 @@
 /** Shared by the end-to-end tests: the compiled executable, clusters that run it, and file trees to put into them. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type { Exit } from "../../src/base/errors.ts";
@@ -8,6 +8,7 @@ import { endWithThisProcess } from "../../src/tools/children.ts";
 import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster.ts";
 import type { CommandOptions, CommandResult } from "../../src/tools/run-command.ts";
 import { LONG } from "../long.ts";
+import { removeTree } from "../temporary-dirs.ts";
 
 /** For hooks. Real processes are slow on a busy machine. */
 export const PATIENCE_MS = 600_000;
@@ -101,7 +102,7 @@ export function isRunning(pid: number): boolean {
 /** A directory that is removed at the end of the scope. */
 export function scratch(): { readonly path: string } & Disposable {
   const path = mkdtempSync(join(tmpdir(), "qdfs-files-"));
-  return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true, force: true }) };
+  return { path, [Symbol.dispose]: () => removeTree(path) };
 }
 
 /** Incompressible bytes that depend on the seed only. */

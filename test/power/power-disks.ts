@@ -1,8 +1,10 @@
 /** Disks that can lose power. README.md says how they work. */
+
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors.ts";
+import { MUST_NOT_SKIP } from "../long.ts";
 import type { FlushBehaviour, Order } from "./orders.ts";
 
 /**
@@ -113,8 +115,8 @@ function mounted(): { readonly path: string; readonly device: number } {
   }
 }
 
-/** False if nothing can be mounted here; stderr then says so. In CI it is always true, so that the tests fail instead. */
-export const canLosePower = process.env.CI === "true" || mayMount();
+/** False if nothing can be mounted here; stderr then says so. In CI as root it is always true, so that the tests fail instead. */
+export const canLosePower = MUST_NOT_SKIP || mayMount();
 
 function mayMount(): boolean {
   try {

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { LONG } from "../../long.ts";
+import { LONG, MUST_NOT_SKIP } from "../../long.ts";
 import { canMount } from "../harness.ts";
 
 const INSTALL_MS = 1_200_000;
@@ -18,7 +18,7 @@ export async function canRun(...programs: readonly string[]): Promise<boolean> {
     return true;
   }
   const why = `${programs.join(", ")} could not be installed: ${stderr.slice(-2_000)}`;
-  if (process.env.CI === "true") throw new Error(why);
+  if (MUST_NOT_SKIP) throw new Error(why);
   process.stderr.write(`SKIPPED: ${why}\n`);
   return false;
 }

@@ -16,7 +16,7 @@ const USERS = ["nobody", "daemon"];
 /** It may skip what only the kernel decides, and what needs hard links. */
 const SKIPPED = /^Remounts|LINK_MAX/;
 
-const mayChangeUser = process.getuid?.() === 0 || process.env.CI === "true";
+const mayChangeUser = process.getuid?.() === 0;
 if (LONG && !mayChangeUser) process.stderr.write("SKIPPED: pjdfstest needs root\n");
 
 function settings(): string {

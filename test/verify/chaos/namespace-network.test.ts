@@ -9,6 +9,7 @@ const IN_ITS_OWN = ["unshare", ...OWN_NAMESPACES, "--"];
 const env = withAdminPath(process.env);
 
 function whyNot(): string {
+  if (Bun.which("unshare", env) === null) return "unshare is not installed";
   const refused = Bun.spawnSync([...IN_ITS_OWN, "ip", "link", "add", "name", "va", "type", "veth", "peer", "name", "vb"], {
     env,
   });

@@ -14,6 +14,7 @@ export interface SmallDisk extends Disposable {
 
 /** Mounts the disk at `path`, which is created if missing. `refused` says why it cannot be mounted. */
 export function mountSmallDisk(path: string, sizeBytes: number): SmallDisk | { readonly refused: string } {
+  if (Bun.which("mount") === null) return { refused: "mount is not installed" };
   mkdirSync(path, { recursive: true });
   const mounted = Bun.spawnSync(["mount", "-t", "tmpfs", "-o", `size=${sizeBytes}`, "qdfs-small-disk", path]);
   if (mounted.exitCode !== 0) {
