@@ -66,6 +66,6 @@ async function unreadableFiles(client: WaitingClient): Promise<readonly string[]
     `${advice}. These files cannot be read:`,
     ...fewShards.slice(0, DOCTOR_EXAMPLES_MAX).map((path) => `  ${typedName(path)}`),
     ...(more > 0 ? [`  and ${formatCount(more)} more`] : []),
-    `If the shards cannot be recovered, delete each file permanently: ${shellCommand`qdfs rm ${typedName(first)}`}, then ${shellCommand`qdfs purge --trash ${typedName(first)}`}`,
+    `If the shards cannot be recovered, save the earlier versions that you need (see \`qdfs versions\`). Then delete each file with all its versions: ${shellCommand`qdfs rm ${typedName(first)}`}, then ${shellCommand`qdfs purge --trash ${typedName(first)}`}`,
   ];
 }

@@ -60,7 +60,7 @@ export function requireUnusedName(
   if (known === undefined || known.role === "datanode" || (known.untilMs !== 0 && known.untilMs < nowMs)) return;
   throw new QdfsError(
     "ALREADY_EXISTS",
-    `there is a token called ${name}. Choose another name, or revoke that one first: ${shellCommand`qdfs token revoke ${name}`}`,
+    `there is a token called ${name}. Choose another name, or revoke that one first, which locks out its holders: ${shellCommand`qdfs token revoke ${name}`}`,
   );
 }
 

@@ -54,6 +54,6 @@ export function refuseUnencrypted(map: ClusterMap, { encrypted }: Pick<Node, "en
   if (!map.encrypted || encrypted) return;
   throw new QdfsError(
     "NOT_ALLOWED",
-    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE and an empty data directory (docs/operations/encryption.md)`,
+    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE and an empty data directory, and keep the old one until its data is on other DataNodes (docs/operations/encryption.md)`,
   );
 }

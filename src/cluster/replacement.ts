@@ -67,7 +67,7 @@ export function withoutVacated(map: ClusterMap, numbers: readonly NodeNumber[]):
 export function stillRunning(map: ClusterMap, number: NodeNumber): QdfsError {
   const name = nodeName(number);
   const swap =
-    "To replace a dying disk, stop its machine's server, mount an empty disk in its place, start the server, and run this again";
+    "To replace a dying disk, stop its machine's server, mount an empty disk in its place, start the server, and run this again. Keep the old disk until that has finished";
   const drain = shellCommand`To retire it instead: qdfs drain ${name}`;
   const why = `${name} is running, and only a failed DataNode can be replaced`;
   return new QdfsError("WRONG_STATE", [why, swap, ...(canDrain(map, number) ? [drain] : [])].join(". "));

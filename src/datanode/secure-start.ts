@@ -1,4 +1,5 @@
 /** What a DataNode of a secure cluster needs before it listens: its keys, and a stored map that nobody has forged. */
+
 import type { AuditLog } from "../access/audit-log.ts";
 import { credentialsOf, serverCredentials } from "../access/credentials.ts";
 import { Gatekeeper } from "../access/gatekeeper.ts";
@@ -8,6 +9,7 @@ import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
 import { isOpen } from "../cluster/accounts.ts";
 import { validateLineage } from "../cluster/lineage.ts";
 import { isNewerMap } from "../cluster/map.ts";
+import { START_AS_NEW } from "../cluster/new-directory.ts";
 import type { Runtime } from "../ports.ts";
 import type { DataDir } from "../storage/data-dir.ts";
 import { readServerKeys, writeServerKeys } from "../storage/files/server-keys.ts";
@@ -105,7 +107,7 @@ export async function requireUnforgedMap(
   if (isOlder) return;
   throw new QdfsError(
     "DISK_REFUSED",
-    `somebody who had old keys of this cluster has forged the cluster map in ${path}. Start with an empty directory, as a new DataNode`,
+    `somebody who had old keys of this cluster has forged the cluster map in ${path}. This DataNode cannot continue. ${START_AS_NEW}`,
   );
 }
 

@@ -1,7 +1,8 @@
 /** Findings about a secure cluster: tokens that expire soon, have expired or are not used, and ports without TLS. */
 import { shellCommand } from "../base/shell.ts";
 import { formatAddress, formatDuration, formatMany, isLoopback } from "../base/units.ts";
-import { SECRET_ACCOUNT } from "../cluster/accounts.ts";
+import { isRootAccount, isUsersAccount, SECRET_ACCOUNT } from "../cluster/accounts.ts";
+import { labelIn } from "../cluster/machines.ts";
 import type { GatewayPort } from "../wire/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { KnownAccount, Observations } from "./observations.ts";
@@ -15,16 +16,39 @@ export function accessFindings({ accounts = [], gatewayPorts = [] }: Observation
   const tokens = accounts.filter(({ role }) => role !== "newcomer" && role !== "datanode");
   const expired = tokens.filter(({ leftMs = 1 }) => leftMs <= 0);
   const valid = tokens.filter((token) => !expired.includes(token));
-  // The account of the cluster secret is rarely used, but no machine can join without it.
-  const unused = valid.filter(({ name, unusedMs }) => unusedMs >= DOCTOR_TOKEN_UNUSED_MS && name !== SECRET_ACCOUNT);
+  const unused = valid.filter((token) => token.unusedMs >= DOCTOR_TOKEN_UNUSED_MS && !isNeeded(token, valid));
   const ending = valid.filter((token) => !unused.includes(token) && endsSoon(token));
   const unusedFor = formatDuration(DOCTOR_TOKEN_UNUSED_MS);
   return [
     ...ending.map(endingFinding),
     ...plainHttp(gatewayPorts),
     ...revocable("token-expired", expired, "expired, and can be removed from the list"),
-    ...revocable("token-unused", unused, `not used for ${unusedFor}. Whoever finds such a token has access`),
+    ...revocable(
+      "token-unused",
+      unused,
+      `not used for ${unusedFor}. Whoever finds such a token has access`,
+      formatRevocation(unused),
+    ),
   ];
+}
+
+/**
+ * Whether the cluster needs this account, however rarely it is used: the root key, the key that protects the S3 users, the cluster
+ * secret, and the last permanent administrator. The accounts of machines have a finding of their own (machines.ts).
+ */
+function isNeeded(account: KnownAccount, all: readonly KnownAccount[]): boolean {
+  const { name, s3 } = account;
+  const admins = all.filter(({ role, untilMs }) => role === "admin" && untilMs === 0);
+  if (admins.length === 1 && admins[0] === account) return true;
+  return isRootAccount(name) || isUsersAccount(name, s3?.accessKey) || name === SECRET_ACCOUNT || labelIn(account) !== undefined;
+}
+
+/** A shell comment that says what ends with these tokens. */
+function formatRevocation(tokens: readonly KnownAccount[]): string {
+  const ofKeys = tokens.some(({ s3 }) => s3)
+    ? ". With an S3 key, its links and the Allow statements that it stored end, too"
+    : "";
+  return `   # only if nobody needs it, not even for a restore: its holders are locked out${ofKeys}`;
 }
 
 /** This is only a note, because a reverse proxy may provide TLS. If SuperNodes differ about a port, the latest news counts. */
@@ -55,14 +79,14 @@ function endingFinding({ name, role, prefixes, s3, leftMs = 0 }: KnownAccount): 
   });
 }
 
-function revocable(kind: string, tokens: readonly KnownAccount[], what: string): readonly DoctorFinding[] {
+function revocable(kind: string, tokens: readonly KnownAccount[], what: string, remark = ""): readonly DoctorFinding[] {
   if (tokens.length === 0) return [];
   const names = tokens.map(({ name }) => name);
   const fix = names.length === 1 ? names : ["NAME"];
   return [
     finding(kind, "note", `${formatMany(tokens.length, "token")}: ${what}`, {
       examples: names,
-      fix: fix.map((name) => shellCommand`qdfs token revoke ${name}`),
+      fix: fix.map((name) => shellCommand`qdfs token revoke ${name}` + remark),
     }),
   ];
 }

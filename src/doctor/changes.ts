@@ -1,7 +1,11 @@
 /** Findings about partitions that are moving to other replicas: changes that are stuck, and moves that cannot start. */
+
+import { nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany } from "../base/units.ts";
 import { replicasOf } from "../cluster/map.ts";
-
+import { standingOf } from "../cluster/standing.ts";
+import { Standing } from "../wire/messages.ts";
 import { awayIn } from "./exposure.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { answering, type Observations } from "./observations.ts";
@@ -21,7 +25,7 @@ export function changeFindings(observations: Observations): readonly DoctorFindi
     return configuration === undefined ? [] : replicasOf(configuration).filter((node) => !live.has(node));
   });
   const away = [...new Set(concerned)].toSorted((a, b) => a - b);
-  const fix = [...startHints(observations, away), ...giveUpHints(observations, away)];
+  const fix = [...startHints(observations, away), ...cancelHints(observations), ...giveUpHints(observations, away)];
   if (joint.length > 0 && standstillMs >= STANDSTILL_MS) {
     const what = `${formatMany(rebalance?.moving ?? joint.length, "partition")} cannot finish changing replicas: nothing was copied for ${formatDuration(standstillMs)}`;
     const ages = joint.map(({ partition, forMs }) => `partition ${partition}: changing for ${formatDuration(forMs)}`);
@@ -36,7 +40,7 @@ export function changeFindings(observations: Observations): readonly DoctorFindi
       finding("not-movable", "warning", what, {
         count: rebalance.waiting,
         examples: waits,
-        fix: startHints(observations, awayIn(map, live)),
+        fix: [...startHints(observations, awayIn(map, live)), ...cancelHints(observations)],
       }),
     ];
   }
@@ -47,4 +51,12 @@ export function changeFindings(observations: Observations): readonly DoctorFindi
       count: moving + waiting,
     }),
   ];
+}
+
+/** The commands that take back the drains of running DataNodes, for when those cannot finish. */
+export function cancelHints(observations: Observations): readonly string[] {
+  const live = answering(observations);
+  return observations.map.nodes
+    .filter((node) => standingOf(node) === Standing.DRAINING && live.has(node.number))
+    .map(({ number }) => shellCommand`qdfs drain --cancel ${nodeName(number)}   # only if it may stay: its data moves back`);
 }

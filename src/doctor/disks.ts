@@ -11,9 +11,10 @@ import type { Observations } from "./observations.ts";
 const STEPS: Readonly<Record<DiskFault, (directory: string) => string>> = {
   unmounted: (directory) => `mount the disk of ${directory}, or an empty one if it is lost`,
   hung: (directory) =>
-    `check the disk of ${directory} and its cable (see dmesg). If it stays hung, reboot with an empty disk there`,
+    `check the disk of ${directory} and its cable (see dmesg). If it stays hung, reboot with an empty disk there, and keep the old one`,
   foreign: (directory) => `put the disk in ${directory} back where it belongs, and mount the right one. Do not erase it`,
-  failed: (directory) => `correct the error of ${directory}. If its disk is broken, mount an empty one there`,
+  failed: (directory) =>
+    `correct the error of ${directory}. If its disk is broken, mount an empty one there, and keep the old one`,
   empty: (directory) => `mount the disk of ${directory}, unless you have replaced it`,
 };
 
@@ -25,7 +26,7 @@ function nodesOf(map: ClusterMap, { addresses }: DiskProblem): readonly NodeNumb
 function physicalStep({ launch }: Observations["map"], { machine, directory, fault }: DiskProblem): string {
   if (launch?.supervisedNodes)
     return oneLine(
-      `# repair ${quoted(directory)} or its disk (see dmesg). If it is lost, start with an empty one, and restore your backup`,
+      `# repair ${quoted(directory)} or its disk (see dmesg). If it is lost, start with an empty one, and restore your backup, which lacks all later writes`,
     );
   return oneLine(`# on ${machine}: ${STEPS[fault](quoted(directory))}`);
 }

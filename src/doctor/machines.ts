@@ -9,8 +9,9 @@ import { canDrain } from "../cluster/replacement.ts";
 import { distinctSets } from "../cluster/replica-sets.ts";
 import { deadOf, losesWrites, placeable } from "../cluster/standing.ts";
 import { hasSeveral } from "../cluster/supernodes.ts";
+import { NodeState } from "../wire/messages.ts";
 import { outcomeOf } from "./exposure.ts";
-import { type DoctorFinding, finding } from "./finding.ts";
+import { addition, type DoctorFinding, finding } from "./finding.ts";
 import { isListed } from "./launch.ts";
 import { answering, ledStatus, type Observations } from "./observations.ts";
 
@@ -35,9 +36,11 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcome.fewShards.length > 0) {
     const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
     return [
-      shellCommand`qdfs replace ${names} --accept-loss   # only if all these disks are lost, after you have mounted empty ones`,
+      shellCommand`qdfs replace ${names} --accept-loss   # only if all these disks are lost, after you have mounted empty ones. Data that only they had is lost`,
       ...(!hasSeveral(map) && outcome.unreadable.length > 0
-        ? ["qdfs recover --accept-loss   # only if they are lost: serves without replacements, but with fewer copies"]
+        ? [
+            "qdfs recover --accept-loss   # only if they are lost: serves without replacements, but with fewer copies, and without the data that only they had",
+          ]
         : []),
     ];
   }
@@ -64,9 +67,15 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
 /** How to get rid of a disk that still runs, in a list without enough other disks for a drain. Otherwise undefined. */
 export function dyingDiskHints(map: ObservedMap, number: NodeNumber): readonly string[] | undefined {
   if (!isListed(map) || canDrain(map, number)) return undefined;
-  return [
-    shellCommand`qdfs replace ${nodeName(number)}   # only if its disk is dying, after you have mounted an empty one instead`,
-  ];
+  const name = nodeName(number);
+  const absent = map.nodes.filter((node) => node.number === number || node.state === NodeState.DOWN);
+  const without = new Set(absent.map((node) => node.number));
+  if (distinctSets(map).some((set) => set.nodes.includes(number) && losesWrites(set, without)))
+    return [
+      addition(map, "on a new disk"),
+      shellCommand`qdfs drain ${name}   # after that. Keep its disk until then: it may have the only copies`,
+    ];
+  return [shellCommand`qdfs replace ${name}   # only if its disk is dying, after you have mounted an empty one instead`];
 }
 
 /** Reports the accounts of machines whose servers were removed one by one. */

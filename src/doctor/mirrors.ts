@@ -23,7 +23,7 @@ export function mirrorFindings({ mirrors = [] }: Observations): readonly DoctorF
 export function makeRoom({ bucket }: MirrorStatus): readonly string[] {
   return [
     "qdfs du --reclaimable   # free space elsewhere, or add a disk; the mirror then goes on by itself",
-    shellCommand`qdfs purge ${`/${bucket}`} --versioned ${bucket} --older 7d   # or give up older versions, if the source is intact`,
+    shellCommand`qdfs purge ${`/${bucket}`} --versioned ${bucket} --older 7d   # only if the source is intact: permanently deletes what was replaced or deleted over 7 days ago`,
   ];
 }
 

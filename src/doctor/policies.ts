@@ -7,7 +7,11 @@ const USERS_FINDINGS = {
     fix: ["qdfs user adopt   # lists them for review"],
   }),
   corrupt: finding("users-unreadable", "warning", "no S3 user can sign in, because the stored users are damaged", {
-    fix: ["qdfs user adopt --discard   # deletes all users, groups and named policies", "qdfs user import FILE"],
+    fix: [
+      "qdfs scrub --until-done   # first, with all DataNodes up: it replaces damaged copies by intact ones",
+      "qdfs user adopt --discard   # only if that does not help: deletes all users, groups and named policies",
+      "qdfs user import FILE   # after that, from your last `qdfs user export`",
+    ],
   }),
 } as const;
 

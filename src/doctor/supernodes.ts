@@ -69,7 +69,7 @@ export function recoverHint(observations: Observations): string {
   const host = survivor ? hostOf(survivor.address) : (running ?? "HOST");
   return canRecoverSuperNodes(observations)
     ? shellCommand`qdfs recover --only-supernodes   # on ${host}, only if the silent SuperNodes cannot be started again`
-    : shellCommand`qdfs recover --accept-loss   # on ${host}, only if the silent servers are permanently lost; first try --dry-run`;
+    : shellCommand`qdfs recover --accept-loss   # on ${host}, only if the silent servers are permanently lost; first try --dry-run, which shows the data that is lost with them`;
 }
 
 export function superNodeFindings(observations: Observations): readonly DoctorFinding[] {

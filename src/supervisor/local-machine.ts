@@ -29,7 +29,7 @@ export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineReco
   const { directories: paths, problems, onlyDisk } = answer;
   if (paths.length === 0 && problems.length > 0) {
     const hint = onlyDisk
-      ? "mount or repair that disk (see dmesg). If it is lost, start with an empty one, and restore your backup"
+      ? "mount or repair that disk (see dmesg). If it is lost, start with an empty one, and restore your backup, which lacks all later writes"
       : "mount the right disks, or empty ones in place of lost ones. Until then, run the command on another machine";
     throw new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` on this machine waits for its disks. ${problems.join("; ")}`, {
       hint,

@@ -6,6 +6,7 @@ import { planRetirement } from "../../src/cluster/retirement.ts";
 import { hasTakenOver, refuseIfLeft } from "../../src/supervisor/machines/leaving-plan.ts";
 import { parseMachineList } from "../../src/supervisor/machines/machine-list.ts";
 import { formerNameOf, mergeRenames } from "../../src/supervisor/machines/renames.ts";
+import { mayBeRetired } from "../../src/supervisor/machines/start-plan.ts";
 import { testMap, testNode } from "../client/fakes.ts";
 
 /** A DataNode on each of these hosts, with the disks d1, d2 …. The only SuperNode is on `a`. */
@@ -84,4 +85,13 @@ test("a machine counts as renamed only if the list no longer has its old name", 
     );
   expect([former("x"), former("a"), former("x", "b"), former("127.0.0.1")]).toEqual(["x", undefined, undefined, undefined]);
   expect(mergeRenames(list, { b: "x" }, { x: "b", a: "c" })).toEqual({ x: "b" });
+});
+
+test("an empty machine waits only if nobody lists it, it has no DataNode, and some DataNode was removed", () => {
+  const listing = (names: string) => new Map([["a", { name: "a", member: {}, machines: [...names] }]]);
+  const gone = [{ number: 9, diskId: "d9" }];
+  expect(mayBeRetired("d", listing("abc"), mapOf("abc", { gone }))).toBe(true);
+  expect(mayBeRetired("d", listing("abcd"), mapOf("abc", { gone }))).toBe(false);
+  expect(mayBeRetired("d", listing("abc"), mapOf("abcd", { gone }))).toBe(false);
+  expect(mayBeRetired("d", listing("abc"), mapOf("abc"))).toBe(false);
 });

@@ -423,7 +423,7 @@ describe("the diagnosis", () => {
     expect(found.flatMap(({ fix }) => fix).slice(1)).toEqual([
       "qdfs token create --role writer --prefix /a   # then replace the old one where it is used",
       "qdfs token revoke over",
-      "qdfs token revoke NAME",
+      expect.stringMatching(/^qdfs token revoke NAME +# .*locked out$/),
     ]);
   });
 

@@ -142,14 +142,19 @@ test.if(WITH_MACHINES)("retired machines lose their accounts, and neither rejoin
     expect(await returned.exited).not.toBe(0);
   }
   expect(await accountOwners(node2)).toEqual(["node2", "node3", "node4"]);
-  // With empty disks it is a new machine, but not the first one.
+  // With empty disks it stays out until another machine lists it.
   node1.wipe();
-  await node1.start(args).ready;
-  const urls = [presign(node1, "object-2"), presign(node1, "object-2", "GET", key), `${node2.s3}/${BUCKET}/object-2`];
+  const wiped = node1.start(args);
+  await wiped.says("no other machine lists node1");
+  expect(await accountOwners(node2)).toEqual(["node2", "node3", "node4"]);
+  const urls = [presign(node2, "object-2"), presign(node2, "object-2", "GET", key), `${node2.s3}/${BUCKET}/object-2`];
   expect(await Promise.all(urls.map((url) => statusOf(url)))).toEqual([403, 200, 200]);
   await node2.stop();
   await node2.start(shorter).ready;
   await objects.compare(node2);
+  await node4.stop();
+  await node4.start(args).ready;
+  await wiped.ready;
 });
 
 test.if(WITH_MACHINES)("a dying disk of three machines with one each is replaced, and its token is revoked", async () => {

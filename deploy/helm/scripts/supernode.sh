@@ -18,6 +18,7 @@ cat >&2 <<TEXT
 This volume has no SuperNode. It joins the other SuperNodes, or recovers the cluster from its DataNodes if it is the only one. For
 that, the entry "key" of the Secret $NAME-recovery must have the recovery key; during an installation, it gets there by itself. If
 the cluster of the Secret $NAME-admin is permanently lost, uninstall the release, delete its Secrets and volumes, and install anew.
+That deletes all its files, so do it only if no DataNode has any that you need.
 TEXT
 for (( ; ; )); do
   others=$(other_supernodes)

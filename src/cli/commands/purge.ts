@@ -100,7 +100,9 @@ function formatLeft({ lockedVersions, skipped, unfinishedBytes }: Purged, path: 
     lines.push("to purge such a bucket, add --versioned BUCKET (the --keep of a mirror counts as versioning)");
   if (lockedVersions > 0) lines.push(`kept: ${formatMany(lockedVersions, "locked version")}`);
   if (unfinishedBytes > 0) {
-    const advice = uploads ? "" : `; to abort them: ${shellCommand`qdfs purge ${typedName(path)} --uploads`}`;
+    const advice = uploads
+      ? ""
+      : `; to abort them, including those that are running: ${shellCommand`qdfs purge ${typedName(path)} --uploads`}`;
     lines.push(`kept: ${formatSize(unfinishedBytes)} on disks for unfinished uploads${advice}`);
   }
   return lines;

@@ -105,7 +105,7 @@ export function requireRestorable(observations: Observations): void {
   const down = [...new Set(stuck.flatMap(({ nodes }) => nodes))].filter((node) => !live.has(node)).map(nodeName);
   if (down.length === 0) return;
   const why = `the old DataNodes were given up, but their copies cannot be re-created without ${andList(down)}`;
-  const hint = shellCommand`start what is down. If those disks are lost, too: qdfs replace ${down} --accept-loss`;
+  const hint = shellCommand`start what is down. If those disks are lost, too, give up the writes that only they had: qdfs replace ${down} --accept-loss`;
   throw new QdfsError("CLUSTER_WAITING", why, { hint });
 }
 

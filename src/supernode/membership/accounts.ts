@@ -312,7 +312,7 @@ function requireOthers(map: ClusterMap, name: string): void {
   if (before === undefined) return;
   throw new QdfsError(
     "WRONG_STATE",
-    `${before} has had no keys since they were revoked. Start it with new ones first, or run: ${shellCommand`qdfs remove --dead ${before}`}`,
+    `${before} has had no keys since they were revoked. Start it with new ones first. Only if its disk is lost, run: ${shellCommand`qdfs remove --dead ${before}`}`,
   );
 }
 

@@ -9,6 +9,7 @@ import { isAddress, isZone } from "../../base/units.ts";
 import { refuseUnencrypted } from "../../cluster/encryption.ts";
 import { formatTooOld, levelOf } from "../../cluster/format-level.ts";
 import { areIncarnations, isId } from "../../cluster/lineage.ts";
+import { START_AS_NEW } from "../../cluster/new-directory.ts";
 import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { refuseOlderServer, storeLevelOf } from "../../cluster/store-level.ts";
@@ -83,7 +84,7 @@ function memberOf({ nodes }: ClusterMap, { number, diskId }: JoinRequest): Node 
   if (member === undefined || member.diskId === diskId) return member;
   throw new QdfsError(
     "DISK_REFUSED",
-    `${nodeName(number)} has a different disk in this cluster (${member.diskId}, not ${diskId}). Start this one with an empty data directory: it then joins as a new DataNode`,
+    `${nodeName(number)} has a different disk in this cluster (${member.diskId}, not ${diskId}). Mount that disk if you have it. Otherwise this DataNode cannot continue. ${START_AS_NEW}`,
   );
 }
 
@@ -96,7 +97,7 @@ function enrolledMember({ nodes }: ClusterMap, { diskId }: JoinRequest, enrolled
   if (member === undefined || (member.number === enrolled && member.diskId === diskId)) return member;
   throw new QdfsError(
     "DISK_REFUSED",
-    `this data directory has the keys of ${nodeName(enrolled)}, but not its disk. Start with an empty directory: it then joins as a new DataNode`,
+    `this data directory has the keys of ${nodeName(enrolled)}, but not its disk. Put back its own keys.json if you have it. Otherwise this DataNode cannot continue. ${START_AS_NEW}`,
   );
 }
 
@@ -108,8 +109,5 @@ function enrolledMember({ nodes }: ClusterMap, { diskId }: JoinRequest, enrolled
 function forgottenNumber({ clusterId, generation, nextNode }: ClusterMap, { number }: JoinRequest): NodeNumber | undefined {
   if (number === 0) return undefined;
   if (generation > 1 && number >= nextNode && number < nextNode + NODE_NUMBERS_LOST_MAX) return number;
-  throw new QdfsError(
-    "NOT_ALLOWED",
-    `${nodeName(number)} is not a member of cluster ${clusterId}. Start it with an empty data directory: it then joins as a new DataNode`,
-  );
+  throw new QdfsError("NOT_ALLOWED", `${nodeName(number)} is not a member of cluster ${clusterId}. ${START_AS_NEW}`);
 }

@@ -14,6 +14,7 @@ import type { EventKind } from "../../cluster/event.ts";
 import { levelOf } from "../../cluster/format-level.ts";
 import { requireMember } from "../../cluster/leave.ts";
 import { isNewerMap, NO_ADDRESS } from "../../cluster/map.ts";
+import { START_AS_NEW } from "../../cluster/new-directory.ts";
 import { formatQuorum } from "../../cluster/quorum-spec.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { STATE_NAMES } from "../../cluster/state-names.ts";
@@ -363,17 +364,11 @@ function isFull({ full }: Node): boolean {
 }
 
 export function permanentlyRemoved(number: NodeNumber): QdfsError {
-  return new QdfsError(
-    "DISK_REFUSED",
-    `${nodeName(number)} was removed from the cluster. Start it with an empty data directory: it then joins as a new DataNode`,
-  );
+  return new QdfsError("DISK_REFUSED", `${nodeName(number)} was removed from the cluster. ${START_AS_NEW}`);
 }
 
 export function declaredDead(number: NodeNumber): QdfsError {
-  return new QdfsError(
-    "DISK_REFUSED",
-    `${nodeName(number)} was declared dead. Start it with an empty data directory: it then joins as a new DataNode`,
-  );
+  return new QdfsError("DISK_REFUSED", `${nodeName(number)} was declared dead. ${START_AS_NEW}`);
 }
 
 /** @throws QdfsError WRONG_CLUSTER */

@@ -24,8 +24,11 @@ import { MachineState, placesOf } from "./machine-state.ts";
 import { type DiskOwner, mustAwaitDisks, problemsOf, sortDirectories } from "./own-disks.ts";
 import { type Holdings, holdingsOf } from "./own-state.ts";
 import { formatUnconfirmed, formerNameOf, mergeRenames, type Renames, renamesIn } from "./renames.ts";
-import { type Answers, isUnlisted, planStart, type StartPlan } from "./start-plan.ts";
+import { type Answers, isUnlisted, mayBeRetired, planStart, type StartPlan } from "./start-plan.ts";
 import type { WaitingLog } from "./waiting-log.ts";
+
+/** A retired machine may wait for months, and each of its attempts fetches the map. */
+const UNLISTED_PAUSE_MS = 2_000;
 
 /** Asks all other machines of the list at once. */
 export async function askOthers(
@@ -155,13 +158,10 @@ export class Entering {
     if (plan.step === "resume") return this.#resume(answers);
     if (this.#secret === undefined) throw noSecret(this.#options, this.#holdings.holds);
     // The missing disks of a machine that the others do not list may be those of a retired one.
-    const mayBeRetired = isUnlisted(this.#owner.name, answers) && this.#directories.some(({ fault }) => fault !== undefined);
-    this.#log.note(
-      "unlisted",
-      mayBeRetired ? "the other machines do not list this one, so it waits for all its disks" : undefined,
-    );
-    if (mayBeRetired) return undefined;
-    return plan.step === "found" ? await this.#found(this.#secret) : await this.#join(plan, this.#secret);
+    const lacksDisks = isUnlisted(this.#owner.name, answers) && this.#directories.some(({ fault }) => fault !== undefined);
+    this.#log.note("unlisted", lacksDisks ? "the other machines do not list this one, so it waits for all its disks" : undefined);
+    if (lacksDisks) return undefined;
+    return plan.step === "found" ? await this.#found(this.#secret) : await this.#join(plan, this.#secret, answers);
   }
 
   /** Undefined while the machine has a new name that nobody has confirmed. */
@@ -204,12 +204,23 @@ export class Entering {
     };
   }
 
-  async #join({ clusterId, through }: Extract<StartPlan, { step: "join" }>, secret: string): Promise<MachineRecord | undefined> {
+  async #join(
+    { clusterId, through }: Extract<StartPlan, { step: "join" }>,
+    secret: string,
+    answers: Answers,
+  ): Promise<MachineRecord | undefined> {
     const { list, own, port, say } = this.#options;
     const fingerprint = Buffer.from(through[0].fingerprint, "base64");
     const addresses = [...new Set(through.flatMap(({ supernodes }) => supernodes))];
+    const unlisted = new QdfsError(
+      "CLUSTER_WAITING",
+      `no other machine lists ${own.name}, so it does not join. If it was retired, stop and disable this server. If it is new, restart another machine with the longer list`,
+    );
+    const check = async ({ map }: Client): Promise<void> => {
+      if (mayBeRetired(own.name, answers, map)) throw unlisted;
+    };
     try {
-      const { token, map } = await enrollMachine(this.#options, { fingerprint, addresses }, secret);
+      const { token, map } = await enrollMachine(this.#options, { fingerprint, addresses }, secret, check);
       say(`joining cluster ${clusterId} …`);
       return {
         ...this.#newRecord(map, token),
@@ -220,7 +231,9 @@ export class Entering {
     } catch (error) {
       if (codeOf(error) === "ACCESS_DENIED") throw refusedSecret(clusterId, error);
       if (!(error instanceof QdfsError) || error.retry === "never") throw error;
-      this.#log.note("join", `waiting for a SuperNode to lead cluster ${clusterId}, which this machine joins`);
+      const noLeader = `waiting for a SuperNode to lead cluster ${clusterId}, which this machine joins`;
+      this.#log.note("join", error === unlisted ? unlisted.message : noLeader);
+      if (error === unlisted) await Bun.sleep(UNLISTED_PAUSE_MS);
       return undefined;
     }
   }

@@ -29,7 +29,7 @@ export function refuseIfGivenUp(state: MachineState, answers: Answers): void {
   const old = state.directories.filter(({ dataNodes }) => dataNodes.some(isGivenUp));
   if (old.length === 0) return;
   const paths = andList(old.map(({ path }) => path));
-  const hint = `to let it join as a new machine, empty ${paths}. They may hold the only copy of the last writes before the loss`;
+  const hint = `first keep a copy of its data, which may be the only one of the last writes before the loss. Then, to let it join as a new machine, empty ${paths}`;
   throw new QdfsError("DISK_REFUSED", `${name} was given up by \`qdfs recover\`, and cluster ${clusterId} runs without it`, {
     hint,
   });

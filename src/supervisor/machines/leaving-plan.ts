@@ -40,7 +40,7 @@ export function refuseIfLeft(map: ClusterMap, { record, directories }: OwnDisks,
   if (!dataNodes.some(isMember) || !known.every((diskId) => isRemovedDisk(map, diskId))) return;
   if (!isRevoked && (hasNewDisk || hasSuperNode)) return;
   throw new QdfsError("DISK_REFUSED", `${record.name} has left cluster ${record.clusterId}: it was retired or replaced`, {
-    hint: "disable this server, and wipe its disks. With empty directories, it can join as a new machine",
+    hint: "stop and disable this server. Wipe its disks only when you know that the cluster misses no data. With empty directories, it can join as a new machine",
   });
 }
 

@@ -98,7 +98,8 @@ function otherMachine(path: string, recorded: string, name: string): QdfsError {
 
 function otherSecret(directories: readonly Directory[], clusterId: string): QdfsError {
   const path = directories.find(({ record }) => record !== undefined)?.path;
-  const hint = "give it the secret of that cluster, or none. To join another cluster, use empty directories";
+  const hint =
+    "give it the secret of that cluster, or none. To join another cluster, use other, empty directories, and keep these, which hold its files";
   const why = `${path} belongs to cluster ${clusterId}, which has another cluster secret. Nothing was changed`;
   return new QdfsError("ACCESS_DENIED", why, { hint });
 }

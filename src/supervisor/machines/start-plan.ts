@@ -8,6 +8,8 @@ import { QdfsError } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { type DiskProblem, formatDiskProblem } from "../../cluster/disk-problem.ts";
+import { nodesOn } from "../../cluster/machines.ts";
+import type { ClusterMap } from "../../wire/messages.ts";
 import type { MachineAnswer, MachineReport, Silence } from "./machine-port.ts";
 
 export interface OwnState {
@@ -128,6 +130,14 @@ export function isUnlisted(name: string, answers: Answers): boolean {
   return members.length > 0 && members.every(({ machines }) => machines?.includes(name) === false);
 }
 
+/**
+ * Whether a machine without a record may be a retired one whose disks were wiped. The map does not name the machines of removed
+ * DataNodes, so this also holds for a new machine until one member lists it.
+ */
+export function mayBeRetired(name: string, answers: Answers, map: ClusterMap): boolean {
+  return isUnlisted(name, answers) && (map.gone ?? []).length > 0 && nodesOn(map, name).length === 0;
+}
+
 /** The reports that come from the machines that were asked. */
 export function reportsIn(answers: Answers): readonly MachineReport[] {
   return [...answers].flatMap(([name, answer]) => (typeof answer === "object" && answer.name === name ? [answer] : []));
@@ -151,7 +161,8 @@ function formatStrangers(names: readonly string[]): string {
 }
 
 export function twoClusters(why: string): QdfsError {
-  const hint = "check the list, and which disks are mounted. A directory can join another cluster only after you have emptied it";
+  const hint =
+    "check the list, and which disks are mounted. Do not erase them: they hold the files of their cluster. To join another one, list new directories";
   return new QdfsError("WRONG_CLUSTER", `${why}. Nothing was changed`, { hint });
 }
 
@@ -163,12 +174,12 @@ function wrongSecret(names: readonly string[]): QdfsError {
 function olderCopy({ name, clusterId }: OwnState, grown: readonly MachineReport[]): QdfsError {
   const others = andList(grown.map((report) => report.name));
   const why = `the directories of ${name} are a copy from before cluster ${clusterId} grew to ${others}`;
-  const hint = shellCommand`mount the current disks. If they are lost, start with empty directories, and run: qdfs replace ${name}`;
+  const hint = shellCommand`mount the current disks. If they are lost, keep this copy, start with other, empty directories, and run: qdfs replace ${name}`;
   return new QdfsError("WRONG_CLUSTER", `${why}. Nothing was changed`, { hint });
 }
 
 function notFirst({ name, first, clusterId }: OwnState): QdfsError {
   const why = `the directories of ${name} hold a cluster of their own, ${clusterId}, but the list begins with ${first}`;
-  const hint = `to let that cluster grow, put ${name} first in the list. To join another cluster, use empty directories`;
+  const hint = `to let that cluster grow, put ${name} first in the list. To join another cluster, use other, empty directories, and keep these, which hold its files`;
   return new QdfsError("WRONG_CLUSTER", `${why}. Nothing was changed`, { hint });
 }
