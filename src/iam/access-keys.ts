@@ -57,6 +57,7 @@ export class AccessKeys {
   #usersAccount: KnownKey | undefined;
   #alias: KeyAlias | undefined;
   #untilMs = 0;
+  #lastRead: "done" | "denied" | "failed" = "done";
   #refreshing: Promise<void> | undefined;
 
   /** `read`: reads the current keys. `keys`: the initial keys. */
@@ -106,6 +107,14 @@ export class AccessKeys {
     await this.#refreshing;
   }
 
+  /** Whether the cluster refuses the gateway's own token. It asks now, unless the last attempt has recently failed. */
+  async isGatewayRefused(): Promise<boolean> {
+    await this.#refreshing; // it may have been answered before the token was revoked
+    if (this.#lastRead === "done") this.#untilMs = 0;
+    await this.refresh();
+    return this.#lastRead === "denied";
+  }
+
   /** Reads the keys every hour, even if there are no requests. */
   keepFresh(timers: Timers): Cancel {
     let cancel: Cancel = () => {};
@@ -131,8 +140,10 @@ export class AccessKeys {
     try {
       this.#adopt(await this.#read(KNOWN_MS));
       knownMs = KNOWN_MS;
+      this.#lastRead = "done";
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
+      this.#lastRead = codeOf(error) === "ACCESS_DENIED" ? "denied" : "failed";
     }
     this.#untilMs = this.#clock.monotonicMs() + knownMs;
   }

@@ -11,7 +11,7 @@
  * decision about a user must end here, as a grant or as a refusal.
  */
 
-import { assert, codeOf, ignoreFailure } from "../base/errors.ts";
+import { assert, ignoreFailure } from "../base/errors.ts";
 import { isListedBucket } from "../buckets/bucket-name.ts";
 import type { Buckets } from "../buckets/buckets.ts";
 import { discardsPublicAcl } from "../buckets/minio-acls.ts";
@@ -346,11 +346,12 @@ export class Authorizer {
     try {
       return await this.#owners.gateway.policies.of(bucket);
     } catch (error) {
-      if (codeOf(error) !== "ACCESS_DENIED") throw error;
       const name = this.#conditionContext.signer?.caller.name;
-      throw name === undefined
-        ? notSigned()
-        : new S3Error("AccessDenied", `${name} has no access to ${JSON.stringify(`/${bucket}`)}`);
+      const denial =
+        name === undefined
+          ? notSigned()
+          : new S3Error("AccessDenied", `${name} has no access to ${JSON.stringify(`/${bucket}`)}`);
+      throw await this.#owners.errorFor(error, denial);
     }
   }
 

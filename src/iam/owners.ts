@@ -6,10 +6,12 @@
  * more connections from one address (transport/session/budget.ts).
  */
 
+import { codeOf } from "../base/errors.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { isAuthor, Policies, type StoredPolicy } from "../buckets/policy/policies.ts";
 import type { Client } from "../client/client.ts";
 import type { Runtime } from "../ports.ts";
+import { S3Error } from "../s3/s3-error.ts";
 import { noSuchKey } from "../s3/secrets.ts";
 import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
 
@@ -51,6 +53,16 @@ export class Owners {
     const access = clusterAccessOf(client, this.#runtime);
     this.#accessByOwner.set(owner, access);
     return access;
+  }
+
+  /**
+   * The error to report for `thrown`. If the cluster denies the gateway itself, as on a retired machine, that is a 503, so that the
+   * client tries another gateway. Other denials are replaced by `denial`, if it is given.
+   */
+  async errorFor(thrown: unknown, denial: unknown = thrown): Promise<unknown> {
+    if (codeOf(thrown) !== "ACCESS_DENIED") return thrown;
+    if (!(await this.#keys.isGatewayRefused())) return denial;
+    return new S3Error("ServiceUnavailable", "The cluster no longer accepts the token of this gateway. Try another gateway.");
   }
 
   /** The key that stored a policy. Undefined: it has been revoked, or has expired. */

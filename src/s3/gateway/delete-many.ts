@@ -60,7 +60,8 @@ async function remove(call: Call, object: XmlNode): Promise<XmlElements> {
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: done["x-amz-version-id"] } : {};
     recordObject(call.record, { key: Key, versionId: VersionId });
     return { Deleted: { Key, VersionId, ...marker } };
-  } catch (error) {
+  } catch (thrown) {
+    const error = await call.owners.errorFor(thrown);
     const { code: Code, message: Message } = asS3Error(error);
     recordObject(call.record, { key: Key, versionId: VersionId, ...outcomeOf(error, "s3") });
     return { Error: { Key, VersionId, Code, Message } };

@@ -1,7 +1,6 @@
 /** Authenticates S3 requests, carries them out, and turns failures into S3 errors. The HTTP server is in serve.ts. */
 
 import { detailsOf } from "../../base/error-details.ts";
-import { codeOf } from "../../base/errors.ts";
 import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import { refuseIfCopy, WRITE_RULES } from "../../buckets/object-writes.ts";
@@ -184,7 +183,8 @@ export class Gateway {
   /** Handles one request. Never rejects: failures become error responses. */
   async answer({ method, target, rawHeaders, body, memory, record, onAccepted, ...peer }: Incoming): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
-    const refuse = (thrown: unknown) => {
+    const refuse = async (error: unknown): Promise<S3Response> => {
+      const thrown = await this.#owners.errorFor(error);
       recordFailure(record, thrown);
       return this.#refusal(thrown, method, target, requestId);
     };
@@ -213,7 +213,7 @@ export class Gateway {
       // The client's next request may reach another gateway, which must not answer it from its cache.
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
     } catch (error) {
-      answer = refuse(error);
+      answer = await refuse(error);
     }
     const { status = 200, headers, body: content } = answer;
     const type = typeof content === "string" ? { "content-type": "application/xml" } : undefined;
@@ -290,7 +290,10 @@ export class Gateway {
       const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
       const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, arrival);
       if (signed !== undefined || !isPageRead(whole)) return await run(whole);
-      const settings = await owners.gateway.buckets.settings(request.bucket).catch(asUnsigned);
+      const settings = await owners.gateway.buckets.settings(request.bucket).catch(async (error: unknown) => {
+        // A generic error hides the gateway's name and readable buckets from anonymous callers.
+        throw await owners.errorFor(error, notSigned());
+      });
       return await servePage(whole, settings ?? {}, common.origin, run);
     }
     if (record !== undefined) record.operation = "PostObject";
@@ -329,7 +332,8 @@ export class Gateway {
     const { method, path } = request;
     const answer = await admin
       .answer(request, source, this.arrivalOf(request, peer), record, onAccepted)
-      .catch((thrown: unknown) => {
+      .catch(async (error: unknown) => {
+        const thrown = await this.#owners.errorFor(error);
         const report = () => this.#refusal(thrown, method, path, requestId).headers?.["x-amz-request-id"];
         return admin.refusal(thrown, path, requestId, record, report);
       });
@@ -374,11 +378,6 @@ export class Gateway {
 function endpointOf({ headers }: S3Request, isSecure: boolean): string {
   const isHttps = isSecure || headers.get("x-forwarded-proto") === "https";
   return `${isHttps ? "https" : "http"}://${headers.get("host")}`;
-}
-
-/** Replaces ACCESS_DENIED with a generic error, to hide the gateway's name and readable buckets from anonymous callers. */
-function asUnsigned(error: unknown): never {
-  throw codeOf(error) === "ACCESS_DENIED" ? notSigned() : error;
 }
 
 /** Whether the request creates or deletes a bucket, or changes its settings. */
