@@ -200,7 +200,8 @@ function restoreHint(observations: Observations): string | undefined {
 }
 
 function replacement(map: ClusterMap, name: string): string {
-  if (isListed(map)) return shellCommand`qdfs replace ${name}   # after you have emptied its directory`;
+  if (isListed(map))
+    return shellCommand`qdfs replace ${name}   # after you have emptied its directory. Keep a copy of it until this has finished`;
   return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
 }
 

@@ -108,7 +108,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
     severity: "critical",
     fix: (node) => [
       shellCommand`qdfs drain ${node}`,
-      shellCommand`qdfs remove --dead ${node}   # if it cannot be drained; stop it first`,
+      shellCommand`qdfs remove --dead ${node}   # if it cannot be drained; stop it first, and keep its disk until this has finished`,
     ],
   },
   "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },

@@ -42,7 +42,7 @@ export class SnapshotAge {
 export function formatMissingNodes(map: ClusterMap): readonly string[] {
   const names = map.nodes.filter((node) => isUntouched(map, node)).map(({ number }) => nodeName(number));
   if (names.length === 0) return [];
-  const lost = `add DataNodes, and run: ${shellCommand`qdfs remove --dead ${names.slice(0, 1)} --accept-loss`}`;
+  const lost = `add DataNodes, and give up the writes that only it had: ${shellCommand`qdfs remove --dead ${names.slice(0, 1)} --accept-loss`}`;
   return [
     `after --restored, files cannot be used until ${andList(names)} ${names.length === 1 ? "is" : "are"} back, too. If a disk is lost, ${lost}`,
   ];

@@ -151,7 +151,9 @@ export class UpCluster {
     if (joining.members !== supernode.grpc && members.length > 0)
       this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
     for (const name of planned.removed)
-      this.#options.say(`the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory`);
+      this.#options.say(
+        `the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory, unless you need its audit log`,
+      );
     if (this.#options.restart) void this.#watchDisk();
     return [...supernodes, ...ready];
   }

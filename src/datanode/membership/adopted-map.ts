@@ -22,6 +22,7 @@ import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { checkedMap } from "../../cluster/check-map.ts";
 import { formatDiskRefusal, heardOf, isAnotherIncarnation, type LineageError, validateLineage } from "../../cluster/lineage.ts";
 import { configurationOf, isNewerMap, isReplica, joinedWith, partitionOf, replicasOf } from "../../cluster/map.ts";
+import { START_AS_NEW } from "../../cluster/new-directory.ts";
 import { areOfTwoRestores } from "../../cluster/snapshot.ts";
 import { staleError } from "../../cluster/stale.ts";
 import { refuseOlderServer, STORE_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
@@ -222,7 +223,7 @@ export class AdoptedMap {
     const name = nodeName(this.self);
     let words: string;
     if (member.diskId !== diskId) {
-      words = `${name} is refused: the SuperNode that admitted it was lost, and the next one of cluster ${clusterId} gave its number to another disk. Start this one with an empty data directory, as a new DataNode`;
+      words = `${name} is refused: the SuperNode that admitted it was lost, and the next one of cluster ${clusterId} gave its number to another disk. This DataNode cannot continue. ${START_AS_NEW}`;
     } else {
       const problem = validateLineage(heardOf(member.run), incarnations);
       if (problem === undefined) return;

@@ -148,7 +148,7 @@ function checkJoined(runtime: Runtime, { clusterId, members = [], nodes }: Clust
     runtime.log.warn(`--join changes nothing: ${what}. Only an empty directory can join`);
     return;
   }
-  const way = "To join another cluster, use an empty directory. To keep this one, start without --join";
+  const way = "To keep this one, start without --join. To join another cluster, use an empty directory elsewhere";
   throw new QdfsError("DATA_DIR_UNUSABLE", `${what}, which has no DataNodes. ${way}`, { clusterId });
 }
 
