@@ -310,7 +310,9 @@ describe("imports", () => {
     };
     load("src/main.ts");
     const few = [
+      "src/base/terminal.ts",
       "src/base/version.ts",
+      "src/cli/entry/layout.ts",
       "src/cli/entry/long-lived.ts",
       "src/cli/entry/overview.ts",
       "src/cli/entry/topics.ts",

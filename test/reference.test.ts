@@ -33,8 +33,8 @@ test("a flag that servers share is described once, and the other servers refer t
   expect(page.match(/^\* `--rebalance-rate /gm)).toHaveLength(1);
   const sectionsWith = (pattern: RegExp) =>
     page.split(/^#+ /m).flatMap((section) => (pattern.test(section) ? section.split("\n", 1) : []));
-  expect(sectionsWith(/`--rebalance-rate/)).toEqual(["qdfs up", "qdfs datanode"]);
-  expect(sectionsWith(/the\sflags\sof\s\[`up`\]/)).toEqual(["qdfs server"]);
+  expect(sectionsWith(/`--rebalance-rate/)).toEqual(["qdfs server", "qdfs datanode"]);
+  expect(sectionsWith(/the\sflags\sof\s\[`server`\]/)).toEqual(["qdfs up"]);
 });
 
 test("the reference says which operations of S3 are served, which have a fixed answer, and which are refused", () => {

@@ -9,9 +9,9 @@ import type { RunOptions, SourceService } from "../s3/mirror/run.ts";
 import { listBuckets, RemoteSource } from "../s3/mirror/source.ts";
 import { REGION_DEFAULT } from "./serve/s3-access.ts";
 
-const EVERY_DEFAULT = "5m";
+export const EVERY_DEFAULT = "5m";
 const EVERY_MS_MIN = 1_000;
-const MAX_DELETE_DEFAULT = "10";
+export const MAX_DELETE_DEFAULT = "10";
 
 export interface MirroredService extends SourceService {
   /** The bucket that the URL names. Undefined: it names the whole service. */

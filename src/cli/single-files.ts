@@ -1,4 +1,5 @@
 /** Gets files that the user has named one by one: the work of `qdfs get` without -r. */
+import { lstatSync } from "node:fs";
 import type { Exit } from "../base/errors.ts";
 import { baseName, typedName } from "../base/path.ts";
 import { RUN_AGAIN } from "../base/reporter.ts";
@@ -7,6 +8,7 @@ import type { Client } from "../client/connect.ts";
 import type { FoundFile } from "../client/files/get.ts";
 import type { GetOptions, GetResult } from "../client/types.ts";
 import { TakenNames } from "../local/aliases.ts";
+import { asLocalFailure, localFailure } from "../local/local-failure.ts";
 import { writeLocalFile } from "../local/local-target.ts";
 import { LocalTree } from "../local/local-tree.ts";
 import { largeFile, withProgress } from "../sync/large-file.ts";
@@ -28,6 +30,18 @@ export interface SingleFilesOptions extends GetOptions {
   readonly atMs?: number;
   /** The advice for the error message if the path is a directory. */
   readonly instead: string;
+  /** Fail if a local file of the same name has appeared by the end of its download. */
+  readonly keepsExisting?: boolean;
+}
+
+/** @throws QdfsError LOCAL_FILE if anything has this name, even a dangling symbolic link */
+export function refuseExisting(target: string): void {
+  try {
+    if (lstatSync(target, { throwIfNoEntry: false }) === undefined) return;
+  } catch (error) {
+    throw asLocalFailure(error, target);
+  }
+  throw localFailure(target, "it exists already", "name another target, or add --force to replace it");
 }
 
 export class SingleFiles {
@@ -76,13 +90,19 @@ export class SingleFiles {
     const large = largeFile(result, this.#options);
     if (large !== undefined) adviseIfInterrupted(RUN_AGAIN);
     if (isWhole) progress.expect(result.version.sizeBytes);
-    const body = progress.through(result.passingBody);
-    await writeLocalFile(target, body, isWhole ? result.version : undefined, false, withProgress(large, progress));
+    const { keepsExisting } = this.#options;
+    const guarded = async function* (bytes: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+      yield* bytes;
+      if (keepsExisting) refuseExisting(target);
+    };
+    const body = progress.through(guarded(result.passingBody));
+    const rest = large && { ...large, from: async (startByte: number) => guarded(await large.from(startByte)) };
+    await writeLocalFile(target, body, isWhole ? result.version : undefined, false, withProgress(rest, progress));
   }
 
   /** Follows symbolic links. `name`: the one that was asked for */
   async #find(file: TypedFile): Promise<{ readonly name: string; readonly result: FoundFile }> {
-    const { atMs, range, instead, ...options } = this.#options;
+    const { atMs, range, instead, keepsExisting: _, ...options } = this.#options;
     const find = async ({ path, version }: TypedFile): Promise<FoundFile> => {
       const then = atMs === undefined ? version : await versionAtTime(this.#client, path, atMs, instead);
       const get = (one: TypedFile) => this.#client.get(one.path, { ...options, version: one.version });

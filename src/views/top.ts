@@ -112,7 +112,7 @@ export function topLines(top: Top, order: Order, rows: number): readonly string[
     "",
     ...loadLines(load),
     "",
-    ...tableLines(nodes.toSorted(ORDERS[order]), nodeColumns(nodes)),
+    ...tableLines(nodes.toSorted(ORDERS[order]), nodeColumns(nodes), Number.POSITIVE_INFINITY), // the screen cuts long lines
     ...(rebalance === null ? [] : ["", formatMoves(rebalance)]),
   ];
   const latest = events.slice(-Math.max(0, rows - lines.length - 2)).map(eventLine);

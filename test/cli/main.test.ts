@@ -42,8 +42,8 @@ describe("help", () => {
     const { exit, stdout } = await runCli([name, "--help"]);
     expect(exit).toBe(0);
     expect(stdout).toContain(`qdfs ${name}`);
-    expect(stdout).toMatch(/^(Flags|Subcommands)$/m);
-    expect(stdout).toMatch(/Examples\n {2}# .+\n {2}.*qdfs /);
+    expect(stdout).toMatch(/^(Flags|General|Subcommands)$/m);
+    expect(stdout).toMatch(/Examples\n {2}# .+\n {2}.*qdfs /s);
     expect(stdout).not.toContain("#0");
     expect((await runCli(["help", name])).stdout).toBe(stdout);
   });
@@ -134,8 +134,7 @@ describe("bad usage ends with exit code 2, before any cluster is asked", () => {
   });
 
   test("wrong arguments are answered with the usage, and an unknown flag with its name", async () => {
-    for (const args of [["put"], ["put", "a"]])
-      expect((await runCli(args)).stderr).toContain("wrong number of arguments. Usage: qdfs put <FILE|DIR|-> ... <PATH>");
+    expect((await runCli(["put"])).stderr).toContain("wrong number of arguments. Usage: qdfs put <FILE|DIR|-> ... [PATH]");
     expect((await runCli(["server", "data", "--auto-purge"])).stderr).toContain("--auto-purge needs a value");
     expect((await runCli(["mv", "-n", "/a", "/b"])).stderr).toContain("mv has no option -n");
     expect((await runCli(["find", "/", "--name", "a", "--size", "9"])).stderr).toContain("find has no option --size");

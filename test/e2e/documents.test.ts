@@ -32,7 +32,9 @@ test("README.md and the quick start work for a newcomer, line by line", async ()
 test.if(LONG)("the servers of README.md serve its commands, and the S3 client of the quick start", async () => {
   await installClients();
   await using readme = await TypedDocument.open("README.md", "docs/start/tour.md");
-  await readme.type("design");
+  // first-commands.test.ts runs this block unchanged. Here the servers need free ports.
+  const dataNodes = [1, 2, 3].map((n) => [`--port 500${n}`, `--port 710${n} --data ./dn${n} --supernode 127.0.0.1:7000`]);
+  await readme.type("design", { "--quorum": "--port 7000 --data ./super --quorum", ...Object.fromEntries(dataNodes) });
   await readme.run("echo ready | qdfs put - /ready --wait 1m");
   await readme.serve("QDFS_S3_ACCESS_KEY=my-key QDFS_S3_SECRET_KEY=my-secret qdfs s3 --port 0");
   const [{ endpoint = "" } = {}] = readme.ready("s3");

@@ -79,7 +79,7 @@ export class ChaosCommand extends QdfsCommand {
     description: "CODE an erasure code, such as 2+1, which also changes during the run (default: copies)",
   });
   readonly faults = Option.String("--faults", {
-    description: `LIST kinds of faults: ${Object.keys(FAULTS).join(",")} (default: all but database-rot)`,
+    description: `LIST kinds of faults, separated by commas: ${Object.keys(FAULTS).join(", ")} (default: all but database-rot)`,
   });
   readonly clients = Option.String("--clients", {
     description: `C number of logical clients (default: ${PLAN_DEFAULTS.clients})`,

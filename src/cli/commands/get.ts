@@ -2,6 +2,7 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../base/errors.ts";
 import type { Path } from "../../base/ids.ts";
 import { baseName, parseDirectoryPath, parseVersionedPath, ROOT, typedName } from "../../base/path.ts";
+import { quoted } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
 import type { GetOptions } from "../../client/types.ts";
 import { foldName, TakenNames } from "../../local/aliases.ts";
@@ -18,7 +19,7 @@ import { expanded, typedItems } from "../locations/patterns.ts";
 import { forEachItem } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { copyTree } from "../output/tree-report.ts";
-import { SingleFiles } from "../single-files.ts";
+import { refuseExisting, SingleFiles } from "../single-files.ts";
 
 const FOR_DIRECTORIES = "use -r to get everything below it";
 
@@ -30,6 +31,9 @@ export class GetCommand extends ClientCommand {
       its name. The file appears only when it is complete and verified. PATH@V is an earlier version. If PATH is a symbolic
       link, its target is downloaded.
 
+      With PATH alone, the file or directory keeps its name in the current directory. If that name exists there, the command
+      fails, unless --force is given. A target that you name is always replaced.
+
       To resume an interrupted download, run the same command again. Until then, the downloaded part of a large file stays next
       to the target, in a hidden file whose name ends with .part.
 
@@ -38,7 +42,7 @@ export class GetCommand extends ClientCommand {
       README and readme, the second is skipped, and the command fails.
     `,
     examples: [
-      ["A file into the current directory", "$0 get /docs/report.pdf ."],
+      ["A file into the current directory", "$0 get /docs/report.pdf"],
       ["All that match a pattern", "$0 get '/photos/*.raw' ."],
       ["Several files", "$0 get /a.txt /b.txt copies/"],
       ["An earlier version to standard output", "$0 get /notes.txt@2 -"],
@@ -48,7 +52,8 @@ export class GetCommand extends ClientCommand {
     ],
   });
 
-  readonly habitual = habitualFlag("-f,-p,-P,--force,--progress");
+  readonly habitual = habitualFlag("-p,-P,--progress");
+  readonly force = Option.Boolean("-f,--force", false, { description: "with PATH alone, replace local files of the same name" });
   readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "download everything under PATH" });
   readonly consistency = consistencyFlag();
   readonly range = Option.String("--range", {
@@ -59,8 +64,19 @@ export class GetCommand extends ClientCommand {
     description:
       "ACTION with -r, what to do with a file if a directory has the same name: skip (default), or rename to NAME.file",
   });
-  readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
-  readonly local = Option.String({ name: "FILE|DIR|-" });
+  readonly locations = Option.Rest({ name: "PATH[@V]", required: 1 });
+
+  private get hasTarget(): boolean {
+    return this.locations.length > 1;
+  }
+
+  private get files(): readonly string[] {
+    return this.hasTarget ? this.locations.slice(0, -1) : this.locations;
+  }
+
+  private get local(): string {
+    return this.locations[this.files.length] ?? "./";
+  }
 
   override async run(output: Output): Promise<Exit> {
     if (this.local === "") throw new QdfsError("BAD_USAGE", "the name of the local file is empty");
@@ -83,14 +99,25 @@ export class GetCommand extends ClientCommand {
       if (atMs !== undefined) sayMoment(output, client, atMs);
       const files = await expanded(client, wanted);
       requireInto(files.length);
+      if (!this.hasTarget) this.#checkDefaultTargets(output, files);
       if (this.recursive) {
         return await this.#getTrees(client, output, files, { get: options, atMs });
       }
-      const single = new SingleFiles(client, output, { ...options, atMs, instead: FOR_DIRECTORIES });
+      const keepsExisting = !this.hasTarget && !this.force;
+      const single = new SingleFiles(client, output, { ...options, atMs, keepsExisting, instead: FOR_DIRECTORIES });
       return this.local === "-" || isStandardOutput(this.local)
         ? await forEachItem(output, files, (file) => single.print(file))
         : await single.save(files, this.local, isInto);
     });
+  }
+
+  /** Says where files go if no target is named. @throws QdfsError BAD_USAGE; LOCAL_FILE if something is there already */
+  #checkDefaultTargets(output: Output, files: readonly { readonly path: Path }[]): void {
+    if (files.some(({ path }) => path === ROOT))
+      throw new QdfsError("BAD_USAGE", "/ has no name, so get needs a local directory");
+    const targets = files.map(({ path }) => `./${baseName(path)}`);
+    if (!this.force) for (const target of targets) refuseExisting(target);
+    output.notice(`downloading to ${targets.length === 1 ? quoted(targets.join()) : "the current directory"}`);
   }
 
   /** Directories of the same name are merged. */

@@ -26,6 +26,8 @@ import { hasScreen } from "../output/screen.ts";
 const SCREEN_MAX = 500;
 /** After each listing, --watch pauses for this multiple of its duration, so a large directory cannot hog the SuperNode. */
 const PAUSE_FACTOR = 9;
+/** The beginning of `.` and `./docs`. */
+const CURRENT_DIRECTORY = /^\.(?:\/|$)/;
 
 export class LsCommand extends ClientCommand {
   static override paths = [["ls"]];
@@ -68,7 +70,9 @@ export class LsCommand extends ClientCommand {
   readonly prefixes = Option.Rest({ name: "DIR" });
 
   override async run(output: Output): Promise<Exit> {
-    const typed = this.prefixes.length === 0 ? ["/"] : this.prefixes;
+    const typed = this.prefixes.length === 0 ? ["/"] : this.prefixes.map((text) => text.replace(CURRENT_DIRECTORY, "/"));
+    if (this.prefixes.some((text) => CURRENT_DIRECTORY.test(text)))
+      output.notice(". stands for /, the top directory of the cluster");
     const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }));
     const atMs = this.at === undefined ? undefined : parseMoment(this.at);
     const options = this.#listOptions();

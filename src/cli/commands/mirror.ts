@@ -9,10 +9,13 @@ import type { Client } from "../../client/connect.ts";
 import { formatCompleteness } from "../../doctor/mirrors.ts";
 import { author } from "../../local/author.ts";
 import type { Runtime } from "../../ports.ts";
+import { KEEP_DEFAULT_MS } from "../../s3/mirror/keep.ts";
 import { formatMirror, mirrorRow } from "../../views/mirrors.ts";
 import { ClientCommand } from "../base-command.ts";
 import { stopSignal } from "../entry/signals.ts";
 import type { CommandGroup } from "../entry/verb.ts";
+import { typedDuration } from "../flags/typed-values.ts";
+import { EVERY_DEFAULT, MAX_DELETE_DEFAULT } from "../mirror-source.ts";
 import type { Output } from "../output/output.ts";
 
 const profileOption = () => Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
@@ -49,14 +52,13 @@ class MirrorRunCommand extends ClientCommand {
   });
 
   readonly every = Option.String("--every", {
-    description: "DURATION how often a source without a change feed is listed (default: 5m)",
+    description: `DURATION how often a source without a change feed is listed (default: ${EVERY_DEFAULT})`,
   });
   readonly keep = Option.String("--keep", {
-    description:
-      "DURATION keep what the source deletes or overwrites for this long; 0: no guarantee (default for a new copy: 30d)",
+    description: `DURATION keep what the source deletes or overwrites for this long; 0: no guarantee (default for a new copy: ${typedDuration(KEEP_DEFAULT_MS)})`,
   });
   readonly maxDelete = Option.String("--max-delete", {
-    description: "PERCENT stop if a pass loses more of the objects, or an hour more than this and half; 100: never (default: 10)",
+    description: `PERCENT stop if a pass loses more of the objects, or an hour more than this and half; 100: never (default: ${MAX_DELETE_DEFAULT})`,
   });
   readonly accept = Option.Boolean("--accept", false, {
     description: "follow the source as it is now, even if it has lost objects, or has another address or identity",

@@ -8,11 +8,13 @@ import { atFlag, parseMoment } from "../flags/at-flag.ts";
 import { cacheSizeOption, parseCacheSize } from "../flags/cache-size-flag.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
 import { supernodeFileOption } from "../flags/supernode-flags.ts";
+import { typedDuration } from "../flags/typed-values.ts";
 import { readClusters } from "../locations/clusters.ts";
 import type { MountSettings } from "../mount/settings.ts";
 import type { Output } from "../output/output.ts";
 
 const TIMEOUT_DEFAULT_MS = 30_000;
+const SPOOL_SIZE_DEFAULT = "4GiB";
 /** The minimum spool size: room for a few chunks. */
 const SPOOL_BYTES_MIN = 16 * 2 ** 20;
 /** The highest valid uid or gid. The kernel reserves the next value (-1 as a 32-bit number). */
@@ -64,15 +66,15 @@ export class MountCommand extends ClientCommand {
   readonly noExec = Option.Boolean("--no-exec", false, { description: "do not allow programs on the mount to be executed" });
   readonly suid = Option.Boolean("--suid", false, { description: "honour set-user-id and set-group-id bits; only for root" });
   override readonly timeout = Option.String("--timeout", {
-    description: "DURATION timeout after which a system call that waits for a quorum fails with EIO (default: 30s)",
+    description: `DURATION timeout after which a system call that waits for a quorum fails with EIO (default: ${typedDuration(TIMEOUT_DEFAULT_MS)})`,
   });
   readonly cache = Option.String("--cache", { description: "DIR directory of the read cache (default: ~/.cache/qdfs/mount)" });
   readonly cacheSize = cacheSizeOption();
   readonly spool = Option.String("--spool", {
     description: "DIR directory in which writes are buffered until they are uploaded (default: as --cache)",
   });
-  readonly spoolSize = Option.String("--spool-size", "4GiB", {
-    description: "SIZE maximum size of the write buffer; beyond it, writers block (default: 4GiB)",
+  readonly spoolSize = Option.String("--spool-size", SPOOL_SIZE_DEFAULT, {
+    description: `SIZE maximum size of the write buffer; beyond it, writers block (default: ${SPOOL_SIZE_DEFAULT})`,
   });
   readonly supernodeFile = supernodeFileOption();
   readonly logFile = Option.String("--log-file", {

@@ -41,20 +41,21 @@ export class NodesCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
-      await show(output, { look: async () => momentOf(await client.status({ eventual: this.watch })) }, this.watch);
+      await show(output, { look: async () => momentOf(await client.status({ eventual: this.watch }), this.watch) }, this.watch);
       return Exit.DONE;
     });
   }
 }
 
-function momentOf({ nodes, rebalance }: StatusReply): Moment {
+function momentOf({ nodes, rebalance }: StatusReply, isWatched: boolean): Moment {
   if (nodes.length === 0) return { rows: [], remark: "no DataNode has joined yet" };
   const all = nodes.map(nodeRow);
-  const [title, ...lines] = tableLines(all, nodeColumns(all));
+  // A watch needs one line for each DataNode. Otherwise the last row takes the lines that a narrow terminal adds.
+  const [title, ...lines] = tableLines(all, nodeColumns(all), isWatched ? Number.POSITIVE_INFINITY : undefined);
   const rows = all.map((node, index) => ({
     key: node.id,
     json: withOldNames(node),
-    words: lines[index] ?? "",
+    words: lines.slice(index, index === all.length - 1 ? undefined : index + 1).join("\n"),
     news: nodeNews(node),
   }));
   return { title, rows, ...(rebalance && { remark: formatRebalance(rebalance).join("\n") }) };

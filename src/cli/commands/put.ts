@@ -3,6 +3,7 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { ROOT, typedName } from "../../base/path.ts";
 import { RUN_AGAIN } from "../../base/reporter.ts";
+import { quoted } from "../../base/shell.ts";
 import { formatDuration, formatMany, formatSize, parseCount } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
 import type { PutOptions, PutResult } from "../../client/types.ts";
@@ -18,6 +19,7 @@ import { ClientCommand } from "../base-command.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
 import { habitualFlag } from "../flags/options.ts";
 import { parseVersionCondition } from "../flags/version-condition.ts";
+import { defaultTarget, refuseExpandedPattern } from "../locations/put-target.ts";
 import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../locations/targets.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
@@ -28,7 +30,8 @@ export class PutCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Uploads FILE to PATH. "-" is standard input. If PATH ends with / or is a directory, the file goes into it and keeps its
-      name.
+      name. Without PATH, a single FILE or DIR keeps its name in the top directory. Several files need a PATH, as in
+      \`qdfs put *.txt /\`.
 
       With -r, the contents of DIR go under PATH, next to any existing files. If PATH ends with /, they go into a directory
       inside PATH that has the name of DIR. Empty directories, symbolic links, modification times and permission bits are kept.
@@ -47,7 +50,8 @@ export class PutCommand extends ClientCommand {
       same command resumes where it stopped.
     `,
     examples: [
-      ["A file, under its own name", "$0 put report.pdf /docs/"],
+      ["A file, as /report.pdf", "$0 put report.pdf"],
+      ["Into a directory", "$0 put report.pdf /docs/"],
       ["Several files", "$0 put a.txt b.txt /docs/"],
       ["Standard input", "echo hello | $0 put - /hello.txt"],
       ["A whole tree", "$0 put -r photos /photos"],
@@ -78,13 +82,12 @@ export class PutCommand extends ClientCommand {
     description: "TYPE content type, as in text/plain; stored with the version",
   });
   readonly meta = Option.Array("--meta", { description: "K=V metadata stored with the version; may be repeated" });
-  readonly sources = Option.Rest({ name: "FILE|DIR|-", required: 1 });
-  readonly remote = Option.String({ name: "PATH" });
+  readonly locations = Option.Rest({ name: "FILE|DIR|-", required: 1 });
 
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
-    const typed = parseTarget(this.remote);
+    const typed = await this.#target(output);
     const options = this.#putOptions();
     const [only = ""] = this.sources;
     if (this.sources.length > 1 || (this.recursive && (await isLocalDirectory(only))))
@@ -99,6 +102,23 @@ export class PutCommand extends ClientCommand {
       this.#print(output, await client.put(typed.path, standardInput(), options));
       return Exit.DONE;
     });
+  }
+
+  private get sources(): readonly string[] {
+    return this.locations.length === 1 ? this.locations : this.locations.slice(0, -1);
+  }
+
+  /** @throws QdfsError BAD_USAGE, BAD_PATH */
+  async #target(output: Output): Promise<Target> {
+    const [source = "", remote] = this.locations.slice(-2);
+    if (remote === undefined) {
+      const target = await defaultTarget(source);
+      if (this.recursive) output.notice(`storing ${quoted(source)} under ${typedName(target.path)}`);
+      return target;
+    }
+    if (source !== "-" && [".", "./"].includes(remote)) return parseTarget(ROOT);
+    if (this.ifVersion === undefined) await refuseExpandedPattern(output, source, remote);
+    return parseTarget(remote);
   }
 
   #putOptions(): PutOptions {

@@ -3,7 +3,7 @@ import { Exit } from "../../base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../base/units.ts";
 import { quorumInForce } from "../../client/admin/goals.ts";
 import type { Client } from "../../client/connect.ts";
-import { formatQuorum, parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
+import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../views/cluster.ts";
 import { type QuorumTimes, timesWith } from "../../views/response-times.ts";
 import type { SetQuorumReply } from "../../wire/messages.ts";
@@ -45,7 +45,7 @@ class QuorumSetCommand extends ClientCommand {
 
       SPEC is n=3,w=2,r=2, or majority, read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive. Each name can be
       followed by a replication factor, as in majority,n=5. A quorum that needs more DataNodes than the cluster has is refused,
-      and so are additional copies that do not fit on the disks.
+      and so are additional copies that do not fit on the disks. w=2,r=2, or just 2, keeps the current N.
 
       The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, it needs
       both quorums. Reads and writes continue, and no acknowledged write is lost. Some changes, such as a larger W or a smaller R,
@@ -73,8 +73,11 @@ class QuorumSetCommand extends ClientCommand {
   protected override readonly changesCluster = true;
 
   override async run(output: Output): Promise<Exit> {
-    const wanted = parseQuorumSpec(this.spec);
-    await this.withClient((client) => this.#set(output, client, wanted));
+    const complete = omitsReplicas(this.spec) ? undefined : parseQuorumSpec(this.spec);
+    await this.withClient(async (client) => {
+      const wanted = complete ?? parseQuorumSpec(this.spec, (await client.status({ eventual: true })).policy.n);
+      await this.#set(output, client, wanted);
+    });
     return Exit.DONE;
   }
 

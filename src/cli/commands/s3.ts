@@ -5,6 +5,7 @@ import type { S3Options } from "../../s3/serve.ts";
 import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
 import { DEFAULT_SUPERNODE } from "../base-command.ts";
 import { cacheSizeOption, parseCacheSize } from "../flags/cache-size-flag.ts";
+import { HOST_DEFAULT } from "../flags/defaults.ts";
 import { gatewayCountOf } from "../flags/gateways-flag.ts";
 import { applyMemory } from "../flags/memory-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
@@ -53,7 +54,7 @@ export class S3Command extends GatewayCommand {
   readonly port = Option.String("--port", PORT_DEFAULT, {
     description: `PORT port to listen on; 0: any free port (default: ${PORT_DEFAULT})`,
   });
-  readonly host = Option.String("--host", "127.0.0.1", { description: "HOST address to listen on (default: 127.0.0.1)" });
+  readonly host = Option.String("--host", HOST_DEFAULT, { description: `HOST address to listen on (default: ${HOST_DEFAULT})` });
   readonly supernode = Option.String("--supernode", {
     description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then the cluster of \`qdfs login\`, then ${DEFAULT_SUPERNODE})`,
   });

@@ -9,6 +9,8 @@ import { onFile } from "../locations/typed-files.ts";
 import type { Output } from "../output/output.ts";
 import { givenKey, REGION_DEFAULT } from "../serve/s3-access.ts";
 
+const TTL_DEFAULT = "1d";
+
 export class ShareCommand extends ClientCommand {
   static override paths = [["share"]];
   static override usage = Command.Usage({
@@ -30,7 +32,9 @@ export class ShareCommand extends ClientCommand {
   });
 
   readonly remote = Option.String({ name: "PATH" });
-  readonly ttl = Option.String("--ttl", "1d", { description: "DURATION time until the link expires, at most 7d (default: 1d)" });
+  readonly ttl = Option.String("--ttl", TTL_DEFAULT, {
+    description: `DURATION time until the link expires, at most 7d (default: ${TTL_DEFAULT})`,
+  });
   readonly endpointUrl = Option.String("--endpoint-url", {
     description: "URL endpoint of the gateway (default: AWS_ENDPOINT_URL)",
   });

@@ -1,5 +1,6 @@
 /** The program: runs the command line and exits. It starts when this module is loaded. */
 import { AssertionFailed, QdfsError } from "../../base/errors.ts";
+import { fitTo } from "../../base/terminal.ts";
 import { reportFailure } from "../output/failure.ts";
 import { currentFailureFormat, runCommandLine } from "./run.ts";
 
@@ -18,5 +19,6 @@ function stop(error: unknown): void {
 process.on("uncaughtException", stop);
 process.on("unhandledRejection", stop);
 process.stderr.on("error", () => {});
+fitTo(process.stdout);
 
 runCommandLine(argv).then((exit) => process.exit(exit), stop);

@@ -12,7 +12,7 @@ import { type FailureFormat, failureFormat, reportFailure } from "../output/fail
 import { StdoutClosed } from "../output/output.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst } from "./arguments.ts";
-import { helpOf } from "./help.ts";
+import { helpOf, syntaxOf } from "./help.ts";
 import { unknownCommand } from "./other-names.ts";
 import { overview } from "./overview.ts";
 import { watchSignals } from "./signals.ts";
@@ -128,7 +128,8 @@ async function parse(
     if (command instanceof ClientCommand) command.setNamedPaths(namedPaths);
     return { command, locations };
   } catch (error) {
-    throw asUsageError(error, runnable.name, rest, locations, definitions[0]);
+    const definition = definitions[0] && { ...definitions[0], usage: syntaxOf(runnable).usage };
+    throw asUsageError(error, runnable.name, rest, locations, definition);
   }
 }
 

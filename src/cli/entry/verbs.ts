@@ -6,13 +6,15 @@ import type { Category, Verb } from "./verb.ts";
 
 /** The sections of `qdfs help`, in their order. */
 export const CATEGORIES: readonly Category[] = [
+  "Servers",
   "Files",
   "Versions and trash",
   "S3",
   "Monitoring",
-  "Maintenance",
+  "Routine maintenance",
+  "Grow and shrink",
+  "After a failure",
   "Access",
-  "Servers",
   "Testing",
   "Help",
 ];
@@ -20,12 +22,14 @@ export const CATEGORIES: readonly Category[] = [
 export const VERBS: readonly Verb[] = [
   {
     name: "put",
+    args: "<FILE|DIR|-> ... [PATH]",
     category: "Files",
     summary: "upload a file, a directory tree or standard input",
     load: async () => (await import("../commands/put.ts")).PutCommand,
   },
   {
     name: "get",
+    args: "<PATH[@V]> ... [FILE|DIR|-]",
     category: "Files",
     summary: "download a file or a directory tree",
     load: async () => (await import("../commands/get.ts")).GetCommand,
@@ -58,7 +62,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "rm",
     category: "Files",
-    summary: "delete a file or a directory tree (it stays in the trash for a while)",
+    summary: "delete a file or a directory tree, into the trash",
     load: async () => (await import("../commands/rm.ts")).RmCommand,
   },
   {
@@ -137,7 +141,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "purge",
     category: "Versions and trash",
-    summary: "free space now: permanently delete trashed files and old versions",
+    summary: "permanently delete trashed files and old versions",
     load: async () => (await import("../commands/purge.ts")).PurgeCommand,
   },
   {
@@ -221,7 +225,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "events",
     category: "Monitoring",
-    summary: "show the event log: nodes that joined or failed, alarms, repairs",
+    summary: "show the event log: joins, failures, alarms and repairs",
     load: async () => (await import("../commands/events.ts")).EventsCommand,
   },
   {
@@ -238,97 +242,97 @@ export const VERBS: readonly Verb[] = [
   },
   {
     name: "scrub",
-    category: "Maintenance",
+    category: "Routine maintenance",
     summary: "verify the checksums of all stored data now",
     load: async () => (await import("../commands/scrub.ts")).ScrubCommand,
   },
   {
     name: "repair",
-    category: "Maintenance",
+    category: "After a failure",
     summary: "compare all replicas of a file, and repair bad ones",
     load: async () => (await import("../commands/repair.ts")).RepairCommand,
   },
   {
     name: "confirm-clock",
-    category: "Maintenance",
+    category: "After a failure",
     summary: "accept the servers' clock after a large jump",
     load: async () => (await import("../commands/confirm-clock.ts")).ConfirmClockCommand,
   },
   {
     name: "confirm-restore",
-    category: "Maintenance",
+    category: "After a failure",
     summary: "resume expiry after a start from a backup",
     load: async () => (await import("../commands/confirm-restore.ts")).ConfirmRestoreCommand,
   },
   {
     name: "drain",
-    category: "Maintenance",
+    category: "Grow and shrink",
     summary: "move all data off a DataNode, so that it can be removed",
     load: async () => (await import("../commands/drain.ts")).DrainCommand,
   },
   {
     name: "remove",
-    category: "Maintenance",
+    category: "Grow and shrink",
     summary: "remove a drained or dead DataNode, or a SuperNode",
     load: async () => (await import("../commands/remove.ts")).RemoveCommand,
   },
   {
     name: "replace",
-    category: "Maintenance",
+    category: "After a failure",
     summary: "replace a failed disk or machine",
     load: async () => (await import("../commands/replace.ts")).ReplaceCommand,
   },
   {
     name: "retire",
-    category: "Maintenance",
+    category: "Grow and shrink",
     summary: "take a machine out of the cluster",
     load: async () => (await import("../commands/retire.ts")).RetireCommand,
   },
   {
     name: "renumber",
-    category: "Maintenance",
+    category: "Grow and shrink",
     summary: "move machines to new addresses or names",
     load: async () => (await import("../commands/renumber.ts")).RenumberCommand,
   },
   {
     name: "recover",
-    category: "Maintenance",
-    summary: "bring a cluster back into service after most of its machines were lost",
+    category: "After a failure",
+    summary: "restart a cluster that has lost most of its machines",
     load: async () => (await import("../commands/recover.ts")).RecoverCommand,
   },
   {
     name: "weights",
-    category: "Maintenance",
+    category: "Grow and shrink",
     summary: "give each disk a share of the data by its size",
     load: async () => (await import("../commands/weights.ts")).WeightsCommand,
   },
   {
     name: "admit",
-    category: "Maintenance",
+    category: "After a failure",
     summary: "confirm that a DataNode has moved, so that it may serve again",
     load: async () => (await import("../commands/admit.ts")).AdmitCommand,
   },
   {
     name: "quorum",
-    category: "Maintenance",
+    category: "Routine maintenance",
     summary: "show or change the replication factor and the quorums",
     load: async () => (await import("../commands/quorum.ts")).QUORUM_COMMANDS,
   },
   {
     name: "storage",
-    category: "Maintenance",
-    summary: "show or change how large files are stored: copies or erasure coding",
+    category: "Routine maintenance",
+    summary: "show or choose copies or erasure coding for large files",
     load: async () => (await import("../commands/storage.ts")).STORAGE_COMMANDS,
   },
   {
     name: "backup",
-    category: "Maintenance",
+    category: "Routine maintenance",
     summary: "back up the cluster map (not the files) to a local file",
     load: async () => (await import("../commands/backup.ts")).BackupCommand,
   },
   {
     name: "restore-backup",
-    category: "Maintenance",
+    category: "After a failure",
     summary: "restore a SuperNode's state from a backup",
     load: async () => (await import("../commands/restore-backup.ts")).RestoreBackupCommand,
   },
@@ -363,17 +367,17 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/cluster.ts")).CLUSTER_COMMANDS,
   },
   {
+    name: "server",
+    category: "Servers",
+    summary: "serve S3 on one or more machines, like `minio server`",
+    args: "[DIR|URL …]",
+    load: async () => (await import("../commands/server.ts")).MinioServerCommand,
+  },
+  {
     name: "up",
     category: "Servers",
     summary: "run a whole cluster on this machine",
     load: async () => (await import("../commands/up.ts")).UpCommand,
-  },
-  {
-    name: "server",
-    category: "Servers",
-    summary: "run a cluster with the arguments and variables of `minio server`",
-    args: "[DIR|URL …]",
-    load: async () => (await import("../commands/server.ts")).MinioServerCommand,
   },
   {
     name: "secret",

@@ -1,7 +1,7 @@
 /** Reports failures to the user: one line on stderr and an exit code. QDFS_DEBUG=1 adds the stack trace. */
 
 import { detailsOf } from "../../base/error-details.ts";
-import { ERRORS, type ErrorCode, Exit, type QdfsError } from "../../base/errors.ts";
+import type { ErrorCode, Exit, QdfsError } from "../../base/errors.ts";
 import { asFailure, failureLine } from "../../base/failure.ts";
 import { logLine } from "../../base/log-line.ts";
 import { redacted } from "../../base/redact.ts";
@@ -56,17 +56,4 @@ export function reportFailure(error: unknown, format: FailureFormat): Exit {
     process.stderr.write(`qdfs: ${failureText(failure)}\n${more}`);
   }
   return failure.exit;
-}
-
-/** The table of `qdfs help exit-codes`. */
-export function exitCodeTable(): string {
-  const lines = [`  ${String(Exit.DONE).padStart(3)}  ${"".padEnd(21)} done`];
-  const codes = Object.entries(ERRORS).sort(([, a], [, b]) => a.exit - b.exit);
-  let previous: number = Exit.DONE;
-  for (const [code, row] of codes) {
-    const exit = row.exit === previous ? "" : String(row.exit);
-    previous = row.exit;
-    lines.push(`  ${exit.padStart(3)}  ${code.padEnd(21)} ${row.meaning}`);
-  }
-  return lines.join("\n");
 }

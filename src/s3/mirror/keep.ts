@@ -7,7 +7,7 @@ import { DAY_MS } from "../../cluster/lifecycle.ts";
 import type { BeginOptions } from "./begin.ts";
 import { type CopyParts, MIRROR_AUTHOR } from "./copy.ts";
 
-const KEEP_DEFAULT_MS = 30 * DAY_MS;
+export const KEEP_DEFAULT_MS = 30 * DAY_MS;
 
 export interface KeepOptions extends Pick<BeginOptions, "beginsAgain"> {
   /** How long the copy keeps what the source deletes or overwrites. Undefined: as before, or the default for a new copy. */

@@ -1,6 +1,7 @@
 /** All commands and their flags, from their classes. */
 import { SERVERS, settingsOf } from "../../cli/config/settings.ts";
-import { syntaxOf, type Term } from "../../cli/entry/help.ts";
+import { syntaxOf } from "../../cli/entry/help.ts";
+import type { Term } from "../../cli/entry/layout.ts";
 import { runnablesOf } from "../../cli/entry/subcommands.ts";
 import { TOPICS } from "../../cli/entry/topics.ts";
 import type { Runnable, Verb } from "../../cli/entry/verb.ts";
@@ -23,7 +24,7 @@ export async function commandsPage(): Promise<readonly Block[]> {
   const verbs = CATEGORIES.flatMap((category) => VERBS.filter((verb) => verb.category === category));
   const commands = (await Promise.all(verbs.map(commandsOf))).flat();
   const countOf = (flag: Term) => commands.filter(({ flags }) => includes(flags, flag)).length;
-  const first = commands[0]?.flags ?? [];
+  const first = commands.find(({ verb }) => verb.category === "Files")?.flags ?? [];
   const ofAll = first.filter((flag) => countOf(flag) === commands.length);
   const ofClients = without(first, ofAll).filter((flag) => countOf(flag) > commands.length / 2);
   const isClient = ({ flags }: Command) => ofClients.every(({ name }) => flags.some((flag) => flag.name === name));

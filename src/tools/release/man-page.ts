@@ -1,7 +1,8 @@
 /** The man page qdfs(1). It is generated from the command classes, like `qdfs help` and docs/reference. */
 import { ERRORS } from "../../base/errors.ts";
 import { VERSION } from "../../base/version.ts";
-import { syntaxOf, type Term } from "../../cli/entry/help.ts";
+import { syntaxOf } from "../../cli/entry/help.ts";
+import type { Term } from "../../cli/entry/layout.ts";
 import { runnablesOf } from "../../cli/entry/subcommands.ts";
 import { CATEGORIES, VERBS } from "../../cli/entry/verbs.ts";
 

@@ -1,5 +1,5 @@
 /** `qdfs help coming-from`: for people who know rclone, mc, juicefs or the commands of Unix. */
-import { paragraphs, termList } from "../help.ts";
+import { paragraphs, termList } from "../layout.ts";
 import { instead, OTHER_NAMES } from "../other-names.ts";
 
 export function comingFrom(): string {

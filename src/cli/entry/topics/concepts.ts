@@ -1,5 +1,5 @@
 /** `qdfs help concepts`: the words in the output of `qdfs status`, `nodes` and `stat`. */
-import { type Term, termList } from "../help.ts";
+import { type Term, termList } from "../layout.ts";
 
 export function concepts(): string {
   return ["Glossary", "", ...termList(CONCEPTS)].join("\n");

@@ -1,8 +1,8 @@
 /** `qdfs help consistency`: the promise, and what can break it. */
-import { paragraphs } from "../help.ts";
+import { paragraphs } from "../layout.ts";
 
 export function consistency(): string {
-  return [...paragraphs(CONSISTENCY), "", FAULTS].join("\n");
+  return [...paragraphs(CONSISTENCY), "", ...paragraphs(FAULTS)].join("\n");
 }
 
 /** The guarantees. */
@@ -27,6 +27,7 @@ skew, and with full disks and corrupt copies. If no good copy of a file is left,
 These mistakes are detected, on DataNodes and on the SuperNode:
   * A data directory was copied, and both copies run.
   * A data directory was rolled back to an older state.
+
 A refused server says what to do and stops with exit code 7 or 8.
 
 These cannot be detected, or not in time, and acknowledged writes may be lost:
@@ -37,4 +38,4 @@ These cannot be detected, or not in time, and acknowledged writes may be lost:
   * An operator confirms that a server is gone (qdfs admit, qdfs remove --dead), but it still runs.
   * A machine reports data as safely stored (fsync) when it is not. macOS does so: it leaves data
     in the cache of the disk, where a power loss destroys it. So servers on macOS are only for
-    development.`.trim();
+    development.`;

@@ -1,5 +1,5 @@
 /** `qdfs help recovery`: for the operator of a server whose directory is lost, stolen or restored. */
-import { paragraphs } from "../help.ts";
+import { paragraphs } from "../layout.ts";
 
 export function recovery(): string {
   return paragraphs(RECOVERY).join("\n");

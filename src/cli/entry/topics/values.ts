@@ -1,5 +1,5 @@
 /** `qdfs help values`: what the values of flags and the files that they name may look like. */
-import { termList } from "../help.ts";
+import { termList } from "../layout.ts";
 
 export function values(): string {
   return termList(VALUES).join("\n");

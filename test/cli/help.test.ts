@@ -1,0 +1,51 @@
+/** The layout and the defaults of `qdfs help`. */
+import { expect, test } from "bun:test";
+import { parseDuration } from "../../src/base/units.ts";
+import { helpOf } from "../../src/cli/entry/help.ts";
+import { commandLines } from "../../src/cli/entry/layout.ts";
+import { overview } from "../../src/cli/entry/overview.ts";
+import { runnablesOf, select } from "../../src/cli/entry/subcommands.ts";
+import { TOPICS } from "../../src/cli/entry/topics.ts";
+import { VERBS } from "../../src/cli/entry/verbs.ts";
+import { typedDuration } from "../../src/cli/flags/typed-values.ts";
+
+const pages = new Map<string, string>([["", overview()]]);
+for (const { name, load } of TOPICS) pages.set(name, await load());
+for (const verb of VERBS) {
+  for (const name of new Set([verb, ...(await runnablesOf(verb))].map((one) => one.name)))
+    pages.set(name, helpOf(verb, await select(verb, name.split(" ").slice(1))));
+}
+
+test("every page of the help fits 80 columns", () => {
+  const isLong = (line: string): boolean => Bun.stringWidth(line) > 80;
+  expect([...pages.values()].flatMap((text) => text.split("\n").filter(isLong))).toEqual([]);
+});
+
+test("a long example still means the same to a shell", () => {
+  const command = `printf '%s|' ${`--flag 'two  words' "and three more" a\\ b `.repeat(6)}end`;
+  const run = (script: string): string => Bun.spawnSync(["sh", "-c", script]).stdout.toString();
+  expect(commandLines(command).length).toBeGreaterThan(2);
+  expect(run(commandLines(command).join("\n"))).toBe(run(command));
+});
+
+test.each([
+  ["--host", "only this machine", "all addresses"],
+  ["--s3-port", "--port + 2000", "9000"],
+  ["--data", "./qdfs-data", "none"],
+  ["--restart-nodes", "only with --host", "on"],
+])("up and server each state their own default of %s", (flag, ofUp, ofServer) => {
+  const stated = ["up", "server"].map((command) => {
+    const lines = (pages.get(command) ?? "").replace(/\n {4,}/g, " ").split("\n");
+    return /\(default: (.*)\)/.exec(lines.find((line) => line.startsWith(`  ${flag} `)) ?? "")?.[1] ?? "none";
+  });
+  expect(stated).toEqual([ofUp, ofServer]);
+});
+
+test("the help of server has its examples first, and then its flags in groups", () => {
+  const headings = pages.get("server")?.match(/(?<=\n\n)[\w ]+(?=\n {2})/g);
+  expect(headings?.join(", ")).toStartWith("Examples, Network, Cluster, Storage, Security, Logs, Mirror, From MinIO");
+});
+
+test.each(["14d", "36h", "10m", "90s", "1500ms"])("a default of %s is shown as it is typed", (text) => {
+  expect(typedDuration(parseDuration(text))).toBe(text);
+});
