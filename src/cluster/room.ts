@@ -60,8 +60,13 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
   const placesThen = counter(withHolders(target, map).storage?.holders ?? []);
   const placeBytes = sumOf(known, ({ shardBytes = 0 }) => shardBytes) / Math.max(1, sumOf(known, placesNow));
   const headroom = deadOf(target).size > 0 ? REPAIR_HEADROOM : MOVE_HEADROOM;
-  const growthOf = (report: DiskReport): number =>
-    (arriving(report) - leaving(report)) * partitionBytes + (placesThen(report) - placesNow(report)) * placeBytes;
+  const assigned = counter(ended.partitions.flatMap(({ sets: [set] }) => set?.nodes ?? []));
+  const growthOf = (report: DiskReport): number => {
+    // What a DataNode holds beyond its share may be left from earlier moves, and is then reused or deleted.
+    const surplusBytes = Math.max(0, (held.get(report.node.number) ?? 0) - assigned(report) * partitionBytes);
+    const shardBytes = (placesThen(report) - placesNow(report)) * placeBytes;
+    return (arriving(report) - leaving(report)) * partitionBytes - surplusBytes + shardBytes;
+  };
   return byDisk(known).flatMap((disk) =>
     disk.flatMap((report) => {
       // A move within one file system frees as much as it takes. Sharing is only a guess, so it never adds to the need.

@@ -33,7 +33,7 @@ export function accessFindings({ accounts = [], gatewayPorts = [] }: Observation
 }
 
 /**
- * Whether the cluster needs this account, however rarely it is used: the root key, the key that protects the S3 users, the cluster
+ * Whether the cluster needs this account, however rarely it is used: the root key, the key of the S3 users, the cluster
  * secret, and the last permanent administrator. The accounts of machines have a finding of their own (machines.ts).
  */
 function isNeeded(account: KnownAccount, all: readonly KnownAccount[]): boolean {

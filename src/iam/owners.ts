@@ -56,8 +56,8 @@ export class Owners {
   }
 
   /**
-   * The error to report for `thrown`. If the cluster denies the gateway itself, as on a retired machine, that is a 503, so that the
-   * client tries another gateway. Other denials are replaced by `denial`, if it is given.
+   * The error to report for `thrown`. If the cluster denies the gateway itself, as on a retired machine, that is a 503, so
+   * that the client tries another gateway. Other denials are replaced by `denial`, if it is given.
    */
   async errorFor(thrown: unknown, denial: unknown = thrown): Promise<unknown> {
     if (codeOf(thrown) !== "ACCESS_DENIED") return thrown;

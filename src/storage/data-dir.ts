@@ -58,9 +58,10 @@ export interface DataDir {
 const DATABASE: Readonly<Record<ServerRole, string>> = { datanode: "node.db", supernode: "map.db" };
 const FORMAT: Readonly<Record<ServerRole, number>> = { datanode: NODE_MIGRATIONS.length, supernode: MAP_MIGRATIONS.length };
 const LOST: Readonly<Record<ServerRole, string>> = {
-  datanode: "this node has lost its votes; use an empty directory to join as a new node",
+  datanode:
+    "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node",
   supernode:
-    "this SuperNode has lost its map; use an empty directory and `qdfs supernode --recover-from HOST:PORT,… --data DIR` with the addresses of its DataNodes",
+    "this SuperNode has lost its map. Put the file back if you have it. Otherwise use an empty directory elsewhere, and `qdfs supernode --recover-from HOST:PORT,… --data DIR` with the addresses of its DataNodes",
 };
 /** Advice on how to get an encrypted directory, because one that already has data cannot be encrypted in place. */
 const HOW_TO_ENCRYPT: Readonly<Record<ServerRole, string>> = {
@@ -211,7 +212,10 @@ function identityFor(path: string, role: ServerRole): Identity | undefined {
   const names = readdirSync(path).filter((name) => !IGNORED_ENTRIES.has(name));
   if (names.length === 0) return undefined;
   if (Object.values(DATABASE).some((name) => names.includes(name))) {
-    throw unusable(path, "its identity.json is missing; restore it, or use an empty directory to join as a new node");
+    throw unusable(
+      path,
+      "its identity.json is missing; restore it, and do not erase this directory. Only if other servers have its data, use an empty directory to join as a new node",
+    );
   }
   throw unusable(
     path,

@@ -131,3 +131,12 @@ test("the check for room counts more copies, shards, and DataNodes that share a 
   const onlyShards = nodes.map((node) => ({ ...node, shardBytes: node.usedBytes }));
   expect(short(coded, draining(coded, 5), onlyShards)).toEqual([6]);
 });
+
+test("data that a cancelled drain has not deleted yet needs no room when it moves back", async () => {
+  const { cluster, leave, settle, status } = await machines(4, 0.5);
+  const before = (await status()).nodes;
+  await leave(8, LeaveStep.DRAIN);
+  settle();
+  const map = withStanding(cluster.superNode.map, 8, Standing.MEMBER);
+  expect(shortagesOf(map, map, (await status()).nodes.with(7, before[7]))).toEqual([]);
+});

@@ -12,7 +12,8 @@ import { stopProgress } from "./stderr.ts";
 const HINTS: Partial<Record<ErrorCode, string>> = {
   OUTCOME_UNKNOWN: "`qdfs stat PATH` and `qdfs versions PATH` show whether it was done",
   QUORUM_UNAVAILABLE: "`qdfs doctor` shows which DataNodes do not answer; try again when more of them do",
-  STORAGE_FULL: "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` frees it",
+  STORAGE_FULL:
+    "deleted files and old versions still take space: `qdfs du --reclaimable` shows it, and `qdfs purge` deletes them permanently",
   BUG: "this is a bug in qdfs: please report it, with the output of the same command under QDFS_DEBUG=1",
 };
 
