@@ -159,6 +159,7 @@ const ASSEMBLIES = [
   "client/connect",
   "s3/serve",
   "s3/respond",
+  "s3/request-socket",
   "s3/connections",
   "console/serve",
   "console/http-server",
