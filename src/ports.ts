@@ -32,6 +32,8 @@ export interface Clock {
   wallMs(): number;
   /** The machine's own clock, if `wallMs` is the cluster time. */
   systemMs?(): number;
+  /** The time for signatures, links and sessions, if it can differ from `wallMs` (P59). */
+  signingMs?(): number;
   /** The time since the machine booted. Unlike `monotonicMs`, it also advances while the machine is suspended. */
   uptimeMs?(): number;
 }

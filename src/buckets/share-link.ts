@@ -44,7 +44,8 @@ export async function shareLink(
     throw new QdfsError("BAD_USAGE", `${path} is not in a bucket. Move it into a directory, such as /shared`);
   if (segments.some((segment) => segment === "." || segment === ".."))
     throw new QdfsError("BAD_USAGE", `browsers would drop the "." or ".." from a link to ${path}`);
-  const fromMs = Math.floor((await client.freshTimeMs()) / 1_000) * 1_000;
+  await client.freshTimeMs();
+  const fromMs = Math.floor(client.signingTimeMs() / 1_000) * 1_000;
   const untilMs = fromMs + lifetimeSec * 1_000;
   if (ofUser !== undefined && ofUser.expiresAtMs !== 0 && ofUser.expiresAtMs < untilMs)
     throw new QdfsError("BAD_USAGE", "this service account expires before the link would. Choose a shorter time");

@@ -584,6 +584,11 @@ export class Client implements FileClient {
     return this.#ports.holder.freshTimeMs();
   }
 
+  /** The time by which gateways check signatures and links. It is before `timeMs` if the servers' clock was set back. */
+  signingTimeMs(): number {
+    return this.#ports.holder.time.signingMs();
+  }
+
   /** Makes the DataNodes accept their clocks after a jump. `timeMs` is the present time, to within a day. Only for admins. */
   async confirmClock(timeMs: number): Promise<readonly ClockConfirmation[]> {
     return await confirmClock(this.#ports, timeMs);

@@ -1,5 +1,7 @@
 /** Finds out who has signed a request: an S3 key, a user, a service account, or a session of one of these. */
+
 import { UserRegister } from "../buckets/users/register.ts";
+import { signingTimeMs } from "../cluster/time/running-time.ts";
 import type { Runtime } from "../ports.ts";
 import { S3Error } from "../s3/s3-error.ts";
 import { noSuchKey, type Secrets, type Signed } from "../s3/secrets.ts";
@@ -35,7 +37,7 @@ export class Callers {
     this.#keys = keys;
     this.#owners = owners;
     this.#runtime = runtime;
-    this.#sessions = new Sessions(keys);
+    this.#sessions = new Sessions(keys, runtime.clock);
   }
 
   /**
@@ -59,7 +61,7 @@ export class Callers {
    */
   identify(accessKey: string, token?: string, ageMs?: number): Promise<Identity> {
     return this.#withUsers(ageMs, (users) => {
-      const identity = this.#sessions.identify(accessKey, token, this.#runtime.clock.wallMs(), users);
+      const identity = this.#sessions.identify(accessKey, token, signingTimeMs(this.#runtime.clock), users);
       if (identity === undefined) throw noSuchKey(accessKey);
       return identity;
     });

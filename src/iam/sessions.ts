@@ -14,7 +14,7 @@ import { ACCOUNT, userArn } from "../buckets/policy/arn.ts";
 import { needsExistingTags, type Policy, parsePolicy } from "../buckets/policy/parse.ts";
 import { parseUserPolicy } from "../buckets/policy/user-dialect.ts";
 import type { UserRights } from "../buckets/policy/user-rights.ts";
-import type { Random } from "../ports.ts";
+import type { Clock, Random } from "../ports.ts";
 import { invalidValue, refused, S3Error } from "../s3/s3-error.ts";
 import type { Secret, Signed } from "../s3/secrets.ts";
 import type { XmlElements } from "../s3/xml.ts";
@@ -63,21 +63,23 @@ export type Signer = Identity & Partial<Pick<Signed, "algorithm" | "authType" | 
 
 export class Sessions {
   readonly #keys: AccessKeys;
+  readonly #clock: Clock;
   /** Cache of verified sessions, keyed by token. */
   readonly #known = new BoundedCache<string, Session>(KNOWN_MAX);
 
-  constructor(keys: AccessKeys) {
+  constructor(keys: AccessKeys, clock: Clock) {
+    this.#clock = clock;
     this.#keys = keys;
   }
 
   /** Undefined: there is no such access key. @throws S3Error InvalidToken, ExpiredToken */
   identify(accessKey: string, token: string | undefined, nowMs: number, users: UserDirectory): Identity | undefined {
-    const own = this.#keys.get(accessKey) ?? this.#userWith(accessKey, users, nowMs);
+    const own = this.#keys.get(accessKey) ?? this.#userWith(accessKey, users);
     if (own !== undefined || token === undefined) return own && { caller: own, secret: own.secret };
     const said = parseToken(token);
     if (said === undefined) return undefined;
     if (nowMs > said.untilMs) throw new S3Error("ExpiredToken", "The provided token has expired.");
-    const user = said.user === undefined ? undefined : this.#userWith(said.key, users, nowMs);
+    const user = said.user === undefined ? undefined : this.#userWith(said.key, users);
     const key = said.user === undefined ? this.#keys.get(said.key) : user?.sessionBinding === said.user ? user : undefined;
     const derived = key && credentialsOf(key, said.day, token);
     if (key === undefined || derived === undefined || !isSameSecret(accessKey, derived.accessKey))
@@ -93,8 +95,9 @@ export class Sessions {
   }
 
   /** A user that shares a name with an S3 key is refused, because it would get what bucket policies grant to that key. */
-  #userWith(accessKey: string, users: UserDirectory, nowMs: number): KnownUser | undefined {
-    const user = users.get(accessKey, nowMs);
+  #userWith(accessKey: string, users: UserDirectory): KnownUser | undefined {
+    // A service account expires by the cluster time, which does not follow a clock that is set back.
+    const user = users.get(accessKey, this.#clock.wallMs());
     return user === undefined || this.#keys.hasKeyNamed(user.name) || this.#keys.get(accessKey) ? undefined : user;
   }
 }

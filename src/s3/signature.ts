@@ -8,7 +8,7 @@ import { dayKeyOf } from "../access/s3-keys.ts";
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { isSameSecret } from "../base/same-secret.ts";
 import { uriEncoded } from "../base/uri.ts";
-import { systemTimeMs } from "../cluster/time/running-time.ts";
+import { signingTimeMs, systemTimeMs } from "../cluster/time/running-time.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../limits.ts";
 import type { Clock } from "../ports.ts";
 import { type S3Request, uriDecoded } from "./request.ts";
@@ -50,8 +50,8 @@ export interface Signer {
 const NOT_VALID_YET = "Request is not valid yet";
 
 /**
- * Like `verifySignature`, at the cluster time. A request may also be dated by this machine's own clock, because after a jump that
- * clock may be the right one (P59). A link that has expired by the cluster time gets no such second chance.
+ * Like `verifySignature`, at the signing time (P59). A request may also be dated by the cluster time or by this machine's own
+ * clock, because either may be the right one. A link that has expired by the signing time gets no such second chance.
  */
 export function verifySignatureNow(
   request: S3Request,
@@ -60,16 +60,16 @@ export function verifySignatureNow(
   region?: string,
   stsBody?: string,
 ): Signed | undefined {
-  try {
-    return verifySignature(request, secrets, clock.wallMs(), region, stsBody);
-  } catch (error) {
-    if (!isMisdated(error)) throw error;
+  let firstError: unknown;
+  for (const nowMs of [signingTimeMs(clock), clock.wallMs(), systemTimeMs(clock)]) {
     try {
-      return verifySignature(request, secrets, systemTimeMs(clock), region, stsBody);
-    } catch (second) {
-      throw isMisdated(second) ? error : second; // clients correct their clocks by the time in the error
+      return verifySignature(request, secrets, nowMs, region, stsBody);
+    } catch (error) {
+      if (!isMisdated(error)) throw error;
+      firstError ??= error;
     }
   }
+  throw firstError; // clients correct their clocks by the time in the error
 }
 
 function isMisdated(error: unknown): boolean {

@@ -17,7 +17,7 @@ const DAY_MS = 24 * 3_600_000;
 const ALL = { role: "writer", prefixes: ["/"], untilMs: 0 } as const;
 
 const linkOf = async (s3: ServedS3, more: Partial<WantedLink>, agoMs = 0) => {
-  using _time = spyOn(s3.client, "freshTimeMs").mockResolvedValue(Date.now() - agoMs);
+  using _time = spyOn(s3.client, "signingTimeMs").mockReturnValue(Date.now() - agoMs);
   const wanted = { path: "/photos/a", endpoint: s3.gateway.endpoint, region: "us-east-1", lifetimeMs: DAY_MS, key: undefined };
   return (await shareLink(s3.client, runtime, { ...wanted, ...more })).url;
 };

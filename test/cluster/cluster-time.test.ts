@@ -292,3 +292,20 @@ test("the preview of a confirmation names the dates that only the jump keeps", (
     expect.stringMatching(/"10 days": objects written from 2026-12-24.* to 2026-12-27/),
   ]);
 });
+
+test.each([
+  [DAY_MS, DAY_MS, DAY_MS],
+  [-DAY_MS, 0, -DAY_MS],
+  [-START_MS, 0, 0],
+])(
+  "without a vote, a step of %d ms at once moves a gateway's dates by %d ms, and its signatures by %d ms",
+  (stepMs, ...movedMs) => {
+    const machine = new Machine();
+    const time = new ReportedTime(machine.clock);
+    time.expect("server")(START_MS, START_MS);
+    machine.skewMs = stepMs;
+    expect([time.nowMs() - START_MS, time.signingMs() - START_MS]).toEqual(movedMs);
+    time.expect("server")(START_MS, START_MS); // only the gateway's clock has stepped
+    expect([time.nowMs(), time.signingMs()]).toEqual([START_MS, START_MS]);
+  },
+);

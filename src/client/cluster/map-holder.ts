@@ -11,6 +11,7 @@ import { messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
+import { hasVote } from "../../cluster/time/agreement.ts";
 import { ReportedTime } from "../../cluster/time/reported-time.ts";
 import {
   CLOCK_AGREEMENT_MS,
@@ -360,7 +361,7 @@ export class MapHolder {
         .getMap()
         .then(
           (reply) => {
-            if (this.#isOurs(reply.map, address)) noteTime(reply.timeMs);
+            if (this.#isOurs(reply.map, address)) noteTime(reply.timeMs, hasVote(reply.map) ? undefined : reply.wallMs);
             events.push({ address, reply });
           },
           (error: unknown) => {

@@ -27,6 +27,11 @@ export function machinesOf({ nodes }: Pick<ClusterMap, "nodes">): Map<string, No
   );
 }
 
+/** Whether the cluster has enough machines to outvote a wrong clock. */
+export function hasVote(map: Pick<ClusterMap, "nodes">): boolean {
+  return machinesOf(map).size >= VOTING_MACHINES_MIN;
+}
+
 export function majorityOf(machineCount: number): number {
   return Math.floor(machineCount / 2) + 1;
 }

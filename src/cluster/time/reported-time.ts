@@ -1,7 +1,7 @@
 /** The cluster time in a process that takes it from servers: a SuperNode, a gateway or another client (P59). */
 import type { Clock } from "../../ports.ts";
 import { isPossibleTime, middleOf } from "./agreement.ts";
-import { elapsedClock } from "./running-time.ts";
+import { elapsedClock, type RunningTime, runningFrom } from "./running-time.ts";
 
 /** An answer that took longer is ignored. A system clock that is this close to the reported time is used as it is. */
 const DELAY_MS_MAX = 3_000;
@@ -13,6 +13,8 @@ export class ReportedTime {
   readonly #elapsedMs: () => number;
   readonly #reports = new Map<string | number, { readonly offsetMs: number; readonly atMs: number }>();
   #offsetMs: number | undefined;
+  /** The servers' system clock, in a cluster without a vote. "own": ours showed the same time, so its steps count at once. */
+  #serverClock: RunningTime | "own" | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -28,15 +30,28 @@ export class ReportedTime {
     const systemMs = this.#clock.wallMs();
     if (this.#offsetMs === undefined) return systemMs;
     const reportedMs = Math.floor(this.#offsetMs + this.#elapsedMs());
-    return Math.abs(systemMs - reportedMs) <= DELAY_MS_MAX ? systemMs : reportedMs;
+    const hasSteppedAhead = this.#serverClock === "own" && systemMs > reportedMs && isPossibleTime(systemMs);
+    return hasSteppedAhead || Math.abs(systemMs - reportedMs) <= DELAY_MS_MAX ? systemMs : reportedMs;
   };
 
-  /** Call this before a request to `server`, and pass the time in its answer to the returned function. */
-  expect(server: string | number): (timeMs: number | undefined) => void {
+  /** The time for signatures, links and sessions. Without a vote, it is the servers' system clock, unless that is absurd. */
+  readonly signingMs = (): number => {
+    const clockMs = this.#serverClock === "own" ? this.#clock.wallMs() : (this.#serverClock?.() ?? 0);
+    return isPossibleTime(clockMs) ? clockMs : this.nowMs();
+  };
+
+  /**
+   * Call this before a request to `server`, and pass the time in its answer to the returned function. If the cluster has no vote,
+   * also pass the server's system clock.
+   */
+  expect(server: string | number): (timeMs: number | undefined, systemMs?: number) => void {
     const askedAtMs = this.#elapsedMs();
-    return (timeMs = 0) => {
+    return (timeMs = 0, systemMs?: number) => {
       const atMs = this.#elapsedMs();
       if (!isPossibleTime(timeMs) || atMs - askedAtMs > DELAY_MS_MAX) return;
+      if (systemMs === undefined) this.#serverClock = undefined;
+      else if (Math.abs(systemMs - this.#clock.wallMs()) <= DELAY_MS_MAX) this.#serverClock = "own";
+      else this.#serverClock = runningFrom(systemMs, this.#elapsedMs);
       this.#reports.set(server, { offsetMs: timeMs - atMs, atMs });
       for (const [other, report] of this.#reports) if (atMs - report.atMs > REPORT_KEPT_MS) this.#reports.delete(other);
       this.#offsetMs = middleOf([...this.#reports.values()].map(({ offsetMs }) => offsetMs));

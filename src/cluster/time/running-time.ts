@@ -34,11 +34,20 @@ export function runningFrom(timeMs: number, elapsedMs: () => number): RunningTim
 }
 
 /** The same runtime, with the cluster time as its wall clock. */
-export function withClusterTime({ clock, timers, random, log, tracer }: Runtime, wallMs: RunningTime): Runtime {
+export function withClusterTime(
+  { clock, timers, random, log, tracer }: Runtime,
+  wallMs: RunningTime,
+  signingMs: RunningTime = wallMs,
+): Runtime {
   return {
-    clock: { monotonicMs: () => clock.monotonicMs(), wallMs, systemMs: () => systemTimeMs(clock) },
+    clock: { monotonicMs: () => clock.monotonicMs(), wallMs, signingMs, systemMs: () => systemTimeMs(clock) },
     ...{ timers, random, log, tracer },
   };
+}
+
+/** The time by which signatures, links and sessions are dated and checked. */
+export function signingTimeMs(clock: Clock): number {
+  return clock.signingMs?.() ?? clock.wallMs();
 }
 
 /** The time on this machine's own clock. */

@@ -8,6 +8,7 @@ import { type Change, ROOT_USER } from "../../buckets/users/changes.ts";
 import { describeDifferences } from "../../buckets/users/differences.ts";
 import type { Users } from "../../buckets/users/model.ts";
 import { usersPolicyWarnings } from "../../buckets/users/policy-warnings.ts";
+import { signingTimeMs } from "../../cluster/time/running-time.ts";
 import { userAuthor } from "../../cluster/user-authors.ts";
 import type { Callers } from "../../iam/callers.ts";
 import type { Arrival, CallerContext } from "../../iam/condition-values.ts";
@@ -93,7 +94,7 @@ export class AdminApi implements AdminEndpoint {
     const [, version, name = ""] = PATH.exec(request.path) ?? [];
     // At this status, newer clients repeat the request with version 3.
     if (version !== "3") throw new AdminError("XMinioAdminVersionMismatch", "qdfs supports version 3 of the admin API.");
-    const nowMs = runtime.clock.wallMs();
+    const nowMs = signingTimeMs(runtime.clock);
     const region = WITHOUT_REGION.test(request.headers.get("authorization") ?? "") ? "" : requiredRegion;
     const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
       verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock, region),

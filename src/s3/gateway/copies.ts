@@ -110,7 +110,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
   // The ETag of a file that was not written through S3 contains the version.
   const etag = etagOf({ ...version, version: done.version });
   const result = {
-    LastModified: new Date(call.nowMs).toISOString(),
+    LastModified: new Date(call.runtime.clock.wallMs()).toISOString(),
     ETag: `"${etag}"`,
     ...checksumElements(checksumHeaders(headers)),
   };

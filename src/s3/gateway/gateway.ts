@@ -5,7 +5,7 @@ import { LineLimit } from "../../base/line-limit.ts";
 import { parseTraceContext } from "../../base/trace-context.ts";
 import { refuseIfCopy, WRITE_RULES } from "../../buckets/object-writes.ts";
 import type { Client } from "../../client/client.ts";
-import { withClusterTime } from "../../cluster/time/running-time.ts";
+import { signingTimeMs, withClusterTime } from "../../cluster/time/running-time.ts";
 import { userAuthor } from "../../cluster/user-authors.ts";
 import type { AccessKeys } from "../../iam/access-keys.ts";
 import { Authorizer, notSigned } from "../../iam/authorize.ts";
@@ -145,7 +145,14 @@ export class Gateway {
   readonly #limit = new LineLimit(10, 1_000);
 
   constructor(given: GatewayParts) {
-    const parts = { ...given, runtime: withClusterTime(given.runtime, () => given.client.timeMs()) };
+    const parts = {
+      ...given,
+      runtime: withClusterTime(
+        given.runtime,
+        () => given.client.timeMs(),
+        () => given.client.signingTimeMs(),
+      ),
+    };
     this.#parts = parts;
     this.requestLog = parts.requestLog;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
@@ -258,7 +265,7 @@ export class Gateway {
     const { callers } = this;
     const owners = this.#owners;
     if (request.method === "OPTIONS") return await preflight(owners.gateway.buckets, request, this.#parts.corsOrigins);
-    const nowMs = runtime.clock.wallMs();
+    const nowMs = signingTimeMs(runtime.clock);
     const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
       verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock, requiredRegion),
     );
@@ -266,7 +273,7 @@ export class Gateway {
     const arrival = this.arrivalOf(request, peer);
     const identifyAgain = async (): Promise<Identified> => {
       const again = await callers.signerOf(signed, USER_RECHECK_MS);
-      return { nowMs: runtime.clock.wallMs(), signer: again };
+      return { nowMs: signingTimeMs(runtime.clock), signer: again };
     };
     const common = {
       nowMs,
@@ -350,7 +357,7 @@ export class Gateway {
   ): Promise<S3Response> {
     if (record !== undefined) record.api = "sts";
     const { runtime, requiredRegion } = this.#parts;
-    const nowMs = runtime.clock.wallMs();
+    const nowMs = signingTimeMs(runtime.clock);
     try {
       const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
       const { signer } = await this.callers.authenticate(nowMs, (secrets) =>

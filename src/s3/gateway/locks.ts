@@ -22,7 +22,7 @@ export function lockOf(call: Call, { objectLock }: BucketSettings): Headers {
     if (isAsked || hold !== undefined) throw withoutLock();
     return {};
   }
-  const retention = isAsked ? retentionOf(mode, until, call.nowMs) : defaultRetention(objectLock, call.nowMs);
+  const retention = isAsked ? retentionOf(mode, until, call.nowMs) : defaultRetention(objectLock, call.runtime.clock.wallMs());
   return { ...retention, ...(hold !== undefined && holdOf(hold)) };
 }
 
