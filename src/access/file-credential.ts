@@ -1,43 +1,61 @@
 /**
- * The credential for the gRPC service Files: `qdfs-files1:KEY.EXPIRY.SIGNATURE`. The holder of a token signs it with the token's
- * key, so the token does not travel, and the cluster stores nothing. Only Files takes it from a client. The server passes it on
- * after its own proof, so that every other server checks it again (gatekeeper.ts).
+ * The credential for the gRPC service Files: `qdfs-files1:KEY.EXPIRY.SIGNATURE.SEED`. The seed makes a temporary key, which the
+ * token's key signs together with the expiry. So the token does not travel, and the cluster stores nothing.
+ *
+ * The server that a client calls keeps the seed to itself. It signs its own name with the temporary key, and sends this
+ * *delegation* after its own proof (proof.ts). Other servers check the delegation, but cannot use it themselves.
  */
 import type { KeyObject } from "node:crypto";
 import { QdfsError } from "../base/errors.ts";
 import type { Grant } from "../ports.ts";
-import { isSigned, keyIdOf, publicPartOf, signatureOf } from "./keys.ts";
+import { isMemberKey, isSigned, keyFromSeed, keyIdOf, publicPartOf, signatureOf } from "./keys.ts";
 import { identityOf } from "./table.ts";
 
-/** The names of accounts have no colon, so a credential is never taken for the owner of an S3 key. */
-const CREDENTIAL = /^qdfs-files1:([0-9a-f]{16})\.([1-9]\d{0,15})\.([\w-]{86})$/;
+const CREDENTIAL = /^qdfs-files1:([0-9a-f]{16})\.([1-9]\d{0,15})\.([\w-]{86})\.([\w-]{22})$/;
+/** The names of accounts have no colon, so a delegation is never taken for the owner of an S3 key. */
+const DELEGATION = /^delegated:([0-9a-f]{16})\.([1-9]\d{0,15})\.([\w-]{86})\.([\w-]{59})\.([\w-]{86})$/;
 
-export const CREDENTIAL_ADVICE = "Get a credential with `qdfs token credential`";
+const encoded = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64url");
+const decoded = (text = ""): Buffer => Buffer.from(text, "base64url");
 
-export interface FileCredential {
-  readonly keyId: string;
-  /** When it expires, in cluster time. */
-  readonly untilMs: number;
-  readonly signature: string;
+function grantingText(temporaryKey: Uint8Array, untilMs: number): Buffer {
+  return Buffer.from(`qdfs file operations by ${encoded(temporaryKey)} until ${untilMs}\n`);
 }
 
-function signedText(untilMs: number): Buffer {
-  return Buffer.from(`qdfs file operations until ${untilMs}\n`);
+function delegatingText(server: string): Buffer {
+  return Buffer.from(`qdfs file operations through ${server}\n`);
 }
 
-/** `untilMs` must be a positive integer. */
-export function deriveCredential(key: KeyObject, untilMs: number): string {
-  return `qdfs-files1:${keyIdOf(publicPartOf(key))}.${untilMs}.${signatureOf(signedText(untilMs), key).toString("base64url")}`;
+/** `untilMs` is a positive integer, in cluster time. `seed` has SEED_BYTES random bytes. */
+export function deriveCredential(key: KeyObject, untilMs: number, seed: Uint8Array): string {
+  const signature = signatureOf(grantingText(publicPartOf(keyFromSeed(seed)), untilMs), key);
+  return `qdfs-files1:${keyIdOf(publicPartOf(key))}.${untilMs}.${encoded(signature)}.${encoded(seed)}`;
 }
 
-/** Verifies nothing. Returns undefined if the text is not a credential. */
-export function parseCredential(text: string): FileCredential | undefined {
-  const [, keyId, until, signature = ""] = CREDENTIAL.exec(text) ?? [];
-  return keyId === undefined ? undefined : { keyId, untilMs: Number(until), signature };
+/** The delegation to the server whose account has this name. Verifies nothing. Returns undefined if this is no credential. */
+export function delegationOf(credential: string, server: string): string | undefined {
+  const [, keyId, until, granting, seed] = CREDENTIAL.exec(credential) ?? [];
+  if (seed === undefined) return undefined;
+  const key = keyFromSeed(decoded(seed));
+  const delegating = signatureOf(delegatingText(server), key);
+  return `delegated:${keyId}.${until}.${granting}.${encoded(publicPartOf(key))}.${encoded(delegating)}`;
 }
 
-export function isDerivedFrom({ untilMs, signature }: FileCredential, publicKey: Uint8Array): boolean {
-  return isSigned(signedText(untilMs), Buffer.from(signature, "base64url"), publicKey);
+/** The ID of the token's key that a credential or a delegation names. Verifies nothing. Returns undefined for other texts. */
+export function tokenKeyIdIn(text: string): string | undefined {
+  return (DELEGATION.exec(text) ?? CREDENTIAL.exec(text))?.[1];
+}
+
+/** When a delegation expires. Returns undefined unless it comes from the token with this public key, and is for this server. */
+export function verifiedExpiryOf(delegation: string, tokenKey: Uint8Array, server: string): number | undefined {
+  const [, , until, granting, temporary, delegating] = DELEGATION.exec(delegation) ?? [];
+  const [untilMs, key] = [Number(until), decoded(temporary)];
+  const isGranted = isMemberKey(key) && isSigned(grantingText(key, untilMs), decoded(granting), tokenKey);
+  return isGranted && isSigned(delegatingText(server), decoded(delegating), key) ? untilMs : undefined;
+}
+
+export function credentialRefusal(why: string): QdfsError {
+  return new QdfsError("ACCESS_DENIED", `${why}. Get a credential with \`qdfs token credential\``);
 }
 
 /** The role that a credential of this account has. @throws QdfsError ACCESS_DENIED: such an account cannot have one */

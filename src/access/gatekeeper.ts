@@ -13,21 +13,18 @@ import type { ClusterMap } from "../wire/messages.ts";
 import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
 import { AnonymousCallers } from "./anonymous-callers.ts";
 import type { AuditLog } from "./audit-log.ts";
-import {
-  bearerIn,
-  CREDENTIAL_ADVICE,
-  type FileCredential,
-  fileRoleOf,
-  isDerivedFrom,
-  parseCredential,
-} from "./file-credential.ts";
+import { bearerIn, credentialRefusal, delegationOf, fileRoleOf, tokenKeyIdIn, verifiedExpiryOf } from "./file-credential.ts";
 import { certifiedNameOf, keyIdOf, publicPartOf, type ServerKeys } from "./keys.ts";
 import { RecentCallers } from "./last-seen.ts";
 import { keyIdNamedIn, keyRefusalOf, ProofChecker, proofAndOwner } from "./proof.ts";
+import { isSuperNode, partsOf } from "./server-names.ts";
 import { identityOf, validateExpiry } from "./table.ts";
 
 /** For how many file credentials the check of the signature is remembered. */
 const VERIFIED_MAX = 1_000;
+
+/** All SuperNodes prove themselves with the cluster key, so a delegation to one of them has this name. */
+const ANY_SUPERNODE = "sn";
 
 interface Known {
   readonly key: Uint8Array;
@@ -49,7 +46,10 @@ export class Gatekeeper implements Gate {
   #known: ReadonlyMap<string, Known>;
   /** The owners of S3 keys, by name. They cannot call a server directly, only through a gateway. */
   #owners: ReadonlyMap<string, Known> = new Map();
-  readonly #verified = new BoundedCache<string, FileCredential>(VERIFIED_MAX);
+  /** The delegations to this server, by credential. */
+  readonly #delegations = new BoundedCache<string, Proved>(VERIFIED_MAX);
+  /** When the verified delegations expire, by server and delegation. */
+  readonly #expiries = new BoundedCache<string, number>(VERIFIED_MAX);
   readonly #anonymous = new AnonymousCallers();
   /** How many DataNodes have an account. */
   #enrolled = 0;
@@ -119,12 +119,12 @@ export class Gatekeeper implements Gate {
   catchUpFor(authorization: string | null): Promise<void> | undefined {
     if (this.#catchUp === undefined) return undefined;
     const { proof, owner = "" } = proofAndOwner(authorization);
-    const keyId = parseCredential(bearerIn(proof) ?? "")?.keyId ?? keyIdNamedIn(proof);
+    const keyId = tokenKeyIdIn(bearerIn(proof) ?? "") ?? keyIdNamedIn(proof);
     return this.#catchUpFor({ keyId, owner });
   }
 
   #catchUpFor({ keyId, owner }: Proved): Promise<void> | undefined {
-    const isOwnerKnown = owner === "" || this.#owners.has(owner) || this.#known.has(parseCredential(owner)?.keyId ?? "");
+    const isOwnerKnown = owner === "" || this.#owners.has(owner) || this.#known.has(tokenKeyIdIn(owner) ?? "");
     const isKnown = this.#known.has(keyId) && isOwnerKnown;
     return isKnown || keyId === "" ? undefined : this.#catchUp?.();
   }
@@ -144,8 +144,18 @@ export class Gatekeeper implements Gate {
     return this.#noting(address, () => this.#callerOf(authorization, address));
   }
 
+  /** The caller's `proved.owner` is the delegation with which this server acts for it. */
   bearerOf(credential: string, address: string): Caller {
-    return this.#noting(address, () => ({ address, node: 0, grant: this.#signerOf(credential).grant }));
+    return this.#noting(address, () => {
+      const self = isSuperNode(this.server) ? ANY_SUPERNODE : (partsOf(this.server)?.server ?? "");
+      const owner = this.#delegations.get(credential)?.owner ?? delegationOf(credential, self);
+      if (owner === undefined)
+        throw credentialRefusal("this cluster is secure, so Files needs `authorization: Bearer CREDENTIAL`");
+      const { keyId, grant } = this.#signerOf(owner, self);
+      const proved = { keyId, owner };
+      this.#delegations.set(credential, proved);
+      return { address, node: 0, grant, proved };
+    });
   }
 
   #noting(address: string, identify: () => Caller): Caller {
@@ -185,25 +195,25 @@ export class Gatekeeper implements Gate {
   /** @throws QdfsError ACCESS_DENIED */
   #spokenFor(owner: string, speaker: Grant): Known {
     const isServer = speaker.role === "datanode" || speaker.role === "supernode";
-    return isServer && parseCredential(owner) ? this.#signerOf(owner) : this.#ownerNamed(owner, speaker);
+    if (!isServer || tokenKeyIdIn(owner) === undefined) return this.#ownerNamed(owner, speaker);
+    return this.#signerOf(owner, speaker.role === "supernode" ? ANY_SUPERNODE : speaker.name);
   }
 
-  /** The account that has signed a file credential, with only its rights to files. @throws QdfsError ACCESS_DENIED */
-  #signerOf(text: string): Known {
-    const denied = (why: string): QdfsError => new QdfsError("ACCESS_DENIED", `${why}. ${CREDENTIAL_ADVICE}`);
-    const verified = this.#verified.get(text);
-    const credential = verified ?? parseCredential(text);
-    if (credential === undefined) throw denied("this cluster is secure, so Files needs `authorization: Bearer CREDENTIAL`");
-    const known = this.#keyOf(credential.keyId) && this.#known.get(credential.keyId);
-    if (known === undefined || !(verified || isDerivedFrom(credential, known.key)))
-      throw denied("the credential is damaged, or its token is revoked or belongs to another cluster");
-    this.#verified.set(text, credential);
+  /** The account behind a delegation to `server`, with only its rights to files. @throws QdfsError ACCESS_DENIED */
+  #signerOf(delegation: string, server: string): Known {
+    const keyId = tokenKeyIdIn(delegation) ?? "";
+    const known = this.#keyOf(keyId) && this.#known.get(keyId);
+    const cacheKey = `${server} ${delegation}`;
+    const expiryMs = known && (this.#expiries.get(cacheKey) ?? verifiedExpiryOf(delegation, known.key, server));
+    if (known === undefined || expiryMs === undefined)
+      throw credentialRefusal("the credential is damaged, or its token is revoked or belongs to another cluster");
+    this.#expiries.set(cacheKey, expiryMs);
     this.#checkEnd(known);
-    if (this.#clock.wallMs() > credential.untilMs) throw denied("the credential has expired");
+    if (this.#clock.wallMs() > expiryMs) throw credentialRefusal("the credential has expired");
     const { grant } = known;
     const role = fileRoleOf(grant);
     this.callers.saw(known.keyId);
-    const untilMs = Math.min(credential.untilMs, grant.untilMs || Number.POSITIVE_INFINITY);
+    const untilMs = Math.min(expiryMs, grant.untilMs || Number.POSITIVE_INFINITY);
     return { ...known, grant: { ...grant, role, untilMs, policies: false } };
   }
 

@@ -9,7 +9,7 @@ import { isSigned, keyIdOf, publicPartOf, signatureOf } from "./keys.ts";
 import { LOGIN_ADVICE } from "./table.ts";
 
 /**
- * After its proof, an S3 gateway names the account for which it speaks: `… for anna`. A server names a file credential there
+ * After its proof, an S3 gateway names the account for which it speaks: `… for anna`. A server names a delegation there
  * (file-credential.ts). Only TLS protects this part.
  */
 const FOR = " for ";

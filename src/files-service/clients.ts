@@ -20,7 +20,7 @@ export class Clients {
   readonly #connect: (kind: ClientKind) => Promise<Client>;
   readonly #timers: Timers;
   readonly #connected = new Map<ClientKind, Promise<Client>>();
-  /** By credential, the least recently used first. */
+  /** By delegation, the least recently used first. */
   readonly #delegates = new Map<string, Delegate>();
   #isClosed = false;
 
@@ -29,10 +29,10 @@ export class Clients {
     this.#timers = timers;
   }
 
-  /** Runs `work` with a client that has the rights of the credential. @throws QdfsError OVERLOADED, CLUSTER_UNREACHABLE */
-  async use<T>(credential: string | undefined, work: (client: Client) => Promise<T>): Promise<T> {
-    if (credential === undefined) return await work(await this.#client("anonymous"));
-    const delegate = this.#delegate(await this.#client("server"), credential);
+  /** Runs `work` with a client that has the rights of the delegation. @throws QdfsError OVERLOADED, CLUSTER_UNREACHABLE */
+  async use<T>(delegation: string | undefined, work: (client: Client) => Promise<T>): Promise<T> {
+    if (delegation === undefined) return await work(await this.#client("anonymous"));
+    const delegate = this.#delegate(await this.#client("server"), delegation);
     delegate.cancelClose?.();
     delegate.calls += 1;
     try {
@@ -40,7 +40,7 @@ export class Clients {
     } finally {
       delegate.calls -= 1;
       if (delegate.calls === 0 && !this.#isClosed)
-        delegate.cancelClose = this.#timers.after(IDLE_MS, () => this.#drop(credential));
+        delegate.cancelClose = this.#timers.after(IDLE_MS, () => this.#drop(delegation));
     }
   }
 
@@ -61,22 +61,22 @@ export class Clients {
     return client;
   }
 
-  #delegate(server: Client, credential: string): Delegate {
-    if (!this.#delegates.has(credential) && this.#delegates.size >= CREDENTIALS_MAX) {
+  #delegate(server: Client, delegation: string): Delegate {
+    if (!this.#delegates.has(delegation) && this.#delegates.size >= CREDENTIALS_MAX) {
       const [idle] = [...this.#delegates].find(([, { calls }]) => calls === 0) ?? [];
       if (idle === undefined) throw new QdfsError("OVERLOADED", `this server is busy with ${CREDENTIALS_MAX} other credentials`);
       this.#drop(idle);
     }
-    const delegate = this.#delegates.get(credential) ?? { client: server.onBehalfOf(credential), calls: 0 };
+    const delegate = this.#delegates.get(delegation) ?? { client: server.onBehalfOf(delegation), calls: 0 };
     assert(delegate.client !== server, "a caller never gets the rights of the server");
-    this.#delegates.delete(credential);
-    this.#delegates.set(credential, delegate);
+    this.#delegates.delete(delegation);
+    this.#delegates.set(delegation, delegate);
     return delegate;
   }
 
-  #drop(credential: string): void {
-    const delegate = this.#delegates.get(credential);
-    this.#delegates.delete(credential);
+  #drop(delegation: string): void {
+    const delegate = this.#delegates.get(delegation);
+    this.#delegates.delete(delegation);
     delegate?.cancelClose?.();
     void delegate?.client.close();
   }

@@ -98,12 +98,12 @@ export class FrontEnd implements FilesFrontEnd {
 
   /** Does the work with the caller's rights, and records it in the audit log with the caller's address. */
   async #run(call: FilesCall, given: string, work: (files: FileOperations) => Outcome): Promise<void> {
-    const { method, credential, caller } = call;
+    const { method, delegation, caller } = call;
     // Internal registers, such as the S3 keys, have names without a leading slash. This keeps them out of reach.
     const path = given.startsWith("/") ? given : `/${given}`;
     const event = { what: `Files/${method}`, path, isRead: !CHANGES.includes(method) };
     try {
-      const change = await this.#clients.use(credential, (client) => {
+      const change = await this.#clients.use(delegation, (client) => {
         call.stream.signal.throwIfAborted();
         return work(new FileOperations(client, path, `grpc@${caller.address}`));
       });
@@ -164,5 +164,6 @@ async function sendPieces(call: FilesCall, { reply, body }: OpenedFile): Promise
 }
 
 async function send<Name extends MessageName>({ stream }: FilesCall, name: Name, message: Messages[Name]): Promise<undefined> {
-  await stream.send(codecOf(name).encode(message));
+  const sizeBytes = "content" in message && message.content instanceof Uint8Array ? message.content.length + KIB : 0;
+  await stream.send(codecOf(name).encode(message, sizeBytes));
 }

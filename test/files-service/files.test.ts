@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
 import { credentialsOf, onBehalfOf } from "../../src/access/credentials.ts";
-import { deriveCredential } from "../../src/access/file-credential.ts";
-import { keyFromSeed } from "../../src/access/keys.ts";
+import { delegationOf, deriveCredential } from "../../src/access/file-credential.ts";
+import { keyFromSeed, SEED_BYTES } from "../../src/access/keys.ts";
 import { certifiedIn } from "../../src/access/server-names.ts";
 import { type Token, tokenIn } from "../../src/access/token.ts";
-import { QdfsError } from "../../src/base/errors.ts";
+import { codeOf, QdfsError } from "../../src/base/errors.ts";
 import { newToken } from "../../src/cli/locations/new-token.ts";
 import { loadFiles } from "../../src/cli/serve/served-files.ts";
 import { connect } from "../../src/client/connect.ts";
@@ -20,7 +20,7 @@ import { UNARY_BYTES_MAX } from "../../src/files-service/front-end.ts";
 import { MIB, SCRUB_PERIOD_MS } from "../../src/limits.ts";
 import { realRuntime } from "../../src/runtime/runtime.ts";
 import { serveSuperNode } from "../../src/supernode/serve.ts";
-import { filesStatusOf } from "../../src/transport/grpc/files.ts";
+import { type FilesHost, filesStatusOf } from "../../src/transport/grpc/files.ts";
 import { askTlsNames, type TlsNames } from "../../src/transport/http/tls-names.ts";
 import { type Account, SecurityMode } from "../../src/wire/messages.ts";
 import { until } from "../patience.ts";
@@ -32,7 +32,13 @@ const content = Buffer.from("hello");
 
 async function start(count: number, n: number, secure: boolean) {
   const root = mkdtempSync(join(tmpdir(), "qdfs-files-"));
-  const common = { host: "127.0.0.1", port: 0, httpPort: 0, runtime, openFiles: loadFiles };
+  /** The servers that have opened the front end, by their HTTP address. */
+  const hosts = new Map<string, FilesHost>();
+  const openFiles = (host: FilesHost) => {
+    hosts.set(host.http, host);
+    return loadFiles(host);
+  };
+  const common = { host: "127.0.0.1", port: 0, httpPort: 0, runtime, openFiles };
   const quorum = { n, w: n, r: n, name: "custom" };
   const superNode = await serveSuperNode({ ...common, dataDir: join(root, "sn"), quorum, secure, expect: count });
   const { admin = superNode.grpc, join: entrance = superNode.grpc } = superNode.founded ?? {};
@@ -46,7 +52,7 @@ async function start(count: number, n: number, secure: boolean) {
     await Promise.all([...nodes, superNode].map((server) => server.drain()));
     rmSync(root, { recursive: true, force: true });
   };
-  return { client, admin, addresses: [superNode, ...nodes].map(({ grpc }) => grpc), stop };
+  return { client, admin, hosts, nodes, addresses: [superNode, ...nodes].map(({ grpc }) => grpc), stop };
 }
 
 describe("in an open cluster", () => {
@@ -63,6 +69,7 @@ describe("in an open cluster", () => {
   const replicasOf = async (path: string) => (await cluster.client.stat(path)).replicas.map(({ node }) => node).sort();
 
   test("every server writes and reads, and names the version and the DataNodes", async () => {
+    expect(cluster.hosts.size).toBe(0);
     for (const [at, address] of cluster.addresses.entries()) {
       using one = new PlainFiles(address);
       const put = await one.call("Put", { path: "each", content, contentType: "text/plain", metadata: { a: "b" } });
@@ -161,7 +168,9 @@ describe("in an open cluster", () => {
   });
 
   test("a credential is refused, because nothing could enforce it", async () => {
-    using one = new PlainFiles(cluster.addresses[1] ?? "", { credential: deriveCredential(keyFromSeed(content), 1) });
+    using one = new PlainFiles(cluster.addresses[1] ?? "", {
+      credential: deriveCredential(keyFromSeed(content), 1, randomBytes(SEED_BYTES)),
+    });
     expect(await endOf(one.call("Get", { path: "/first" }))).toBe("UNAUTHENTICATED refused");
   });
 });
@@ -180,7 +189,8 @@ describe("in a secure cluster", () => {
   let cluster: Awaited<ReturnType<typeof start>>;
   let tls: TlsNames;
   const parsed = (token: string) => tokenIn([token]) as Token;
-  const derived = (token: string, ttlMs = 3_600_000) => deriveCredential(keyFromSeed(parsed(token).seed), Date.now() + ttlMs);
+  const derived = (token: string, ttlMs = 3_600_000) =>
+    deriveCredential(keyFromSeed(parsed(token).seed), Date.now() + ttlMs, randomBytes(SEED_BYTES));
   const open = (credential: string | undefined, at = 1) =>
     new PlainFiles(cluster.addresses[at] ?? "", { ca: tls.ca, tlsName: tls.servers[at]?.tlsName ?? "", credential });
   const tokenOf = async (name: string, role: Account["role"], prefix = "/") =>
@@ -247,13 +257,29 @@ describe("in a secure cluster", () => {
     const own = credentialsOf(tls.ca, keyFromSeed(parsed(await tokenOf("other", "reader")).seed));
     expect(await getMap(own.proofFor(server))).toBe(status.OK);
     expect(await getMap(`Bearer ${derived(cluster.admin)}`)).toBe(status.UNAUTHENTICATED);
-    expect(await getMap(onBehalfOf(derived(cluster.admin), own).proofFor(server))).toBe(status.UNAUTHENTICATED);
+    expect(await getMap(onBehalfOf(delegationOf(derived(cluster.admin), "other") ?? "", own).proofFor(server))).toBe(
+      status.UNAUTHENTICATED,
+    );
     other.close();
+  });
+
+  test("a delegation works only for its own server, and never has the rights of an admin", async () => {
+    using first = open(derived(cluster.admin));
+    await first.call("Stat", { path: "/first" });
+    const { credentials } = cluster.hosts.get(cluster.nodes[0]?.http ?? "") ?? {};
+    const server = await connect({ addresses: cluster.addresses, cacheDir: null, credentials });
+    const through = (name: string) => server.onBehalfOf(delegationOf(derived(cluster.admin), name) ?? "");
+    await through("dn-1").put("/delegated", content);
+    expect(await through("dn-1").backup().catch(codeOf)).toBe("ACCESS_DENIED");
+    expect(await through("dn-2").read("/delegated").catch(codeOf)).toBe("ACCESS_DENIED");
+    await server.close();
+    using files = open(delegationOf(derived(cluster.admin), "dn-1"));
+    expect(await endOf(files.call("Get", { path: "/first" }))).toBe("UNAUTHENTICATED refused");
   });
 
   test("idle credentials make room for new ones", async () => {
     for (let at = 0; at <= CREDENTIALS_MAX; at += 1) {
-      using files = open(derived(cluster.admin, 3_600_000 + at));
+      using files = open(derived(cluster.admin));
       await files.call("Get", { path: "/first" });
     }
   });

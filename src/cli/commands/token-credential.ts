@@ -1,7 +1,8 @@
+import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { Command, Option } from "clipanion";
 import { deriveCredential, fileRoleOf } from "../../access/file-credential.ts";
-import { keyFromSeed } from "../../access/keys.ts";
+import { keyFromSeed, SEED_BYTES } from "../../access/keys.ts";
 import { tokenIn } from "../../access/token.ts";
 import { Exit, QdfsError } from "../../base/errors.ts";
 import { formatTime, isoTime, parseDuration } from "../../base/units.ts";
@@ -52,7 +53,7 @@ export class TokenCredentialCommand extends ClientCommand {
     const { ca, servers } = await askTlsNames(realRuntime(), token, map);
     if (this.caFile !== undefined) saveCertificate(this.caFile, ca);
     const untilMs = Math.round(nowMs + ttlMs);
-    const credential = deriveCredential(keyFromSeed(token.seed), untilMs);
+    const credential = deriveCredential(keyFromSeed(token.seed), untilMs, randomBytes(SEED_BYTES));
     const { name, prefixes } = grant;
     if (!output.options.json) {
       output.notice(

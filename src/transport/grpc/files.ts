@@ -12,6 +12,7 @@ import {
 } from "@grpc/grpc-js";
 import { bearerIn } from "../../access/file-credential.ts";
 import { AssertionFailed, ERRORS, ignoreFailure, isDefinite, messageOf, QdfsError } from "../../base/errors.ts";
+import { HeapCollector } from "../../base/heap-collector.ts";
 import type { Caller, Credentials, Gate, Runtime } from "../../ports.ts";
 import { OpenLimit } from "../open-limit.ts";
 import { addressOf, authorizationIn } from "./callers.ts";
@@ -31,8 +32,8 @@ const DETAILS_LENGTH_MAX = 700;
 export interface FilesCall {
   readonly method: FilesMethod;
   readonly caller: Caller;
-  /** The verified credential. It is undefined if the cluster lets callers in without one. */
-  readonly credential: string | undefined;
+  /** What lets this server act for the caller (access/file-credential.ts). It is undefined for an anonymous caller. */
+  readonly delegation: string | undefined;
   readonly stream: Pick<PulledCall, "receive" | "send" | "signal">;
 }
 
@@ -57,6 +58,7 @@ export class FilesService {
   readonly #open: () => Promise<FilesFrontEnd>;
   readonly #gate: Gate | undefined;
   readonly #hasTls: (peer: string) => boolean;
+  readonly #collector: HeapCollector;
   readonly #slots = new OpenLimit("calls of Files in progress", CALLS_MAX);
   readonly #calls = new Set<Promise<void>>();
   #frontEnd: Promise<FilesFrontEnd> | undefined;
@@ -65,6 +67,7 @@ export class FilesService {
   /** `open` is called at the first call that is let in. */
   constructor(runtime: Runtime, open: () => Promise<FilesFrontEnd>, gate: Gate | undefined, hasTls: (peer: string) => boolean) {
     this.#runtime = runtime;
+    this.#collector = new HeapCollector(runtime.clock, () => Bun.gc(true));
     this.#open = open;
     this.#gate = gate;
     this.#hasTls = hasTls;
@@ -95,7 +98,7 @@ export class FilesService {
   async #serve(method: FilesMethod, call: ServerInterceptingCallInterface): Promise<void> {
     const address = addressOf(call);
     const hasTls = this.#hasTls(call.getPeer());
-    const stream = new PulledCall(call, this.#runtime.timers);
+    const stream = new PulledCall(call, this.#runtime.timers, this.#collector);
     const authorization = authorizationIn({ metadata: await stream.metadata });
     const identify = (): Promise<Identity> => this.#identify(authorization, address, hasTls);
     let identity: Identity | undefined;
@@ -130,13 +133,14 @@ export class FilesService {
   async #identify(authorization: string | undefined, address: string, hasTls: boolean): Promise<Identity> {
     const gate = this.#gate;
     if (authorization === undefined && (gate === undefined || gate.isMixed))
-      return { caller: gate?.callerOf(null, address) ?? { address, node: 0 }, credential: undefined };
+      return { caller: gate?.callerOf(null, address) ?? { address, node: 0 }, delegation: undefined };
     if (gate?.bearerOf === undefined)
       throw new QdfsError("ACCESS_DENIED", "this server is open, and cannot check a credential. Call it without one");
     if (!hasTls) throw new QdfsError("ACCESS_DENIED", "Files takes a credential only over TLS");
     const credential = bearerIn(authorization) ?? "";
     await gate.catchUpFor?.(authorization ?? null);
-    return { caller: gate.bearerOf(credential, address), credential };
+    const caller = gate.bearerOf(credential, address);
+    return { caller, delegation: caller.proved?.owner };
   }
 
   #failureOf(error: unknown, method: FilesMethod): QdfsError {
@@ -147,7 +151,7 @@ export class FilesService {
   }
 }
 
-type Identity = Pick<FilesCall, "caller" | "credential">;
+type Identity = Pick<FilesCall, "caller" | "delegation">;
 
 /**
  * A client's library reports a lost connection as UNAVAILABLE, too, so a status code alone cannot promise that nothing was done.

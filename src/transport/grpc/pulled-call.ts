@@ -4,27 +4,35 @@
  */
 import type { Metadata, ServerInterceptingCallInterface } from "@grpc/grpc-js";
 import { QdfsError } from "../../base/errors.ts";
+import type { HeapCollector } from "../../base/heap-collector.ts";
 import { formatDuration } from "../../base/units.ts";
 import type { Timers } from "../../ports.ts";
 import type { Status } from "./status.ts";
 
 /** How long a client may take to send or to read one message. */
-export const MESSAGE_TIMEOUT_MS = 60_000;
+const MESSAGE_TIMEOUT_MS = 60_000;
+/** How many buffers of its size a message leaves to the garbage collector. */
+const COPIES = 2;
 
 export class PulledCall {
   readonly metadata: Promise<Metadata>;
   readonly #call: ServerInterceptingCallInterface;
   readonly #timers: Timers;
+  readonly #collector: HeapCollector;
   readonly #ended = new AbortController();
   #onMessage: (message: Buffer | undefined) => void = () => {};
 
-  constructor(call: ServerInterceptingCallInterface, timers: Timers) {
+  constructor(call: ServerInterceptingCallInterface, timers: Timers, collector: HeapCollector) {
+    this.#collector = collector;
     this.#call = call;
     this.#timers = timers;
     this.metadata = new Promise((resolve) =>
       call.start({
         onReceiveMetadata: resolve,
-        onReceiveMessage: (message) => this.#onMessage(message),
+        onReceiveMessage: (message: Buffer) => {
+          collector.moved(COPIES * message.length);
+          this.#onMessage(message);
+        },
         onReceiveHalfClose: () => this.#onMessage(undefined),
         onCancel: () => this.#ended.abort(CANCELLED),
       }),
@@ -49,6 +57,7 @@ export class PulledCall {
 
   /** Resolves when flow control has let the message through. @throws QdfsError INTERRUPTED, DEADLINE */
   send(message: Buffer): Promise<void> {
+    this.#collector.moved(COPIES * message.length);
     return this.#wait("read", (done) => this.#call.sendMessage(message, done));
   }
 
