@@ -229,16 +229,31 @@ test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on 
   expect(await guide.run("qdfs cat /node/log.txt | tail -n 1")).toContain("line 20000");
 });
 
-test.if(LONG)("docs/guides/grpc.md works for a programmer in Python", async () => {
-  await installClients();
+test.if(LONG)("docs/guides/grpc.md works with grpcurl and in Python", async () => {
+  await installClients(resolve(import.meta.dir, "../files-service/clients"));
   await using guide = await TypedDocument.open("docs/guides/grpc.md");
-  await guide.serve("qdfs up --temp --no-s3 --secure --supernodes 3");
+  await guide.serve("qdfs up --temp --no-s3");
+  expect(await guide.type("grpcurl")).toMatch(/"coordinator": "dn-\d".*"content": "aGVsbG8K".*"path": "\/hello.txt"/s);
+  await guide.write("example.py", guide.program("python"));
+  const said = await guide.run("cp proto/qdfs/v1/files.proto .; grpc-python example.py; cmp files.proto copy.proto");
+  expect(said).toMatch(/version 1 is on \['dn-\d', 'dn-\d'.*\nb'hello from Python'\n\['\/notes\/a.txt', '\/notes\/any-size'\]/);
+  await expect(guide.run("qdfs token credential")).rejects.toThrow("need no credential");
+});
+
+test.if(LONG)("docs/guides/grpc.md works in a secure cluster", async () => {
+  await installClients(resolve(import.meta.dir, "../files-service/clients"));
+  await using guide = await TypedDocument.open("docs/guides/grpc.md");
+  await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");
-  await guide.write("files.py", guide.program("python"));
-  expect(await guide.run("QDFS_SUPERNODE=TOKEN uv run --script files.py")).toContain("version 1\n['/from-python']");
-  expect(await guide.run("qdfs cat /from-python")).toContain("hello from Python");
-  const firstIsDown = "QDFS_SUPERNODE=$(echo TOKEN | sed 's/@/@127.0.0.1:1,/')";
-  expect(await guide.run(`${firstIsDown} uv run --script files.py`)).toContain("version 2\n['/from-python']");
+  expect(await guide.type("secure")).toContain("has the TLS name sn-1.qdfs.internal");
+  const { credential, servers } = JSON.parse(await guide.run("qdfs token credential --json --ca-file ca.pem"));
+  const { address, tlsName } = servers.at(-1);
+  const tls = `grpc.ssl_channel_credentials(open("ca.pem", "rb").read())`;
+  const both = `grpc.composite_channel_credentials(${tls}, grpc.access_token_call_credentials("${credential}"))`;
+  const channel = `secure_channel("${address}", ${both}, [("grpc.ssl_target_name_override", "${tlsName}")])`;
+  await guide.write("example.py", guide.program("python").replace(/insecure_channel\(.*?\)/, channel));
+  expect(await guide.run("cp proto/qdfs/v1/files.proto .; grpc-python example.py; qdfs cat /hello.txt")).toContain("]\nhello\n");
+  await expect(guide.run("qdfs token credential --ca-file example.py")).rejects.toThrow("has other content");
 });
 
 test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an earlier version there", async () => {
