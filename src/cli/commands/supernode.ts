@@ -249,8 +249,8 @@ export class SuperNodeCommand extends ServerCommand {
       onMap: (map) => notices.update(map),
       runtime,
     });
-    // The notices follow the ready line. A parent process reports on its cluster itself.
-    if (process.env[PARENT_ENV] === undefined) setImmediate(() => notices.start((text) => output.notice(text)));
+    // The notices are for people, and follow the ready line. A parent process reports on its cluster itself.
+    if (!this.json && process.env[PARENT_ENV] === undefined) setImmediate(() => notices.start((text) => output.notice(text)));
     const { founded, grpc, isSecure } = server;
     if (founded !== undefined && secretsFile !== undefined) {
       writeSecrets(secretsFile, founded);
