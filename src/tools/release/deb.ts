@@ -8,8 +8,8 @@ import { run } from "../run-command.ts";
 import { manPage } from "./man-page.ts";
 
 /**
- * dpkg's conffiles. They must stay as they were released, because dpkg interrupts an upgrade that changes a file which the operator
- * has edited. server.toml differs between releases, so it is a template that postinst copies if the file is missing.
+ * dpkg's conffiles. They must stay as they were released, because dpkg interrupts an upgrade that changes a file which the
+ * operator has edited. server.toml differs between releases, so it is a template that postinst copies if the file is missing.
  */
 const CONFIGURATIONS = ["qdfs.toml"];
 /** The systemd units. The maintainer scripts also list them. */

@@ -62,7 +62,7 @@ export class SingleServer {
     return Date.now() + this.#shiftS * 1_000;
   }
 
-  /** Go reads the clock without the C library, so MinIO's cannot be stepped. Its answers are those of a server with the right time. */
+  /** Go reads the clock without the C library, so MinIO's cannot be stepped. It shows the answers at the right time. */
   stepClock(seconds: number): void {
     if (this.kind === "minio") return;
     this.#shiftS += seconds;
