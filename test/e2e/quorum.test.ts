@@ -57,7 +57,7 @@ test.if(LONG)("a quorum is changed and changed back under a checked load, while 
 
   await cluster.ok(["quorum", "set", "n=3,w=2,r=2"], { timeoutMs: MOVED_MS });
   expect(await quorumOf(cluster)).toMatchObject({ n: 3, w: 2, r: 2, inForce: true });
-  const setAdaptive = async () => (await cluster.ok(["quorum", "set", "adaptive"], { timeoutMs: MOVED_MS })).stdout;
+  const setAdaptive = async () => (await cluster.ok(["quorum", "set", "adaptive"], { timeoutMs: MOVED_MS })).stdout.toString();
   expect(await setAdaptive()).toContain("is in force after");
   expect(await setAdaptive()).toContain("is already in force");
   expect((await load)[0]?.check.verdict).toBe("ok");
