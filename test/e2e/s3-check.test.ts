@@ -5,11 +5,13 @@ import { runCommand } from "../../src/tools/run-command.ts";
 import type { S3CheckResult } from "../../src/verify/s3/check.ts";
 import type { S3Request } from "../../src/verify/s3/service.ts";
 import { LONG } from "../long.ts";
-import { checksThenWrites, dropsConditions, respond, type Send, staleReads } from "../verify/s3/faulty-proxies.ts";
+import { checksThenWrites, dropsConditions, RARE_DEFECTS, respond, type Send, staleReads } from "../verify/s3/faulty-proxies.ts";
 import { startCluster } from "./harness.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 
 setDefaultTimeout(600_000);
+
+type Case = [name: string, defect: (send: Send) => Send, feature: string, verdict: string, exitCode: number];
 
 describe.if(LONG)("qdfs bench --s3 --check", () => {
   let cluster: LocalCluster;
@@ -29,20 +31,30 @@ describe.if(LONG)("qdfs bench --s3 --check", () => {
 
   const forward: Send = async ({ method, key, query, headers, body }) => {
     const sent = { headers, ...(body?.length && { body: new Uint8Array(body) }) };
-    const response = await gateway.send(method, `/photos/${key}?${new URLSearchParams(query)}`, sent);
+    // The proxy's server derives the length in its response to a HEAD from the body.
+    const response = await gateway.send(method === "HEAD" ? "GET" : method, `/photos/${key}?${new URLSearchParams(query)}`, sent);
     const etag = response.headers.get("etag");
     return respond(response.status, await response.bytes(), etag === null ? {} : { etag });
   };
 
-  test.each([
+  test.each<Case>([
     ["no defect", (send: Send) => send, "mixed", "ok", 0],
     ["stale reads", staleReads, "put-get", "violated", 11],
     ["dropped conditions", dropsConditions, "put-if-match", "ignored", 11],
     ["a check before the write", checksThenWrites, "put-if-match", "racy", 11],
-  ] as const)("judges a proxy with %s, and removes only what it wrote", async (_, defect, feature, verdict, exitCode) => {
+    ...RARE_DEFECTS.map(
+      ([name, defect, feature, verdict]): Case => [
+        `10 percent ${name}`,
+        (send) => defect(send, () => Math.random() < 0.1),
+        feature,
+        verdict,
+        11,
+      ],
+    ),
+  ])("judges a proxy with %s, and removes only what it wrote", async (_, defect, feature, verdict, exitCode) => {
     await using proxy = serve(defect(forward));
     const env = { AWS_ACCESS_KEY_ID: "unchecked", AWS_SECRET_ACCESS_KEY: "unchecked" };
-    const args = ["bench", "--s3", `${proxy.url}photos`, "--check", "--duration", "20s", "--json"];
+    const args = ["bench", "--s3", `${proxy.url}photos`, "--check", "--json"];
     const { exit, stdout, stderr } = await runCommand(cluster.binary, args, { env, timeoutMs: 300_000 });
     expect(exit, stderr).toBe(exitCode);
     const { check }: { check: S3CheckResult } = JSON.parse(stdout.toString().split("\n")[0] ?? "");

@@ -3,7 +3,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { tableLines } from "../../base/table.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatCount, formatMany } from "../../base/units.ts";
-import type { S3CheckResult, S3Violation } from "./check.ts";
+import type { FeatureResult, S3CheckResult, S3Violation } from "./check.ts";
 import { type ErrorCount, isRead, type S3Operation } from "./history.ts";
 
 const SUMMARIES = {
@@ -27,8 +27,10 @@ export function s3CheckLines({
     ...tableLines(features, [
       { title: "FEATURE", cell: (row) => row.title },
       { title: "REQUESTS", cell: (row) => formatCount(row.requests), right: true },
+      { title: "EVIDENCE", cell: evidenceCell, right: true },
       { title: "VERDICT", cell: (row) => (row.reason === undefined ? row.verdict : `${row.verdict} (${row.reason})`) },
     ]),
+    "Evidence counts the races of a condition, or the writes that were read back.",
     ...errorLines(errors),
     ...violations.flatMap(violationLines),
     "",
@@ -42,6 +44,11 @@ export function failureOfS3Check({ verdict, violations }: S3CheckResult): QdfsEr
   if (verdict === "unknown") return new QdfsError("UNDECIDED", "no violation was found, but not everything could be checked");
   const found = violations.map((violation) => `${violation.title} (${violation.verdict})`);
   return new QdfsError("VIOLATION", `the responses are not linearizable: ${found.join(", ")}`);
+}
+
+function evidenceCell({ requests, evidence, evidenceWanted }: FeatureResult): string {
+  if (requests === 0) return "-";
+  return evidence < evidenceWanted ? `${evidence} of ${evidenceWanted}` : formatCount(evidence);
 }
 
 function errorLines(errors: readonly ErrorCount[]): readonly string[] {

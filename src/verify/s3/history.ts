@@ -7,7 +7,7 @@ export interface S3Operation {
   readonly client: number;
   readonly endpoint: string;
   /** `complete` is CompleteMultipartUpload. A listing is recorded as one read of each key that it covers. */
-  readonly kind: "put" | "complete" | "delete" | "get" | "list";
+  readonly kind: "put" | "complete" | "delete" | "get" | "head" | "list";
   readonly key: string;
   /** What the request writes, or what it has read. */
   readonly value: Value;
@@ -30,7 +30,7 @@ export interface S3Operation {
 }
 
 export function isRead({ kind }: Pick<S3Operation, "kind">): boolean {
-  return kind === "get" || kind === "list";
+  return kind === "get" || kind === "head" || kind === "list";
 }
 
 /** Whether the response tells something about the object. */
@@ -57,6 +57,15 @@ export function countErrors(operations: readonly S3Operation[]): readonly ErrorC
 /** Whether the operation has changed the object, or may have. */
 export function isChange(operation: S3Operation): boolean {
   return !isRead(operation) && (operation.outcome === "ok" || operation.outcome === "unknown");
+}
+
+export function endNs({ returnNs }: S3Operation): number {
+  return returnNs ?? Number.POSITIVE_INFINITY;
+}
+
+/** Whether `other` ran at some time between `startNs` and the return of `operation`. */
+export function overlap(operation: S3Operation, other: S3Operation, startNs: number = operation.callNs): boolean {
+  return other !== operation && other.callNs < endNs(operation) && startNs < endNs(other);
 }
 
 /** Whether a correct service can give this response while the key holds `current`. */

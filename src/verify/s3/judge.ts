@@ -1,7 +1,8 @@
 /** Turns the histories of a feature's keys into its verdict. */
 import { formatMany } from "../../base/units.ts";
+import { isLike } from "./evidence.ts";
 import type { Feature, Finding } from "./features.ts";
-import { countErrors, isChange, isRead, type S3Operation } from "./history.ts";
+import { countErrors, isChange, isRead, overlap, type S3Operation } from "./history.ts";
 import { counterexample, searchKey } from "./search.ts";
 
 type History = readonly S3Operation[];
@@ -24,7 +25,8 @@ export function judgeFeature({ mix: [tested] }: Feature, histories: readonly His
   const racy = unexplained
     .map((history) => history.filter((operation) => !isRead(operation)))
     .filter((writes) => searchKey(writes) === "no order");
-  if (racy.length > 0) return { verdict: "racy", operations: shortest(racy) };
+  const isRace = (history: History): boolean => searchKey(withSeparateChecks(withOptionalCompletions(history))) !== "no order";
+  if (racy.length > 0 && unexplained.every(isRace)) return { verdict: "racy", operations: shortest(racy) };
   if (unexplained.length > 0) return { verdict: "violated", operations: shortest(unexplained) };
   if (violated.length > 0) {
     const reason = "a write during an upload won over its completion, which AWS allows";
@@ -33,7 +35,7 @@ export function judgeFeature({ mix: [tested] }: Feature, histories: readonly His
   if (givenUp > 0)
     return { verdict: "unknown", reason: `too many orders to try for ${formatMany(givenUp, "key")}; use fewer clients` };
   const done = histories.flat().filter(({ outcome }) => outcome === "ok");
-  const isTested = ({ kind, expected }: S3Operation) => kind === tested.kind && (!tested.condition || expected !== undefined);
+  const isTested = (operation: S3Operation): boolean => isLike(tested, operation);
   if (!done.some(isTested) || !done.some((operation) => isChange(operation) && operation.value !== null)) {
     // Conflicts come from the contention, and the advice helps against them.
     const [error] = countErrors(histories.flat().filter(({ status }) => status !== 409));
@@ -61,10 +63,14 @@ function withOptionalCompletions(history: History): History {
   });
 }
 
-/** Whether `other` ran at some time between `startNs` and the return of `operation`. */
-function overlap(operation: S3Operation, other: S3Operation, startNs: number = operation.callNs): boolean {
-  const endNs = ({ returnNs }: S3Operation): number => returnNs ?? Number.POSITIVE_INFINITY;
-  return other !== operation && other.callNs < endNs(operation) && startNs < endNs(other);
+/** The history as a service would produce it that checks a condition and writes in two steps. */
+function withSeparateChecks(history: History): History {
+  return history.flatMap((operation): History => {
+    if (operation.expected === undefined || !isChange(operation)) return [operation];
+    const write = { ...operation, expected: undefined };
+    const wasTrue = operation.outcome === "ok" && operation.kind !== "delete";
+    return wasTrue ? [{ ...write, kind: "get", value: operation.expected }, write] : [write];
+  });
 }
 
 function shortest(histories: readonly History[]): History {

@@ -14,7 +14,7 @@ const NOT_SUPPORTED: readonly unknown[] = [400, 405, 501];
 /** These errors have the status 400, but say nothing about the feature. */
 const UNRELATED_ERROR = /RequestTimeout|IncompleteBody|ExpiredToken|TokenRefreshRequired|QuotaExceeded/;
 const ERROR_CODES: Readonly<Record<number, ErrorCode>> = { 403: "NOT_ALLOWED", 404: "NOT_FOUND", 507: "STORAGE_FULL" };
-/** A probe that meets an error starts over, on a new key. */
+/** A probe that meets an error, or finds a condition ignored, starts over, on a new key. */
 const PROBES_MAX = 3;
 
 /**
@@ -29,10 +29,15 @@ export async function probeS3(
   const recorder = new Recorder(service, runtime.clock);
   const support: Record<string, Finding> = {};
   const probeOnNewKeys = async (feature: Feature, endpoint: number): Promise<Finding> => {
+    let ignored: Finding | undefined;
     for (let count = 1; !stopped?.(); count++) {
       const key = new TrackedKey(`${service.prefix}probe-${runtime.random.hex(12)}/0`);
       const finding = await probe(recorder, feature, endpoint, key);
-      if (finding.verdict === "unknown" && count < PROBES_MAX) continue;
+      // A lost write can look like an ignored condition, but not every time.
+      if (ignored !== undefined && finding.verdict === "ok") return { ...ignored, verdict: "violated" };
+      if (finding.verdict === "ignored") ignored = finding;
+      if (["unknown", "ignored"].includes(finding.verdict) && count < PROBES_MAX) continue;
+      if (ignored !== undefined && finding.operations === undefined) return ignored;
       if (feature !== PUT_AND_GET || finding.reason === undefined) return finding;
       const code = ERROR_CODES[key.operations.at(-1)?.status ?? 0] ?? "NODE_UNREACHABLE";
       throw new QdfsError(
@@ -40,7 +45,7 @@ export async function probeS3(
         `cannot put and get in the bucket ${service.bucket} at ${service.endpoints[endpoint]}: ${finding.reason}`,
       );
     }
-    return { verdict: "unknown", reason: "interrupted" };
+    return ignored ?? { verdict: "unknown", reason: "interrupted" };
   };
   for (const feature of FEATURES) {
     for (const endpoint of service.endpoints.keys()) {

@@ -10,7 +10,7 @@ const CONTENT_BYTES_MIN = 64;
 /** These statuses say that a write was not done. After any other error, it may have been. */
 const REJECTED: readonly unknown[] = [401, 403, 405, 409, 429, 501];
 
-/** A key with its history. Each of its contents also has a size of its own, by which a listing identifies it. */
+/** A key with its history. Each of its contents also has a size of its own, by which a listing or HEAD identifies it. */
 export class TrackedKey {
   readonly name: string;
   readonly operations: S3Operation[] = [];
@@ -50,6 +50,8 @@ export class TrackedKey {
 export interface Caller {
   readonly client: number;
   readonly endpoint: number;
+  /** A write waits for this after it has uploaded its parts, so that several writes can start together. */
+  readonly ready?: () => Promise<unknown>;
 }
 
 /** A request and its response, before they are interpreted. */
@@ -78,6 +80,7 @@ export class Recorder {
   /** Adds the request to the history of `key`. A listing is also added to the other keys of `directory`. */
   async perform(caller: Caller, step: Step, key: TrackedKey, directory: readonly TrackedKey[] = []): Promise<S3Operation> {
     if (step.kind === "get") return await this.#get(caller, key);
+    if (step.kind === "head") return await this.#head(caller, key);
     if (step.kind === "list") return await this.#list(caller, key, directory);
     if (step.kind === "complete") return await this.#upload(caller, step, key);
     if (step.kind === "delete") return await this.#write(caller, step, key, null, { method: "DELETE", key: key.name });
@@ -90,6 +93,13 @@ export class Recorder {
     const value = success === undefined ? null : key.identify(success.body.length, success.body);
     key.noteEtag(value, success?.headers.etag);
     return record(key, { kind: "get", value, outcome: success || code === "NoSuchKey" ? "ok" : "failed", ...facts });
+  }
+
+  async #head(caller: Caller, key: TrackedKey): Promise<S3Operation> {
+    const { facts, success } = await this.#send(caller, { method: "HEAD", key: key.name });
+    const length = success?.headers["content-length"];
+    const value = length === undefined ? null : key.identify(Number(length));
+    return record(key, { kind: "head", value, outcome: value !== null || facts.status === 404 ? "ok" : "failed", ...facts });
   }
 
   async #list(caller: Caller, key: TrackedKey, directory: readonly TrackedKey[]): Promise<S3Operation> {
@@ -138,6 +148,7 @@ export class Recorder {
     request: S3Request,
     uploadNs?: number,
   ): Promise<S3Operation> {
+    await caller.ready?.();
     const { kind } = step;
     const { expected, headers } = conditionOf(step, key);
     const { facts, success, code } = await this.#send(caller, { ...request, headers });

@@ -1,13 +1,16 @@
 /** Sends the requests of a run to the endpoints of an S3 service, and afterwards removes what they have written. */
 import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { inParallel } from "../../base/parallel.ts";
+import { backoff, deadline, retry } from "../../base/retry.ts";
 import { uriEncoded } from "../../base/uri.ts";
+import type { Runtime } from "../../ports.ts";
 import { Connection, type ConnectionOptions, refusalIn, refusalOf, wrongAnswer } from "../../s3/import/connection.ts";
 import type { RemoteObject } from "../../s3/import/listing.ts";
 import { RemoteBucket } from "../../s3/import/remote-bucket.ts";
 import { documentOf, type S3Request, type S3Response, type S3Service } from "./service.ts";
 
 export interface RemoteServiceOptions extends Omit<ConnectionOptions, "endpoint"> {
+  readonly runtime: Pick<Runtime, "clock" | "random" | "timers">;
   readonly endpoints: readonly URL[];
   readonly bucket: string;
   readonly prefix: string;
@@ -22,6 +25,8 @@ const DELETES_IN_FLIGHT = 16;
 const UNANSWERED_DELETES_MAX = 64;
 /** Each pass of the cleanup lists the prefix, and removes what it finds. The last one must find nothing. */
 const CLEANUP_PASSES_MAX = 6;
+/** During the cleanup, a request without a response is repeated within these limits. */
+const REPEAT = { tries: 6, withinMs: 10_000, pauseMs: 100, pauseMaxMs: 2_000 } as const;
 /** The statuses with which services refuse a kind of listing that they lack, or that the key may not use. */
 const NO_SUCH_LISTING: readonly unknown[] = [400, 403, 405, 501];
 
@@ -54,6 +59,18 @@ export class RemoteService implements S3Service {
     const name = uriEncoded(key === "" ? this.bucket : `${this.bucket}/${key}`, "/");
     const path = parameters.length === 0 ? `/${name}` : `/${name}?${parameters.join("&")}`;
     return await connection.exchange({ method, path, headers, body }, this.#options.timeoutMs);
+  }
+
+  /** Like `send`, for a request that does no harm if it arrives twice. */
+  async #sendRetrying(endpoint: number, request: S3Request): Promise<S3Response> {
+    const { runtime } = this.#options;
+    const isLate = deadline(runtime.clock, REPEAT.withinMs);
+    const policy = {
+      limit: (tries: number) => tries >= REPEAT.tries || (tries > 1 && isLate()),
+      on: (error: unknown) => codeOf(error) === "OUTCOME_UNKNOWN" || codeOf(error) === "NODE_UNREACHABLE",
+      between: backoff(runtime, REPEAT.pauseMs, REPEAT.pauseMaxMs),
+    };
+    return await retry(policy, () => this.send(endpoint, request));
   }
 
   /** Writes nothing. @throws QdfsError unless every endpoint shows the prefix as empty, and new objects will not be locked */
@@ -92,7 +109,7 @@ export class RemoteService implements S3Service {
       let responds = false;
       try {
         // The listings below are retried for minutes, so one request finds out first whether the endpoint responds.
-        await this.send(index, { method: "GET", key: "", query: { location: "" } });
+        await this.#sendRetrying(index, { method: "GET", key: "", query: { location: "" } });
         responds = true;
         await this.#cleanupAt(index, new RemoteBucket({ ...this.#options, endpoint }), isOwn);
       } catch (error) {
@@ -115,7 +132,7 @@ export class RemoteService implements S3Service {
       let unanswered = 0;
       const remove = async (request: S3Request): Promise<void> => {
         found++;
-        const response = await this.send(endpoint, request).catch((error: unknown) => {
+        const response = await this.#sendRetrying(endpoint, request).catch((error: unknown) => {
           if (codeOf(error) !== "OUTCOME_UNKNOWN" || ++unanswered > UNANSWERED_DELETES_MAX) throw error;
         });
         if (response === undefined) return;
@@ -125,7 +142,7 @@ export class RemoteService implements S3Service {
       };
       // The objects are deleted even if the uploads cannot be listed, which takes a permission of its own.
       const aborts = await this.#aborts(endpoint).catch((error: unknown) => {
-        if (refusalIn(error).status === undefined) throw error;
+        if (codeOf(error) === undefined) throw error;
         failure = error;
       });
       for (const abort of aborts ?? []) await remove(abort);
@@ -140,7 +157,7 @@ export class RemoteService implements S3Service {
   async #aborts(endpoint: number): Promise<readonly S3Request[]> {
     const aborts: S3Request[] = [];
     for (const key of this.#uploaded) {
-      const response = await this.send(endpoint, { method: "GET", key: "", query: { uploads: "", prefix: key } });
+      const response = await this.#sendRetrying(endpoint, { method: "GET", key: "", query: { uploads: "", prefix: key } });
       if (response.status === 501) break;
       if (response.status !== 200) throw failureOfResponse(response, "the listing of unfinished uploads");
       const uploads = documentOf(response)?.all("Upload") ?? [];

@@ -7,10 +7,12 @@ import { xml } from "../../../src/s3/xml.ts";
 import { runS3Check, type S3CheckOptions, type S3CheckResult } from "../../../src/verify/s3/check.ts";
 import { failureOfS3Check, s3CheckLines } from "../../../src/verify/s3/check-report.ts";
 import { documentOf, type S3Request, type S3Response, type S3Service } from "../../../src/verify/s3/service.ts";
+import { LONG } from "../../long.ts";
 import {
   checksThenWrites,
   dropsConditions,
   isConditional,
+  RARE_DEFECTS,
   refusalFor,
   refuse,
   respond,
@@ -41,7 +43,7 @@ function memoryStore({ timers, random }: FakeRuntime): Send {
         xml("ListBucketResult", { Contents: listed.map(([Key, object]) => ({ Key, Size: object.body.length })) }),
       );
     }
-    if (method === "GET") return objects.get(key) ?? refuse(404, "NoSuchKey");
+    if (method === "GET" || method === "HEAD") return objects.get(key) ?? refuse(404, "NoSuchKey");
     if ("uploads" in query) return respond(200, xml("InitiateMultipartUploadResult", { UploadId: random.hex(16) }));
     if (query.uploadId !== undefined && method !== "POST") {
       parts.set(query.uploadId, body);
@@ -52,7 +54,8 @@ function memoryStore({ timers, random }: FakeRuntime): Send {
     objects.delete(key);
     if (method === "DELETE") return respond(204);
     const etag = `"${random.hex(16)}"`;
-    objects.set(key, respond(200, parts.get(query.uploadId ?? "") ?? body, { etag }));
+    const content = parts.get(query.uploadId ?? "") ?? body;
+    objects.set(key, respond(200, content, { etag, "content-length": String(content.length) }));
     return method === "PUT" ? respond(200, "", { etag }) : respond(200, xml("CompleteMultipartUploadResult", { ETag: etag }));
   };
   return async (request) => {
@@ -63,8 +66,11 @@ function memoryStore({ timers, random }: FakeRuntime): Send {
   };
 }
 
-function check(proxy: (send: Send, runtime: FakeRuntime) => Send, options: Partial<S3CheckOptions> = {}): Promise<S3CheckResult> {
-  const runtime = new FakeRuntime();
+function check(
+  proxy: (send: Send, runtime: FakeRuntime) => Send,
+  options: Partial<S3CheckOptions> = {},
+  runtime = new FakeRuntime(),
+): Promise<S3CheckResult> {
   const send = proxy(memoryStore(runtime), runtime);
   const service: S3Service = { endpoints: ["a", "b"], bucket: "bucket", prefix: "run/", send: (_, request) => send(request) };
   return runtime.until(
@@ -87,7 +93,7 @@ test.each([
 ])("a correct store passes every feature with %d clients", async (clients, durationMs) => {
   const result = await check((send) => send, { clients, durationMs });
   expect(result.features.filter(({ verdict }) => verdict !== "ok")).toEqual([]);
-  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", ...CONDITIONS, "mixed"]);
+  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", "head", ...CONDITIONS, "mixed"]);
   expect(failureOfS3Check(result)).toBeUndefined();
 });
 
@@ -101,7 +107,7 @@ test("a stale read is shown with three requests, and no condition is blamed for 
 test("conditions that a proxy drops are ignored", async () => {
   const result = await check(dropsConditions);
   expect(featuresThatAre("ignored", result)).toEqual(CONDITIONS);
-  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete"]);
+  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", "head"]);
   expect(shownFor("put-if-none-match", result)).toEqual(["put 200", "put 200"]);
   expect(s3CheckLines(result).join("\n")).toMatch(/PUT w1 +200\n.*PUT w2 +200\n.*PUT w3 If-Match: w1 +200\n/);
   expect(result.verdict).toBe("violated");
@@ -112,7 +118,7 @@ test("conditions that a proxy checks before it writes are racy", async () => {
   expect(featuresThatAre("racy", result)).toEqual(
     expect.arrayContaining(CONDITIONS.filter((name) => name !== "delete-if-match")),
   );
-  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete"]);
+  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", "head"]);
   expect(shownFor("put-if-none-match", result)).toEqual(["put 200", "put 200"]);
   expect(shownFor("put-if-match", result)).toEqual(["put 200", "put 200", "put 200"]);
 });
@@ -207,7 +213,7 @@ test.each([
   const failsLater =
     (send: Send, { clock }: FakeRuntime): Send =>
     async (request) =>
-      request.method === "GET" && clock.monotonicMs() > DURATION_MS ? response : send(request);
+      request.method === "GET" && /round-\d\//.test(request.key) && clock.monotonicMs() > DURATION_MS ? response : send(request);
   expect((await check(failsLater, { support: {} })).verdict).toBe(verdict);
 });
 
@@ -224,7 +230,7 @@ test("a wrong key is an error, not a verdict", async () => {
 test("a run without concurrent writes does not clear a racy condition", async () => {
   const result = await check(checksThenWrites, { clients: 1 });
   expect(featuresThatAre("unknown", result)).toEqual(CONDITIONS);
-  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", "mixed"]);
+  expect(featuresThatAre("ok", result)).toEqual(["put-get", "delete", "list", "complete", "head", "mixed"]);
 });
 
 test.each(["RequestTimeout", "ExpiredToken"])("400 %s does not mean that a feature is not supported", async (code) => {
@@ -260,4 +266,23 @@ test("a completion with the status 200 and an error in its body is no success", 
     return request.method === "POST" ? respond(200, `\n \n${response.body}`) : response;
   });
   expect(result).toMatchObject({ verdict: "ok", unknownOutcomes: 0 });
+});
+
+test.each(RARE_DEFECTS)("the shortest run finds %s at a rate of 10 percent", async (_, defect, feature, verdict) => {
+  for (let seed = 1; seed <= (LONG ? 10 : 1); seed++) {
+    const runtime = new FakeRuntime(seed);
+    const result = await check((send) => defect(send, () => runtime.random.unit() < 0.1), { durationMs: 1 }, runtime);
+    expect(featuresThatAre(verdict, result)).toContain(feature);
+    if (verdict !== "racy") expect([...featuresThatAre("racy", result), ...featuresThatAre("ignored", result)]).toEqual([]);
+  }
+});
+
+test("a service that is too slow to give enough evidence within the bound is undecided", async () => {
+  const slow =
+    (send: Send, { timers }: FakeRuntime): Send =>
+    (request) =>
+      sleep(timers, 5_000).then(() => send(request));
+  const result = await check(slow);
+  expect(result.verdict).toBe("unknown");
+  expect(s3CheckLines(result).join("\n")).toMatch(/\d+ of 100 +unknown \(too little evidence\)/);
 });

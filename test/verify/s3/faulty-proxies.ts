@@ -45,3 +45,35 @@ export function checksThenWrites(send: Send): Send {
     return refusalFor(request, headers.etag) ?? (await send({ ...request, headers: {} }));
   };
 }
+
+/** A defect that affects a request only if `strikes` returns true. */
+type RareDefect = (send: Send, strikes: () => boolean) => Send;
+
+function repeatsLastResponse(affects: (request: S3Request) => boolean): RareDefect {
+  return (send, strikes) => {
+    const last = new Map<string | undefined, S3Response>();
+    return async (request) => {
+      const name = request.key || request.query?.prefix;
+      if (!affects(request) || !/round-|probe-/.test(name ?? "")) return await send(request);
+      const response = (strikes() && last.get(name)) || (await send(request));
+      last.set(name, response);
+      return response;
+    };
+  };
+}
+
+const losesWrites: RareDefect = (send, strikes) => async (request) => {
+  const isLost = request.method === "PUT" && request.query?.uploadId === undefined && !isConditional(request) && strikes();
+  return isLost ? respond(200, "", { etag: `"${Bun.MD5.hash(request.body ?? "", "hex")}"` }) : await send(request);
+};
+
+const racesSometimes: RareDefect = (send, strikes) => (request) => (strikes() ? checksThenWrites(send) : send)(request);
+
+/** Each defect, with a feature that must show it, and that feature's verdict. */
+export const RARE_DEFECTS: [string, RareDefect, string, string][] = [
+  ["stale reads", repeatsLastResponse(({ method, key }) => method === "GET" && key !== ""), "put-get", "violated"],
+  ["stale HEADs", repeatsLastResponse(({ method }) => method === "HEAD"), "head", "violated"],
+  ["stale listings", repeatsLastResponse(({ query = {} }) => "list-type" in query), "list", "violated"],
+  ["lost writes", losesWrites, "put-get", "violated"],
+  ["racy conditions", racesSometimes, "put-if-match", "racy"],
+];

@@ -69,14 +69,19 @@ test("nothing is sent for a key outside the prefix", async () => {
 test.each([
   [403, Number.POSITIVE_INFINITY, "NOT_ALLOWED"],
   [503, 1, undefined],
-])("the cleanup deletes the run's objects although the listing of uploads fails with %d", async (status, times, code) => {
+  ["a dropped connection", 1, undefined],
+])("the cleanup deletes the run's objects although the listing of uploads fails with %p", async (status, times, code) => {
   const keys = new Set(["p/other", "p/own"]);
+  const seen = new Set<string>();
   let refused = 0;
   server = createHttpServer(({ method, url = "" }, response) => {
     const { pathname, searchParams } = new URL(url, "http://127.0.0.1");
     if (method === "DELETE") keys.delete(pathname.slice("/b/".length));
     if (searchParams.has("versions")) response.statusCode = 501;
-    if (method === "GET" && searchParams.has("uploads") && refused++ < times) response.statusCode = status;
+    if (typeof status === "string") {
+      // The first request of every kind in the cleanup is dropped.
+      if (method !== "POST" && seen.size < seen.add(url).size) return void response.destroy();
+    } else if (method === "GET" && searchParams.has("uploads") && refused++ < times) response.statusCode = status;
     const Contents = [...keys].map((Key) => ({ Key, Size: 1, ETag: '"a"', LastModified: new Date(0).toISOString() }));
     response.end(xml("ListBucketResult", { IsTruncated: false, Contents }));
   });
