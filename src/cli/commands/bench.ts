@@ -71,8 +71,9 @@ export class BenchCommand extends ClientCommand {
       write. --timeout limits each request (default: 30s). At the end, also after Ctrl-C, it deletes its objects with all their
       versions. create sends If-None-Match. replace sends If-Match, after a HEAD if it knows no ETag. There is no restore.
 
-      --s3 with --check measures no speed. It sends puts, gets, deletes, conditional writes, multipart completions and listings
+      --s3 with --check measures no speed. It sends puts, gets, HEADs, deletes, conditional writes, multipart completions and listings
       to a few contended keys (--files, default: 2; --size, default: 64), and reports for each whether it is linearizable.
+      After --duration, it continues for up to ten minutes, until it has enough evidence for each.
     `,
     examples: [
       ["Many readers", "$0 bench --mix read-heavy --clients 32 --duration 10s"],
