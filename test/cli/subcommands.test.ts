@@ -35,7 +35,7 @@ test("every command has the path of its name, and its own help with examples", a
 });
 
 test.each([
-  ["token", "token needs a subcommand: create, ls or revoke"],
+  ["token", "token needs a subcommand: create, ls, revoke or credential"],
   ["bucket delete a", "did you mean `qdfs bucket rm`?"],
   ["help key craete", "did you mean `qdfs key create`?"],
   ["bucket create", "bucket create needs NAME"],
