@@ -2796,7 +2796,7 @@ export interface PutFilePiece {
   readonly content: Uint8Array;
   /** a stream that ends without such a piece stores nothing */
   readonly last: boolean;
-  /** in the first piece: the expected size, from which a very large file gets larger chunks */
+  /** in the first piece: the expected size; a file above 128 GiB needs it */
   readonly sizeHintBytes: number;
 }
 
