@@ -22,7 +22,7 @@ export interface FeatureResult extends Omit<Finding, "operations"> {
   readonly feature: string;
   readonly title: string;
   readonly requests: number;
-  /** The number of occasions on which a defect could have shown: races for a condition, and otherwise writes that were read back. */
+  /** The occasions on which a defect could have shown: races of a condition, or writes that were read back. */
   readonly evidence: number;
   /** With less evidence than this, the verdict cannot be "ok". */
   readonly evidenceWanted: number;

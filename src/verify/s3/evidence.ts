@@ -1,4 +1,4 @@
-/** Counts the occasions on which a defect of a feature could have shown. Most requests of a contended load are no such occasion. */
+/** Counts the occasions on which a defect of a feature could have shown. */
 import type { Feature, Step } from "./features.ts";
 import { endNs, isChange, overlap, type S3Operation } from "./history.ts";
 

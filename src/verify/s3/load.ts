@@ -35,7 +35,7 @@ export interface LoadOptions {
   readonly clients: number;
   /** The number of keys that are contended at a time. */
   readonly keys: number;
-  /** The least time of the random load. If it is infinite, the load runs until it is stopped, and needs no set amount of evidence. */
+  /** The least time of the random load. If it is infinite, the load runs until stopped, with no minimum of evidence. */
   readonly durationMs: number;
   readonly runtime: Pick<Runtime, "clock" | "timers" | "random">;
   readonly stopped: () => boolean;
@@ -62,7 +62,7 @@ export class Load {
   readonly #features: readonly Feature[];
   readonly #options: LoadOptions;
   readonly #recorder: Recorder;
-  /** The endpoints that have not responded to their last request. Trials avoid them, because their clients wait for each other. */
+  /** Endpoints whose last request got no response. Trials avoid them, because their clients wait for each other. */
   readonly #silent = new Set<number>();
   #trialsEndMs = 0;
   #recorded = 0;
