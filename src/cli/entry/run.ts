@@ -121,9 +121,12 @@ async function parse(
   );
   const locations = arranged.slice(beforeDashes(arranged).length + 1);
   refuseEmpty(runnable.name, locations);
-  const { words, named: namedPaths } = withoutClusters(runnable.name, arranged);
+  const commandOf = (words: readonly string[]) => cli.process([...runnable.name.split(" "), ...words], { verbs: VERBS });
   try {
-    const command = cli.process([...runnable.name.split(" "), ...words], { verbs: VERBS });
+    // The parser's errors come first, because the value of an unknown flag would be taken for a path.
+    const asTyped = commandOf(arranged);
+    const { words, named: namedPaths } = withoutClusters(runnable.name, arranged);
+    const command = words === arranged ? asTyped : commandOf(words);
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
     if (command instanceof ClientCommand) command.setNamedPaths(namedPaths);
     return { command, locations };

@@ -29,7 +29,7 @@ const ROLES: Readonly<Record<string, Roles>> = {
   backup: local,
   "restore-backup": local,
   bench: local,
-  check: other,
+  check: local,
   cluster: other,
   completion: other,
   diff: other,
