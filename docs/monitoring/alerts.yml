@@ -180,6 +180,21 @@ groups:
         annotations:
           summary: "The disk of {{ or $labels.server $labels.instance }} was not verified within the scrub period"
           description: "Choose a longer --scrub-period."
+      - alert: QdfsCertificateExpiresSoon
+        # A short-lived certificate is reported only in the last fifth of its life.
+        expr: >
+          (qdfs_s3_certificate_expiry_timestamp_seconds - time() >= 0) < clamp_max(
+          (qdfs_s3_certificate_expiry_timestamp_seconds - qdfs_s3_certificate_start_timestamp_seconds) / 5, 14 * 86400)
+        labels: { severity: warning }
+        annotations:
+          summary: "The HTTPS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Renew the files of --tls-cert and --tls-key. Run: qdfs doctor"
+      - alert: QdfsCertificateInvalid
+        expr: qdfs_s3_certificate_expiry_timestamp_seconds < time() or qdfs_s3_certificate_start_timestamp_seconds > time()
+        labels: { severity: critical }
+        annotations:
+          summary: "The HTTPS certificate of {{ $labels.instance }} has expired, or is not valid yet"
+          description: "Renew the files of --tls-cert and --tls-key. Run: qdfs doctor"
       - alert: QdfsWebhookBehind
         expr: qdfs_webhook_delay_seconds > 600
         for: 5m

@@ -20,11 +20,18 @@ import { type AccessLogOptions, openAccessLog } from "../storage/files/access-lo
 import { systemCode } from "../storage/files/file-failure.ts";
 import { diskSpills, temporaryDirectories } from "../storage/files/spill-file.ts";
 import { EventLoopWatch, processMetrics } from "../telemetry/process-metrics.ts";
-import { type Certificate, type CertificateFiles, readCertificate, watchCertificate } from "../transport/certificate-files.ts";
+import {
+  type Certificate,
+  type CertificateFiles,
+  readCertificate,
+  validityOf,
+  watchCertificate,
+} from "../transport/certificate-files.ts";
 import { ConnectionGuard } from "../transport/connection-guard.ts";
 import type { GatewayPort } from "../wire/messages.ts";
 import { AdminApi } from "./admin/admin-api.ts";
 import { GatewayCache } from "./cache.ts";
+import { certificateMetrics } from "./certificate-metrics.ts";
 import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
 import { connectionLimits, OpenResponses, superviseConnections } from "./connections.ts";
 import { consoleLocation } from "./console-redirect.ts";
@@ -164,6 +171,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false, options.machine);
     const meter = new RequestMeter();
+    let validity = certificate && validityOf(certificate);
     let notifiers: readonly Notifier[] = [];
     let loop: EventLoopWatch | undefined;
     const ownMetrics = (): string => {
@@ -174,7 +182,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const mirrors = new MirrorMetrics(client, runtime);
     const ofPort = async () => {
       const text = siblings === undefined ? ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics();
-      return text === undefined ? undefined : text + (await mirrors.text());
+      return text === undefined ? undefined : text + (validity ? certificateMetrics(validity) : "") + (await mirrors.text());
     };
     const clusterMetrics = new ClusterMetrics({
       ...options.metricsAccess,
@@ -227,9 +235,13 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const server = secure ?? createServer(limits, onRequest);
     superviseConnections(server);
     server.on("checkContinue", (request, response) => answer(request, response, () => response.writeContinue()));
+    const use = (renewed: Certificate): void => {
+      secure?.setSecureContext(renewed);
+      validity = validityOf(renewed);
+    };
     const hear = (news: News): void => {
       if (news.kind === "alias") keys.addAlias(news.alias);
-      else if (news.kind === "certificate") secure?.setSecureContext(news.certificate);
+      else if (news.kind === "certificate") use(news.certificate);
       else if (news.kind === "accessLog") requestLog?.append(news.lines);
       else if (news.kind === "source") sources?.add(news.operation, news.address);
       else gateway.hear(news);
@@ -243,7 +255,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const guard = new ConnectionGuard(runtime, own);
     const share = (current: Certificate): void => void siblings?.tell({ kind: "certificate", certificate: current });
     const renew = (renewed: Certificate): void => {
-      secure?.setSecureContext(renewed);
+      use(renewed);
       share(renewed);
     };
     const stopWatching = isFirst ? tls && certificate && watchCertificate(runtime, tls, certificate, renew) : undefined;

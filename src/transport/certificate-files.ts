@@ -126,11 +126,17 @@ function attempt<Parsed>(parse: () => Parsed): Parsed | undefined {
   }
 }
 
-/** Why clients refuse the certificate at this time, if they do. */
-function whyInvalid({ cert }: Certificate, nowMs: number): string | undefined {
+/** When the server's own certificate is valid, Unix epoch. Clients can often do without an intermediate one that has expired. */
+export function validityOf({ cert }: Certificate): { readonly validFromMs: number; readonly validUntilMs: number } {
   const { validFrom, validTo } = new X509Certificate(cert);
-  if (nowMs > Date.parse(validTo)) return `it expired at ${formatTime(Date.parse(validTo))}`;
-  return nowMs < Date.parse(validFrom) ? `it is not valid before ${formatTime(Date.parse(validFrom))}` : undefined;
+  return { validFromMs: Math.max(0, Date.parse(validFrom)), validUntilMs: Math.max(1, Date.parse(validTo)) };
+}
+
+/** Why clients refuse the certificate at this time, if they do. */
+function whyInvalid(certificate: Certificate, nowMs: number): string | undefined {
+  const { validFromMs, validUntilMs } = validityOf(certificate);
+  if (nowMs > validUntilMs) return `it expired at ${formatTime(validUntilMs)}`;
+  return nowMs < validFromMs ? `it is not valid before ${formatTime(validFromMs)}` : undefined;
 }
 
 /**

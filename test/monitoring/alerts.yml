@@ -313,3 +313,24 @@ tests:
             exp_annotations:
               summary: "1 % of the flushes on dn-1 take more than 243.2ms"
               description: "Check the disk. The others wait for it only if W needs it."
+  - interval: 1m
+    input_series:
+      - { series: 'qdfs_s3_certificate_start_timestamp_seconds{instance="g"}', values: "0x120" }
+      - { series: 'qdfs_s3_certificate_expiry_timestamp_seconds{instance="g"}', values: "3600x120" }
+      - { series: 'qdfs_s3_certificate_start_timestamp_seconds{instance="well"}', values: "0x120" }
+      - { series: 'qdfs_s3_certificate_expiry_timestamp_seconds{instance="well"}', values: "86400x120" }
+    alert_rule_test:
+      - alertname: QdfsCertificateExpiresSoon
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: g }
+            exp_annotations:
+              summary: "The HTTPS certificate of g expires in 10m 0s"
+              description: "Renew the files of --tls-cert and --tls-key. Run: qdfs doctor"
+      - alertname: QdfsCertificateInvalid
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: g }
+            exp_annotations:
+              summary: "The HTTPS certificate of g has expired, or is not valid yet"
+              description: "Renew the files of --tls-cert and --tls-key. Run: qdfs doctor"

@@ -3,6 +3,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { certificateMetrics } from "../../src/s3/certificate-metrics.ts";
 import { mirrorMetrics } from "../../src/s3/mirror/metrics.ts";
 import { webhookMetrics } from "../../src/s3/webhooks/metrics.ts";
 import { Webhook } from "../../src/s3/webhooks/webhook.ts";
@@ -23,7 +24,9 @@ test("the alerts and the dashboard only use metrics that exist", async () => {
   const superNode = (await ScriptedCluster.of(3)).superNode.metrics();
   const webhook = new Webhook({ name: "index", url: "http://127.0.0.1" }, new FakeRuntime());
   const ofGateway =
-    webhookMetrics([{ webhook, oldestMs: undefined }], 0) + mirrorMetrics([{ bucket: "photos", unreadable: [] }], 0);
+    certificateMetrics({ validFromMs: 0, validUntilMs: 1 }) +
+    webhookMetrics([{ webhook, oldestMs: undefined }], 0) +
+    mirrorMetrics([{ bucket: "photos", unreadable: [] }], 0);
   const metrics = superNode + new MemoryCluster().member(1).node.metrics() + ofGateway + ofProcess();
   const known = new Set([...metrics.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name));
   const used = [...(ALERTS + read("../../docs/monitoring/grafana.json")).matchAll(/\b(?:qdfs|process)_\w+/g)].map(

@@ -160,3 +160,12 @@ test("policies see the TLS version of the connection", async () => {
   await status("TLSv1.3", "PUT", "/modern?policy", JSON.stringify({ Statement }));
   expect([await status("TLSv1.2", "GET", "/modern"), await status("TLSv1.3", "GET", "/modern")]).toEqual(["403", "200"]);
 });
+
+test("a gateway reports when the certificate expires, also in an open cluster", async () => {
+  const pair = await made("0077");
+  write(pair);
+  const validUntilMs = Date.parse(new X509Certificate(pair[0]).validTo);
+  await using s3 = await ServedS3.start({ tls: files });
+  const answer = await fetch(`${s3.gateway.endpoint}/.metrics`, { tls: { ca, serverName: "dn-1.qdfs.internal" } });
+  expect(await answer.text()).toContain(`qdfs_s3_certificate_expiry_timestamp_seconds ${validUntilMs / 1_000}\n`);
+});
