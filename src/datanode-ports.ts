@@ -297,18 +297,21 @@ export interface ChunkFiles {
   /**
    * Reads the whole file, or returns undefined if there is none. Background work passes `allocate`: the bytes are then read into
    * its memory, and bypass the page cache if possible.
+   * @throws QdfsError CORRUPT: it cannot be decrypted; CHUNKS_MISSING: it cannot be read now; OVERLOADED: too many open files
    */
   read(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined>;
   /**
    * Fills `target` with the bytes from `start` on. Background work bypasses the page cache if possible.
-   * @throws QdfsError NOT_FOUND; CORRUPT: the file is too short or unreadable
+   * @throws QdfsError NOT_FOUND; CORRUPT: the file is too short; or as `read`
    */
   readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground?: boolean): Promise<void>;
-  /** A blob that an HTTP response can stream without copying, unless the files are encrypted; undefined: there is none. */
+  /** A blob that an HTTP response can stream, without copying unless it is encrypted. Undefined: it cannot be opened. */
   blob(chunk: ChunkId): Blob | SealedBlob | undefined;
   /** Moves a damaged copy aside, where reads do not find it. If there is no copy at all, records the chunk's name there. */
   quarantine(chunk: ChunkId): Promise<void>;
-  /** All chunks of which a copy was ever moved aside. */
+  /** Moves a quarantined file with this checksum back, durably. False if there is none. @throws QdfsError if that is unknown */
+  reinstate(chunk: ChunkId, checksum: string): Promise<boolean>;
+  /** All chunks that have a name in the quarantine. */
   quarantined(): readonly ChunkId[];
   remove(chunk: ChunkId): Promise<void>;
   /** The names of all chunks and shards that have a file, in groups. Files that come or go meanwhile may be missing. */

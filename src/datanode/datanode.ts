@@ -87,10 +87,10 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   start(): void {
     this.chunks.bad.resume();
     this.#parts.housekeeping.start();
+    this.#parts.unconfirmedRestore.startCollectors(); // its alarm belongs in the first heartbeat
     this.#parts.heartbeats.start();
     this.#parts.clockCheck.worker.start();
     this.#parts.unownedData.later();
-    this.#parts.unconfirmedRestore.startCollectors();
     void this.#parts.housekeeping.catchUp().then(() => this.repairs.antiEntropy.begin());
   }
 

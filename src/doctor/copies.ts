@@ -158,7 +158,7 @@ function lostFiles({ files, lost = [], status }: Observations): readonly DoctorF
     return `${shellCommand`qdfs rm --discard ${String(version)} ${typedName(path)}`}   # permanently deletes this unreadable version${effect}`;
   });
   // A copy that cannot be read may be intact, so nothing is given up while there is one.
-  const mayReturn = status?.raised.some(({ alarm }) => alarm.kind === "read-error") ?? false;
+  const mayReturn = status?.raised.some(({ alarm }) => ["read-error", "unreadable"].includes(alarm.kind)) ?? false;
   const fix = mayReturn
     ? ["qdfs scrub --until-done   # after you have removed the cause of the read errors"]
     : [

@@ -24,6 +24,7 @@ import type { KeyFiles } from "../storage/files/key-file.ts";
 import { lastSeenFile } from "../storage/files/last-seen-file.ts";
 import { keepReserve } from "../storage/files/reserve.ts";
 import { removeFormerKeys, writeAdminToken, writeServerKeys } from "../storage/files/server-keys.ts";
+import { deleteDatabase } from "../storage/sqlite/replaceable.ts";
 import { SqliteCatalogueStore } from "../storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../storage/supernode/event-store.ts";
 import { SqliteMapStore } from "../storage/supernode/map-store.ts";
@@ -184,6 +185,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
       lostNodes: options.lostNodes,
       newAddresses,
       restored: options.restored,
+      dropCatalogue: () => deleteDatabase(dataDir.file("catalogue.db")),
       join: options.join && { addresses: options.join, number: parseSuperNodeName(name), isEncrypted, retention },
       withoutOthers: options.withoutOthers === true || getsKeys,
       diskId,

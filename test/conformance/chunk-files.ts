@@ -103,6 +103,18 @@ export function chunkFilesConformance(name: string, open: () => OpenChunkFiles):
         }
       }));
 
+    test("only a quarantined file with the right checksum is reinstated, also after wrong and missing ones", () =>
+      using(async (files) => {
+        const [wrong, right] = [randomBytes(1000), randomBytes(1000)];
+        await files.quarantine(CHUNK);
+        for (const bytes of [wrong, right]) {
+          await files.write(CHUNK, inPieces(bytes, 100), checksumOf(bytes), SIZE_MAX, false);
+          await files.quarantine(CHUNK);
+          expect(await files.reinstate(CHUNK, checksumOf(right))).toBe(bytes === right);
+        }
+        expect(checksumOf(await files.read(CHUNK))).toBe(checksumOf(right));
+      }));
+
     test("many chunks are written at once", () =>
       using(async (files) => {
         const names = Array.from({ length: 8 }, (_, index) => `0123456789abcdef-${index}`);

@@ -90,8 +90,8 @@ class Cluster {
     const bulk = {
       putChunk: (http, shard, _, bytes) => this.#ask(Number(http), "put", ({ shards }) => shards.put(shard, once(bytes))),
       getChunk: (http, shard) =>
-        this.#ask(Number(http), "get", (holder) => {
-          if (holder.shards.open(shard) === undefined) throw new QdfsError("NOT_FOUND", "no such shard");
+        this.#ask(Number(http), "get", async (holder) => {
+          if ((await holder.shards.open(shard)) === undefined) throw new QdfsError("NOT_FOUND", "no such shard");
           return holder.files.read(shard);
         }),
       reportChunk: async () => {},

@@ -178,6 +178,9 @@ async function getChunk(
   return await wholeChunks.get({ ...wanted, download, signal }, () => fetch(undefined), copy);
 }
 
+/** After this many retries at all replicas of a chunk, they are asked once to check their copies. */
+const ROUNDS_BEFORE_REPORT = 3;
+
 /** Fetches one valid copy from any replica. Unreachable replicas are retried until the client's retry timeout. */
 async function fetchChunk(
   ports: DownloadPorts,
@@ -198,6 +201,9 @@ async function fetchChunk(
       if ((await holder.configurationOfChunk(wanted.chunk)).number !== configuration.number) continue;
       if (isMapCurrent) throw getting.failure("CORRUPT");
     }
+    // A DataNode does not notice a read error while the kernel sends its file: the connection just ends. So it is asked to check.
+    if (tries === ROUNDS_BEFORE_REPORT && !signal.aborted)
+      for (const node of replicasOf(configuration)) ports.stores.report(node, wanted.chunk);
     // Replicas that deny access may just not have the map with our new token yet. They get it within seconds.
     const { isDenied } = getting;
     const retryTimeoutMs = isDenied ? Math.min(holder.retryTimeoutMs, UNAVAILABLE_TIMEOUT_MS) : holder.retryTimeoutMs;

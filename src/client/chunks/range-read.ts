@@ -240,7 +240,7 @@ class StripeRanges {
       return answer instanceof Uint8Array ? answer : undefined;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
-      if (saysItHasNone(error)) {
+      if (isFaultOfCopy(error)) {
         stores.report(node, name);
         stores.report(this.#replica, this.#chunk); // a holder that has never heard of the shard tells nobody
       }
@@ -254,8 +254,13 @@ class StripeRanges {
  * chunk, it is also told to check the file that owns the chunk.
  */
 export function reportBadCopy({ stores, badCopies }: RangePorts, node: NodeNumber, wanted: ChunkRange, error: unknown): void {
-  if (saysItHasNone(error)) stores.report(node, wanted.chunk);
+  if (isFaultOfCopy(error)) stores.report(node, wanted.chunk);
   if (codeOf(error) === "NOT_FOUND") badCopies.bad(node, wanted.owner);
+}
+
+/** Whether the DataNode lacks an intact copy, or has failed to read it. */
+function isFaultOfCopy(error: unknown): boolean {
+  return saysItHasNone(error) || codeOf(error) === "CHUNKS_MISSING";
 }
 
 export function saysItHasNone(error: unknown): boolean {

@@ -1,10 +1,11 @@
 /**
- * The chunks whose copy on this node is known to be damaged or missing. Such a copy is never served (I10), and does not count
- * until it is replaced (reconciler/chunk-repair.ts).
+ * The chunks whose copy on this node is damaged, missing or unreadable. Such a copy is never served (I10), and does not count
+ * until it proves intact or is replaced (reconciler/chunk-repair.ts).
  *
  * Each bad copy has the rows of the owners that lack it. They may not be in the index, because a chunk that never arrived has no
  * rows there. The new copy is stored for all of them.
  */
+
 import { messageOf } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
@@ -13,11 +14,13 @@ import type { Runtime } from "../../ports.ts";
 import type { OwnedChunk } from "../../wire/owned-chunk.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
+import type { FileChecks, FileFault } from "./file-checks.ts";
 
 export interface BadCopiesParts {
   readonly runtime: Runtime;
   readonly store: NodeStore;
   readonly files: ChunkFiles;
+  readonly checks: FileChecks;
   readonly maps: AdoptedMap;
   readonly copyFaults: CopyFaults;
   /** Whether a row of the chunk index is marked for deletion. The file that owns such a row needs no new copy. */
@@ -74,10 +77,16 @@ export class BadCopies {
     this.#onNeeded(row.chunk);
   }
 
-  /** Quarantines a damaged copy. Its index rows stay until a good copy replaces it, so the gap is found again after a restart. */
-  async setAside(row: ChunkRow, why: string): Promise<void> {
-    if (this.has(row.chunk)) return;
-    this.add(row, why);
+  /**
+   * Marks a copy as bad, and quarantines it unless it is only unreadable. Its index rows stay until a good copy replaces it, so
+   * the gap is found again after a restart.
+   */
+  async setAside(row: ChunkRow, fault: FileFault): Promise<void> {
+    const wasBad = this.has(row.chunk);
+    if (!wasBad) this.add(row, fault.why);
+    const isNeeded = this.neededRow(row.chunk) !== undefined && !this.isGivenUp(row.chunk);
+    this.#parts.checks.note(row.chunk, isNeeded ? fault : undefined);
+    if (fault.kind === "unreadable" || (wasBad && fault.kind === "missing")) return;
     await this.#parts.files.quarantine(row.chunk).catch((error) => {
       this.#parts.runtime.log.warn("a damaged copy could not be set aside", { chunk: row.chunk, why: messageOf(error) });
     });
@@ -98,6 +107,7 @@ export class BadCopies {
     const lacking = this.#rowsLacking(chunk);
     if (this.#parts.store.rowsOfChunk(chunk).length === 0) this.#lacking.delete(chunk);
     this.#setGivenUp(chunk, this.has(chunk));
+    this.#parts.checks.note(chunk);
     for (const row of lacking) this.#parts.copyFaults.repaired(faultOf(row));
   }
 
@@ -121,6 +131,7 @@ export class BadCopies {
     for (const row of rows) this.#parts.copyFaults.repaired(faultOf(row));
     this.#lacking.delete(chunk);
     this.#setGivenUp(chunk, false);
+    this.#parts.checks.note(chunk);
   }
 
   #setGivenUp(chunk: ChunkId, isGivenUp: boolean): void {

@@ -5,12 +5,13 @@
  *
  * With an erasure code, a stripe can stand in for the bytes (../stripes). Such a chunk is held and served like any other.
  *
- * A copy that is found damaged or missing is not held until it is replaced (bad-copies.ts).
+ * A copy that is damaged, missing or unreadable is not held until it proves intact or is replaced (bad-copies.ts).
  */
+
 import type { AllocateBytes } from "../../base/buffer-pool.ts";
 import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
 import { chunkPartitionOf } from "../../cluster/map.ts";
 import type { ChunkFiles, ChunkRow, NodeStore } from "../../datanode-ports.ts";
@@ -26,12 +27,10 @@ import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { BadCopies } from "./bad-copies.ts";
 import type { ChunkBuffers } from "./chunk-buffers.ts";
+import { FileChecks } from "./file-checks.ts";
 import { scanBytesOf, scanFile } from "./scan-file.ts";
 import type { Holders } from "./shard-holders.ts";
 import type { StripeRecords } from "./stripe-records.ts";
-
-/** The error text for a lack of file descriptors. Unlike other read errors, it does not mean that the chunk is damaged. */
-const NO_FILE_HANDLE = "too many files are open";
 
 export interface ChunkStoreParts {
   readonly runtime: Runtime;
@@ -52,6 +51,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   readonly #parts: ChunkStoreParts;
   /** Chunks whose copy here is known to be damaged or missing. */
   readonly bad: BadCopies;
+  readonly #checks: FileChecks;
   /** Chunks whose bytes are being written. */
   readonly #arriving = new Map<ChunkId, Promise<Receipt>>();
   /** Chunks whose rows or copy are being dropped. Their files are deleted after that, so a new copy has to wait. */
@@ -66,7 +66,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   constructor(parts: ChunkStoreParts) {
     this.#parts = parts;
-    this.bad = new BadCopies({ ...parts, isDoomed: (row) => this.isDoomed(row) });
+    this.#checks = new FileChecks(parts);
+    this.bad = new BadCopies({ ...parts, checks: this.#checks, isDoomed: (row) => this.isDoomed(row) });
     this.#doomed = new Map(parts.store.doomed().map((row) => [rowName(row), row]));
   }
 
@@ -158,7 +159,10 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
     return this.#receipt(row);
   }
 
+  /** Undefined if this node has no intact copy. @throws QdfsError CHUNKS_MISSING if it may have one, but cannot read it now */
   async openChunk(chunk: ChunkId): Promise<OpenedChunk | undefined> {
+    if (this.#checks.isUnreadable(chunk)) await this.recheck(chunk);
+    this.#checks.requireNoReadError(chunk);
     const rows = this.held(chunk);
     const [row] = rows;
     if (row === undefined) return undefined;
@@ -173,14 +177,11 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
       return { ...opened, stripe, blob: { size: row.sizeBytes, open } };
     }
     const blob = files.blob(chunk);
-    if (blob === undefined || blob.size !== row.sizeBytes) {
-      await this.bad.setAside(
-        row,
-        blob === undefined ? "its file is missing" : `its file has ${blob.size} bytes, not ${row.sizeBytes}`,
-      );
-      return undefined;
-    }
-    return { ...opened, blob };
+    if (blob?.size === row.sizeBytes) return { ...opened, blob };
+    await this.readCopy(row);
+    this.#checks.requireNoReadError(chunk);
+    if (this.rowOf(row) === undefined) return undefined;
+    throw new QdfsError("CHUNKS_MISSING", `the file of chunk ${chunk} could not be opened`);
   }
 
   /**
@@ -194,7 +195,8 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   /** Reads a copy, and quarantines it if it is damaged. The shards of an erasure-coded chunk are verified by their holders. */
   async verify(row: ChunkRow): Promise<void> {
-    if (!this.isDoomed(row)) await this.#check(row, true);
+    if (this.bad.has(row.chunk)) await this.recheck(row.chunk);
+    else if (!this.isDoomed(row)) await this.#check(row, true);
   }
 
   /** A large chunk is verified in pieces. It is read whole only to confirm that it is damaged. */
@@ -215,30 +217,42 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
   /** Reads and verifies the local copy, and quarantines it if it is damaged. Undefined if there is no usable copy. */
   async readCopy(row: ChunkRow, allocate?: AllocateBytes): Promise<Uint8Array | undefined> {
     if (!this.hasCopy(row.chunk)) return undefined;
-    const bytes = await this.#readFile(row.chunk, allocate);
-    if (bytes === NO_FILE_HANDLE) return undefined;
-    const found = bytes instanceof Uint8Array ? checksumOf(bytes) : bytes;
-    if (found === row.checksum && bytes instanceof Uint8Array) return bytes;
-    if (this.#parts.store.rowsOfChunk(row.chunk).length === 0 || !this.hasCopy(row.chunk)) return undefined;
-    const why = found === undefined ? "its file is missing" : `expected checksum ${row.checksum}, found: ${found}`;
-    await this.bad.setAside(row, why);
+    const verdict = await this.#checks.read(row.chunk, row.checksum, allocate);
+    if (verdict.kind === "intact") return verdict.bytes;
+    if (verdict.kind !== "unknown" && this.held(row.chunk).length > 0 && this.hasCopy(row.chunk))
+      await this.bad.setAside(row, verdict);
     return undefined;
   }
 
-  /** The checksum of the file. Undefined if there is no file; an error message if it cannot be read. */
-  async checksumOnDisk(chunk: ChunkId): Promise<string | undefined> {
-    const bytes = await this.#readFile(chunk);
-    return bytes instanceof Uint8Array ? checksumOf(bytes) : bytes;
+  /** Checks the file of a bad copy again, also in the quarantine. Returns true if it is intact, and so is held again. */
+  async recheck(chunk: ChunkId, failures = 0): Promise<boolean> {
+    const row = this.#rowToRecheck(chunk);
+    if (row === undefined) return false;
+    const verdict = await this.#checks.recheck(chunk, row.checksum, failures);
+    if (verdict.kind === "unknown" || this.#rowToRecheck(chunk)?.checksum !== row.checksum) return false;
+    if (verdict.kind !== "intact") {
+      await this.bad.setAside(row, verdict);
+      return false;
+    }
+    const owners = [row, ...this.bad.othersLacking(row)];
+    this.bad.replaced(chunk, owners);
+    this.changes += 1;
+    // If the disk is too full for the row of a further owner, the next check of that file adds it.
+    for (const owner of owners) if (this.rowOf(owner) === undefined) await this.shareOne(owner).catch(ignoreFailure);
+    return true;
   }
 
-  /** Reads a chunk's file. Returns undefined if there is no file, and an error message if it cannot be read. */
-  async #readFile(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | string | undefined> {
-    try {
-      return await this.#parts.files.read(chunk, allocate);
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-      return codeOf(error) === "OVERLOADED" ? NO_FILE_HANDLE : messageOf(error);
-    }
+  /** The row of a needed bad copy, if the index says that its bytes were stored here, and nothing else is changing its file. */
+  #rowToRecheck(chunk: ChunkId): ChunkRow | undefined {
+    if (this.#arriving.has(chunk) || this.#leaving.has(chunk) || !this.hasCopy(chunk)) return undefined;
+    const row = this.bad.neededRow(chunk);
+    return this.#parts.store.rowsOfChunk(chunk).some(({ checksum }) => checksum === row?.checksum) ? row : undefined;
+  }
+
+  /** The checksum of the file. Undefined if it is missing or cannot be read. */
+  async checksumOnDisk(chunk: ChunkId): Promise<string | undefined> {
+    const bytes = await this.#parts.files.read(chunk).catch(ignoreFailure);
+    return bytes && checksumOf(bytes);
   }
 
   #receipt({ chunk, sizeBytes, checksum }: ChunkRow): Receipt {

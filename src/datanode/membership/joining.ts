@@ -2,11 +2,11 @@
 
 import { isAwaitingFence } from "../../base/error-details.ts";
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
-import { deadline, retry } from "../../base/retry.ts";
+import { type Again, again, deadline, retry } from "../../base/retry.ts";
 import { sleep } from "../../base/sleep.ts";
 import { formatDiskRefusal, lineageErrorIn } from "../../cluster/lineage.ts";
 import { isUntouched } from "../../cluster/snapshot.ts";
-import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
+import { hasSeveral, SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
@@ -85,10 +85,13 @@ async function isRestoredSince(
     on: isAway,
     between: () => sleep(runtime.timers, RESTORE_POLL_MS),
   };
-  const reply = await retry(policy, () => supernodes.call((supernode) => supernode.getMap())).catch(ignoreFailure);
-  if (reply === undefined) return false;
-  const { map } = reply;
-  return map.generation > known.generation && map.nodes.some((node) => node.diskId === diskId && isUntouched(map, node));
+  const ask = async (): Promise<boolean | Again> => {
+    const { map } = await supernodes.call((supernode) => supernode.getMap());
+    if (map.generation > known.generation) return map.nodes.some((node) => node.diskId === diskId && isUntouched(map, node));
+    // One of several SuperNodes may not have heard of the restore yet. It ends when it does.
+    return hasSeveral(map) && again(new QdfsError("CLUSTER_WAITING", "the cluster was not restored"));
+  };
+  return (await retry<boolean>(policy, ask).catch(ignoreFailure)) ?? false;
 }
 
 async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {

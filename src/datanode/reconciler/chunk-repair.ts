@@ -92,6 +92,7 @@ export class ChunkRepair {
 
   async #replace(chunk: ChunkId, tries: number): Promise<boolean> {
     const { alarms, chunks, copyFaults, repairSpace, runtime, store } = this.#parts;
+    if (await chunks.recheck(chunk, tries)) return !chunks.bad.has(chunk);
     const row = chunks.bad.neededRow(chunk);
     if (row === undefined) {
       chunks.bad.giveUp(chunk);
@@ -286,6 +287,8 @@ export class ChunkRepair {
     if (found === wanted.checksum) await replica.write({ chunks: [wanted] });
     else if (found === row.checksum)
       runtime.log.warn("the checksum of a chunk differs from the one in its file's head", { ...wanted, found });
-    else await chunks.bad.setAside(wanted, "its index row and its bytes both differ from its file's head");
+    else if (found === undefined) await chunks.verify(row);
+    else
+      await chunks.bad.setAside(wanted, { kind: "damaged", why: "its index row and its bytes both differ from its file's head" });
   }
 }

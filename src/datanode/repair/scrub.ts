@@ -58,6 +58,8 @@ const SCRUB_CHUNKS = 64;
 const SCRUB_SAVE_MS = 10_000;
 /** How long the scrub waits while the queue of file repairs is full. */
 const SCRUB_QUEUE_FULL_MS = 1_000;
+/** How often rows that could not be read are tried again. */
+const SCRUB_REREAD_MS = 30_000;
 
 export interface ScrubParts {
   readonly runtime: Runtime;
@@ -86,6 +88,8 @@ export class Scrub {
   readonly #worker: Worker;
   /** Another pass is due as soon as the current one has ended. */
   #isDueAnyway = false;
+  /** Where this pass first failed to read the database, and when that is tried again (monotonic). */
+  #unread: { readonly afterRow: number; dueMs: number } | undefined;
 
   constructor(parts: ScrubParts) {
     this.#parts = parts;
@@ -153,7 +157,7 @@ export class Scrub {
   tick(): void {
     if (this.#worker.isStopped || this.#worker.isRunning) return;
     const state = this.#state;
-    if (state === undefined || (state.finishedAtMs > 0 && this.#isDue(state))) this.#begin(false);
+    if (state === undefined || (state.finishedAtMs > 0 && (this.#isDue(state) || this.#canReadAgain(state)))) this.#begin(false);
     else if (state.finishedAtMs === 0) this.#run();
   }
 
@@ -181,6 +185,20 @@ export class Scrub {
     return elapsedMs < 0 || elapsedMs >= this.#parts.periodMs;
   }
 
+  /** Whether a read error of the database has passed. Another pass then checks the skipped rows, and ends the alarm. */
+  #canReadAgain({ throughRow }: ScrubState): boolean {
+    const { runtime, store } = this.#parts;
+    if (this.#unread === undefined || runtime.clock.monotonicMs() < this.#unread.dueMs) return false;
+    this.#unread.dueMs = runtime.clock.monotonicMs() + SCRUB_REREAD_MS;
+    try {
+      store.rowsAfter(this.#unread.afterRow, throughRow, SCRUB_ROWS);
+      return true;
+    } catch (error) {
+      this.#worker.recordOrThrow(error);
+      return false;
+    }
+  }
+
   #begin(forced: boolean): ScrubState {
     const { alarms, copyFaults, runtime, store } = this.#parts;
     const state = newPass((this.#state?.pass ?? 0) + 1, forced, runtime.clock.wallMs(), store.sequence);
@@ -188,6 +206,7 @@ export class Scrub {
     this.#isDueAnyway = false;
     this.#foundBefore = copyFaults.foundCount;
     this.#repairedBefore = copyFaults.repairedCount;
+    this.#unread = undefined;
     alarms.clear("unreadable", "");
     this.#run();
     return state;
@@ -264,6 +283,7 @@ export class Scrub {
     } catch (error) {
       this.#worker.recordOrThrow(error);
       alarms.raise("unreadable", "", `the scrub cannot read the database: ${messageOf(error)}`);
+      this.#unread ??= { afterRow: state.afterRow, dueMs: this.#parts.runtime.clock.monotonicMs() + SCRUB_REREAD_MS };
       state.afterRow = Math.max(0, state.afterRow) + SCRUB_ROWS; // skip the unreadable rows and go on with the next
       return state.afterRow >= state.throughRow;
     }

@@ -2,8 +2,9 @@
  * The shards that this node holds. They never change, and the node does not know whose they are. A shard counts as held once its
  * row is committed, which is after its file is on disk. It is deleted only by P42 (shard-collector.ts).
  *
- * A shard that is found damaged or missing keeps its row, and is not held until a replica sends it again.
+ * A shard that is damaged, missing or unreadable keeps its row, and is not held until it proves intact or is sent again.
  */
+
 import type { AllocateBytes } from "../../base/buffer-pool.ts";
 import { once } from "../../base/bytes.ts";
 import { checksumOf } from "../../base/checksum.ts";
@@ -17,7 +18,10 @@ import { CHUNK_BYTES_MAX } from "../../limits.ts";
 import type { OpenedChunk, Receipt, Runtime } from "../../ports.ts";
 import type { Vouch } from "../../wire/messages.ts";
 import { checksumOfShard, chunkOfShard, type ShardName } from "../../wire/stripe.ts";
+import { WorkQueue } from "../../workers/work-queue.ts";
+import type { Workers } from "../../workers/workers.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
+import { FileChecks, type FileFault } from "../chunks/file-checks.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
@@ -27,6 +31,8 @@ import type { StripeTiming } from "./stripe-timing.ts";
 
 /** The replicas usually replace a bad shard within this time. */
 const REPLACEMENT_MS = 10_000;
+/** The number of bad shards that are checked again regularly. Readers and the scrub check the others. */
+const RECHECKS_MAX = 10_000;
 
 export interface ShardStoreParts {
   readonly repairSpace: RepairSpace;
@@ -38,6 +44,7 @@ export interface ShardStoreParts {
   readonly maps: AdoptedMap;
   readonly alarms: Alarms;
   readonly copyFaults: CopyFaults;
+  readonly workers: Workers;
   readonly diskId: string;
   readonly stripeTiming: StripeTiming;
   readonly onFatal: (error: unknown) => void;
@@ -51,10 +58,20 @@ export class ShardStore {
   readonly #bad = new Map<ShardName, number>();
   /** Shards that are marked for deletion. A replica cancels the mark by asking this node to confirm the shard (P42). */
   readonly #doomed = new Set<ShardName>();
+  readonly #checks: FileChecks;
+  readonly #rechecks: WorkQueue<ShardName>;
   #onBad: (shard: ShardName) => void = () => undefined;
 
   constructor(parts: ShardStoreParts) {
     this.#parts = parts;
+    this.#checks = new FileChecks(parts);
+    this.#rechecks = new WorkQueue(parts.workers, {
+      name: "shard-recheck",
+      unit: "shards",
+      run: (shard, failures) => this.#recheck(shard, failures),
+      inFlight: 1,
+      sizeMax: RECHECKS_MAX,
+    });
   }
 
   /** `run` is called when a shard is found damaged or missing. */
@@ -80,8 +97,7 @@ export class ShardStore {
    */
   async put(shard: ShardName, body: AsyncIterable<Uint8Array>, isWriters = false): Promise<Receipt> {
     const { alarms, diskId, maps, store } = this.#parts;
-    // `#held` may find the shard damaged and start to quarantine it, so the condition is checked again after each wait.
-    while (this.#held(shard) === undefined && this.#changing.has(shard)) await this.#changing.get(shard);
+    while (this.#changing.has(shard)) await this.#changing.get(shard);
     const receipt = { chunk: shard, diskId, checksum: checksumOfShard(shard) };
     if (this.#vouches(shard)) {
       const sizeBytes = store.shardBytes(shard) ?? 0;
@@ -145,8 +161,12 @@ export class ShardStore {
     return this.#held(shard) !== undefined;
   }
 
-  /** Opens a shard for reading. Returns undefined if this node has no intact copy of it. */
-  open(shard: ShardName): OpenedChunk | undefined {
+  /** Undefined if this node has no intact copy. @throws QdfsError CHUNKS_MISSING if it may have one, but cannot read it now */
+  async open(shard: ShardName): Promise<OpenedChunk | undefined> {
+    const opened = this.#held(shard);
+    if (opened !== undefined) return opened;
+    await this.#recheck(shard);
+    this.#checks.requireNoReadError(shard);
     return this.#held(shard);
   }
 
@@ -155,7 +175,10 @@ export class ShardStore {
     if (sizeBytes === undefined) return undefined;
     const blob = this.#parts.files.blob(shard);
     if (blob?.size === sizeBytes) return { blob, owners: [], checksum: checksumOfShard(shard), sizeBytes };
-    this.#quarantine(shard, blob === undefined ? "its file is missing" : `its file has ${blob.size} bytes, not ${sizeBytes}`);
+    this.#markBad(
+      shard,
+      blob === undefined ? "its file is missing or inaccessible" : `its file has ${blob.size} bytes, not ${sizeBytes}`,
+    );
     return undefined;
   }
 
@@ -175,32 +198,49 @@ export class ShardStore {
   }
 
   async #verify(shard: ShardName, allocate?: AllocateBytes): Promise<void> {
-    if (this.#bad.has(shard)) this.#onBad(shard); // the first hint may have been lost
-    if (this.#held(shard) === undefined) return;
-    const why = await this.#parts.files.read(shard, allocate).then(
-      (bytes) => (bytes && checksumOf(bytes) === checksumOfShard(shard) ? undefined : "its bytes do not match their checksum"),
-      (error: unknown) => {
-        if (codeOf(error) === undefined) throw error;
-        return codeOf(error) === "OVERLOADED" ? undefined : messageOf(error); // too many open files say nothing about this one
-      },
-    );
-    if (why !== undefined && this.#indexedBytes(shard) !== undefined) this.#quarantine(shard, why);
+    if (this.#held(shard) === undefined) {
+      if (!(await this.#recheck(shard))) this.#onBad(shard); // the first hint may have been lost
+      return;
+    }
+    const verdict = await this.#checks.read(shard, checksumOfShard(shard), allocate);
+    if (verdict.kind === "intact" || verdict.kind === "unknown" || this.#indexedBytes(shard) === undefined) return;
+    this.#setAside(shard, verdict);
+    this.#markBad(shard, verdict.why);
   }
 
-  #quarantine(shard: ShardName, why: string): void {
-    const { copyFaults, files, onFatal, runtime } = this.#parts;
+  #markBad(shard: ShardName, why: string): void {
+    const { copyFaults, runtime } = this.#parts;
     this.#bad.set(shard, runtime.clock.monotonicMs());
     copyFaults.damaged({ what: "shard", path: "", name: shard, why });
-    // Missing files are not quarantined, because a lost disk would fill the quarantine with millions of empty files.
-    const moving = files.blob(shard) === undefined ? Promise.resolve() : files.quarantine(shard);
-    this.#change([shard], moving).catch((error: unknown) => {
-      if (codeOf(error) === undefined) onFatal(error);
-      else runtime.log.warn("a damaged shard could not be set aside", { shard, why: messageOf(error) });
-    });
+    this.#rechecks.add(shard);
     this.#onBad(shard);
   }
 
+  /** Checks the file of a bad shard again, also in the quarantine. Returns false if the shard is still bad. */
+  async #recheck(shard: ShardName, failures = 0): Promise<boolean> {
+    const { files, store } = this.#parts;
+    const isWaiting = (): boolean => this.#bad.has(shard) && !this.#changing.has(shard);
+    const verdict = isWaiting() ? await this.#checks.recheck(shard, checksumOfShard(shard), failures) : undefined;
+    if (verdict !== undefined && verdict.kind !== "unknown" && isWaiting()) {
+      if (verdict.kind !== "intact") this.#setAside(shard, verdict);
+      else if (files.blob(shard)?.size === store.shardBytes(shard)) this.#clearFault(shard);
+    }
+    return !this.#bad.has(shard);
+  }
+
+  #setAside(shard: ShardName, fault: FileFault): void {
+    const { files, onFatal, runtime } = this.#parts;
+    this.#checks.note(shard, fault);
+    // Missing files are not quarantined, because a lost disk would fill the quarantine with millions of empty files.
+    if (fault.kind !== "damaged") return;
+    this.#change([shard], files.quarantine(shard)).catch((error: unknown) => {
+      if (codeOf(error) === undefined) onFatal(error);
+      else runtime.log.warn("a damaged shard could not be set aside", { shard, why: messageOf(error) });
+    });
+  }
+
   #clearFault(shard: ShardName): void {
+    this.#checks.note(shard);
     if (this.#bad.delete(shard)) this.#parts.copyFaults.repaired({ what: "shard", path: "", name: shard });
   }
 

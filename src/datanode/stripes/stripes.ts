@@ -55,7 +55,7 @@ export class Stripes {
     this.bulk = {
       putChunk: (name, owner, body, checksum) =>
         isShardName(name) ? shards.put(name, body, owner !== "") : chunks.putChunk(name, owner, body, checksum),
-      openChunk: async (name) => (isShardName(name) ? shards.open(name) : await chunks.openChunk(name)),
+      openChunk: async (name) => await (isShardName(name) ? shards.open(name) : chunks.openChunk(name)),
       reportChunk: async (name) => {
         if (isShardName(name)) return await shards.report(name);
         if (parts.stripeRecords.of(name) !== undefined) this.audit.hint([name]);

@@ -8,15 +8,16 @@
  *
  * A bad copy moves to `quarantine/<id>` (or `<id>.1`, `<id>.2`, …) for people to look at. For a missing copy, an empty file is
  * created there. So the names in `quarantine` that have no file in `chunks` show after a restart which copies must be replaced.
+ * A quarantined file that turns out to be intact moves back.
  */
 
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type AllocateBytes, copyOf } from "../../base/buffer-pool.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
-import { QdfsError } from "../../base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { freeBytes } from "../../base/free-bytes.ts";
 import type { ChunkId } from "../../base/ids.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
@@ -147,16 +148,19 @@ export class DiskChunkFiles implements ChunkFiles {
   }
 
   async read(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined> {
+    return await this.#readAt(this.#pathOf(chunk), chunk, allocate);
+  }
+
+  #readAt(path: string, chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined> {
     const key = this.#key;
-    if (key === undefined)
-      return await this.#reading(chunk, (path) => (allocate ? readDirectly(path, allocate) : readFile(path)));
-    return await this.#reading(chunk, (path) => readSealed(path, key, nameOf(chunk), (bytes) => copyOf(bytes, allocate)));
+    if (key === undefined) return reading(path, () => (allocate ? readDirectly(path, allocate) : readFile(path)));
+    return reading(path, () => readSealed(path, key, nameOf(chunk), (bytes) => copyOf(bytes, allocate)));
   }
 
   async readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground = false): Promise<void> {
     const isQuick = this.#key === undefined && !isBackground && target.length <= RANGE_REQUEST_BYTES_MAX;
     if (isQuick && this.#cached.read(this.#pathOf(chunk), start, target)) return;
-    const isRead = await this.#reading(chunk, async (path) => {
+    const isRead = await reading(this.#pathOf(chunk), async (path) => {
       if (this.#sealedRanges === undefined) return await readFileRange(path, start, target, isBackground);
       await this.#sealedRanges.read(path, nameOf(chunk), start, target);
       return true;
@@ -173,27 +177,20 @@ export class DiskChunkFiles implements ChunkFiles {
     return blob;
   }
 
-  /** Runs `read` on the chunk's file. Returns undefined if the file does not exist. */
-  async #reading<T>(chunk: ChunkId, read: (path: string) => Promise<T>): Promise<T | undefined> {
-    const path = this.#pathOf(chunk);
-    try {
-      return await read(path);
-    } catch (error) {
-      if (systemCode(error) === "ENOENT") return undefined;
-      if (systemCode(error) === "EIO") throw new QdfsError("CORRUPT", `the disk cannot read ${path}`, { path });
-      throw fileFailure(error, path);
-    }
-  }
-
   blob(chunk: ChunkId): Blob | SealedBlob | undefined {
     const path = this.#pathOf(chunk);
     const key = this.#key;
-    if (key === undefined) return existsSync(path) ? Bun.file(path) : undefined;
-    const size = statSync(path, { throwIfNoEntry: false })?.size;
-    if (size === undefined) return undefined;
+    let size: number;
+    try {
+      accessSync(path, constants.R_OK);
+      if (key === undefined) return Bun.file(path);
+      size = statSync(path).size;
+    } catch {
+      return undefined; // `read` tells why
+    }
     const open: SealedBlob["open"] = async (range) => {
       if (range !== undefined) return await this.#blobOfRange(chunk, range.start, range.end);
-      const blob = await this.#reading(chunk, () => readSealed(path, key, nameOf(chunk), (bytes) => new Blob([bytes])));
+      const blob = await reading(path, () => readSealed(path, key, nameOf(chunk), (bytes) => new Blob([bytes])));
       if (blob === undefined) throw new QdfsError("NOT_FOUND", `chunk ${chunk} was deleted in the meantime`);
       return blob;
     };
@@ -205,11 +202,32 @@ export class DiskChunkFiles implements ChunkFiles {
     for (let copy = 1; existsSync(join(this.#quarantine, name)); copy += 1) name = `${chunk}.${copy}`;
     const path = this.#pathOf(chunk);
     try {
-      await rename(path, join(this.#quarantine, name));
+      renameSync(path, join(this.#quarantine, name)); // at once, so that it cannot move a replacement of the file
     } catch (error) {
       if (systemCode(error) !== "ENOENT") throw fileFailure(error, path);
       if (name === chunk) await writeFile(join(this.#quarantine, name), "");
     }
+  }
+
+  async reinstate(chunk: ChunkId, checksum: string): Promise<boolean> {
+    const path = this.#pathOf(chunk);
+    let failure: unknown;
+    for (let copy = 0; ; copy += 1) {
+      const aside = join(this.#quarantine, copy === 0 ? chunk : `${chunk}.${copy}`);
+      try {
+        const bytes = await this.#readAt(aside, chunk);
+        if (bytes === undefined) break;
+        if (checksumOf(bytes) !== checksum) continue;
+        await rename(aside, path);
+        await this.#directories.durable(join(path, ".."));
+        return true;
+      } catch (error) {
+        if (codeOf(error) !== "CORRUPT") failure = fileFailure(error, aside);
+        if (!existsSync(aside)) break;
+      }
+    }
+    if (failure !== undefined) throw failure;
+    return false;
   }
 
   quarantined(): readonly ChunkId[] {
@@ -265,6 +283,17 @@ export class DiskChunkFiles implements ChunkFiles {
     } catch (error) {
       if (systemCode(error) !== "ENOENT") throw fileFailure(error, path);
     }
+  }
+}
+
+/** Runs `read` on a file. Returns undefined if it does not exist. A failed system call is never reported as damage. */
+async function reading<T>(path: string, read: (path: string) => Promise<T>): Promise<T | undefined> {
+  try {
+    return await read(path);
+  } catch (error) {
+    if (systemCode(error) === "ENOENT") return undefined;
+    const failure = fileFailure(error, path);
+    throw codeOf(failure) === "DATA_DIR_UNUSABLE" ? new QdfsError("CHUNKS_MISSING", messageOf(failure), { path }) : failure;
   }
 }
 

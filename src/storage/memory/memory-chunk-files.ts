@@ -70,6 +70,13 @@ export class MemoryChunkFiles implements ChunkFiles {
     this.#chunks.delete(chunk);
   }
 
+  async reinstate(chunk: ChunkId, checksum: string): Promise<boolean> {
+    const held = this.#quarantined.get(chunk);
+    if (held === undefined || checksumOf(held) !== checksum) return false;
+    this.#chunks.set(chunk, new Uint8Array(held));
+    return this.#quarantined.delete(chunk);
+  }
+
   quarantined(): readonly ChunkId[] {
     return [...this.#quarantined.keys()];
   }

@@ -9,9 +9,14 @@ export function openReplaceable<Store>(path: string, open: () => Store): Store {
     return open();
   } catch (error) {
     if (!isDamage(error)) throw error;
-    for (const file of [path, `${path}-wal`, `${path}-shm`]) rmSync(file, { force: true });
+    deleteDatabase(path);
     return open();
   }
+}
+
+/** Deletes a database that is not open. */
+export function deleteDatabase(path: string): void {
+  for (const file of [path, `${path}-wal`, `${path}-shm`]) rmSync(file, { force: true });
 }
 
 function isDamage(error: unknown): boolean {

@@ -56,6 +56,8 @@ export interface BeginParts {
   readonly newAddresses?: NewAddresses | undefined;
   /** All disks of the cluster were restored from a snapshot. */
   readonly restored?: boolean | undefined;
+  /** Called before a restore, because the catalogue may list changes that the restored disks lack. The change logs rebuild it. */
+  readonly dropCatalogue?: (() => void) | undefined;
   /** For an empty directory: how to become a member of an existing cluster. */
   readonly join?: Joining | undefined;
   /** True if the other SuperNodes are permanently lost (P32). */
@@ -113,6 +115,7 @@ async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
   if (parts.restored === true) {
     await refuseIfServed(runtime, control, stored);
     if (hasSeveral(stored)) await requireEnded(stored, address, runtime, control);
+    parts.dropCatalogue?.();
     const opened = openSnapshot(stored, incarnation, address);
     await maps.save(self === undefined ? opened : withoutOthers(opened, { ...self, address })); // before any DataNode hears of it (I1)
     return;

@@ -142,6 +142,7 @@ export function filesOf(disk: Disk, proc: SimProcess): ChunkFiles {
     readRange: (chunk, start, target) => alive(() => files.readRange(chunk, start, target)),
     blob: (chunk) => files.blob(chunk),
     quarantine: (chunk) => alive(() => files.quarantine(chunk)),
+    reinstate: (chunk, checksum) => alive(() => files.reinstate(chunk, checksum)),
     quarantined: () => files.quarantined(),
     remove: (chunk) => alive(() => disk.delete(chunk)),
     list: () => files.list(),

@@ -11,7 +11,6 @@ const shards = editIn("datanode/stripes/shard-store");
 const stripes = editIn("datanode/stripes/stripes");
 const records = editIn("datanode/chunks/stripe-records");
 const leaving = editIn("supernode/rebalancing/leaving");
-const chunks = editIn("datanode/chunks/chunk-store");
 
 export const STRIPE_BUGS: readonly PlantedBug[] = [
   {
@@ -233,7 +232,7 @@ export const STRIPE_PART_BUGS: readonly PartBug[] = [
   {
     name: "damaged-copy-coded",
     wrong: "shards are made from a copy that was not verified (P44)",
-    edits: [chunks("if (found === row.checksum && bytes instanceof Uint8Array)", "if (bytes instanceof Uint8Array)")],
+    edits: [editIn("datanode/chunks/file-checks")("const found = checksumOf(bytes);", "const found = checksum;")],
     test,
   },
   {
