@@ -3,6 +3,7 @@
 import type { AllocateBytes } from "./base/buffer-pool.ts";
 import type { Histogram } from "./base/histogram.ts";
 import type { ChunkId, Path } from "./base/ids.ts";
+import type { Inodes } from "./base/inodes.ts";
 import type { ChunkBody, SealedBlob } from "./ports.ts";
 import type { Ballot, ClusterMap, HeardDisk, Run, Stripe } from "./wire/messages.ts";
 import type { OwnedChunk } from "./wire/owned-chunk.ts";
@@ -278,8 +279,13 @@ export interface NodeStore {
   copyBytes(): number;
   /** Space that deleted rows have left inside the database. New rows use it, but chunk files cannot. */
   reusableBytes(): number;
-  /** Gives that space back to the disk, which has `freeBytes` left, if that is worth it and can be done quickly. */
-  shrink(freeBytes: number): void;
+  /** Whether the database is from a release before 0.5.0, and can return that space only if it is rewritten as a whole. */
+  needsRewrite(): boolean;
+  /**
+   * Returns some of that space to the disk, which has `freeBytes` left. Unless the disk `isLow`, some stays for new rows.
+   * The result is true if another call may return more.
+   */
+  shrink(freeBytes: number, isLow: boolean): boolean;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
   close(): void;
@@ -317,4 +323,5 @@ export interface ChunkFiles {
   /** The names of all chunks and shards that have a file, in groups. Files that come or go meanwhile may be missing. */
   list(): AsyncIterable<readonly ChunkId[]>;
   freeBytes(): number;
+  inodes(): Inodes;
 }

@@ -48,6 +48,8 @@ export const DATE_MS_MAX = 8.64e15;
 export const KEEP_VERSIONS_DEFAULT = 10;
 /** Size of a stored head: the current version's extents, the history, and the list of recent operations. */
 export const HEAD_BYTES_MAX = 1.25 * MIB;
+/** With this many ranges of archived versions, an old one is discarded only if that leaves no gap. Each may take 16 bytes. */
+export const ARCHIVED_RANGES_MAX = 2_000;
 /** Mounts that can lock one file, or wait for its locks, at a time. */
 export const LEASES_MAX = 128;
 /** Byte ranges that can be locked in one file while several mounts use its locks. */

@@ -9,7 +9,7 @@ import { Mirrors } from "./mirrors.ts";
 const PURGEABLE: readonly string[] = ["old-versions", "trash", "orphan-chunks"];
 const BUCKETS_AT_ONCE = 8;
 
-/** Counts all copies, without the buckets that have or had versioning or a mirror. Undefined if the cluster cannot say. */
+/** A lower bound: all copies outside the buckets that have or had versioning or a mirror. Undefined if the cluster cannot say. */
 export async function purgeableBytes(client: Client, runtime: Runtime): Promise<number | undefined> {
   const bytesBelow = async (prefix: string): Promise<number> => {
     const { reclaimable = [] } = await client.usage(prefix, { reclaimable: true });

@@ -7,6 +7,9 @@ import { formatDuration } from "../base/units.ts";
 import { ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS } from "../limits.ts";
 import type { Policy } from "../wire/messages.ts";
 
+/** With automatic purging, a running put says this often that it still needs its chunks (P60). */
+export const PUT_KEEP_ALIVE_MS = 10_000;
+
 /** The limit for `keepVersions`. The versions are listed in the file's head, which has to stay small. */
 export const KEEP_VERSIONS_MAX = 1_000;
 

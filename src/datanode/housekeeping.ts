@@ -3,6 +3,7 @@
 import type { AuditLog } from "../access/audit-log.ts";
 import { codeOf } from "../base/errors.ts";
 import type { NodeNumber } from "../base/ids.ts";
+import { FREE_INODES_MIN } from "../base/inodes.ts";
 import { ADAPTIVE } from "../cluster/quorum-spec.ts";
 import type { ChunkFiles, NodeStore } from "../datanode-ports.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
@@ -95,7 +96,7 @@ export class Housekeeping {
     this.#watchPeers(wasStalled, nowMs);
     this.#parts.repairs.scrub.tick();
     this.#parts.stripes.tick();
-    this.#parts.garbage.autoPurge.tick(this.#freeBytes);
+    this.#parts.garbage.autoPurge.tick(this.#freeBytes < FREE_BYTES_MIN || this.#parts.alarms.lacksInodes);
     this.#parts.garbage.reclaims.tick();
     this.#worker.advance();
   }
@@ -103,11 +104,12 @@ export class Housekeeping {
   #checkDisk(): void {
     const { store, files, replica, repairs, alarms, audit } = this.#parts;
     this.#freeBytes = files.freeBytes();
-    if (this.#freeBytes < LOW_SPACE_BYTES) store.shrink(this.#freeBytes);
+    store.shrink(this.#freeBytes, this.#freeBytes < LOW_SPACE_BYTES);
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.
     const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
-    alarms.setDiskFull(isFull, isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN));
+    const hasRoomInDatabase = isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN);
+    alarms.setDiskFull(isFull, hasRoomInDatabase, files.inodes().free < FREE_INODES_MIN);
     if (this.#parts.repairSpace.refresh()) {
       repairs.chunks.retryNow();
       repairs.files.retryNow();

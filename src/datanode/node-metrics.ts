@@ -11,6 +11,7 @@ import { type Workers, workerMetrics } from "../workers/workers.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
+import { databaseBytesOf } from "./garbage/low-space.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
@@ -116,6 +117,7 @@ export class NodeMetrics {
 
   /** The report for the next heartbeat. `wasHeard` says whether the previous heartbeat reached the SuperNode. */
   report(freeBytes: number, wasHeard: boolean): NodeReport {
+    const { store } = this.#parts;
     return {
       load: {
         number: this.#parts.self,
@@ -130,6 +132,8 @@ export class NodeMetrics {
       badCopiesRepaired: this.#parts.copyFaults.repairedCount,
       capacityBytes: this.#parts.capacityBytes,
       freeBytes,
+      lacksInodes: this.#parts.alarms.lacksInodes,
+      oldDatabase: store.needsRewrite() ? { usedBytes: databaseBytesOf(store), reusableBytes: store.reusableBytes() } : undefined,
       alarms: this.#parts.alarms.list().map((alarm) => this.#parts.copyFaults.withPaths(alarm)),
       version: this.#parts.version,
       catchingUp: this.#parts.repairs.catchUp.behind,

@@ -54,6 +54,11 @@ function roomFinding(
   const { capacityBytes, usedBytes, freeBytes } = node;
   const space = `${formatSize(usedBytes)} used of ${formatSize(capacityBytes)}, ${formatSize(freeBytes)} free on the disk`;
   const examples = [space];
+  if (node.lacksInodes) {
+    const what = `the disk of ${name} has run out of inodes: files above ${formatSize(policy.inlineLimitBytes)} are refused`;
+    const count = `df -i   # on the machine of ${name}; the files of other programs may have taken them`;
+    return [finding("disk-full", "critical", what, { examples, fix: [count, ...fix] })];
+  }
   const refuses = raised.some((one) => one.node === number && one.alarm.kind === "disk-full");
   if (refuses || freeBytes < FREE_BYTES_MIN) {
     const reserve = `the last ${formatSize(FREE_BYTES_MIN)} are reserved for deletes and repairs`;

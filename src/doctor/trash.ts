@@ -1,6 +1,9 @@
-/** Findings about automatic purging: how far back the trash still reaches, and whether turning it on would help. */
+/** Findings about automatic purging: how far back the trash still reaches, and what keeps deleted data from making room. */
+import { nodeName } from "../base/ids.ts";
 import { formatSize } from "../base/units.ts";
 import { formatTrashReach } from "../cluster/retention.ts";
+import { FREE_BYTES_MIN } from "../limits.ts";
+import type { NodeStatus } from "../wire/messages.ts";
 import { addition, type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 import { storageFindings } from "./storage.ts";
@@ -9,7 +12,8 @@ import { storageFindings } from "./storage.ts";
 const WORTHWHILE_SHARE = 0.05;
 
 export function trashFindings(observations: Observations): readonly DoctorFinding[] {
-  return [...reachFinding(observations), ...offerFinding(observations)];
+  const rewrites = observations.status?.nodes.flatMap(rewriteFinding) ?? [];
+  return [...reachFinding(observations), ...offerFinding(observations), ...rewrites];
 }
 
 /** Whether automatic purging is off while a disk is full or filling up. Only then is `purgeableBytes` needed. */
@@ -23,7 +27,7 @@ function reachFinding({ map, status }: Observations): readonly DoctorFinding[] {
   if (!reachMs) return [];
   const fix = [
     addition(map, "on another disk, to keep more"),
-    "qdfs bucket set BUCKET --versions on   # the versions of such a bucket are never purged to make room",
+    "qdfs bucket set BUCKET --versions on   # the versions that S3 lists are never purged to make room",
   ];
   return [finding("trash-shortened", "note", formatTrashReach(map.policy, reachMs), { fix })];
 }
@@ -36,4 +40,19 @@ function offerFinding(observations: Observations): readonly DoctorFinding[] {
   const command = map.launch?.listed ? "server LIST" : map.launch?.supervisedNodes ? "server DIR" : "supernode --data DIR";
   const fix = [`qdfs ${command} --auto-purge on   # add the flag to your usual command; the oldest then make room for new data`];
   return [finding("auto-purge-off", "note", what, { fix })];
+}
+
+/** A rewrite needs room for a copy, so it is suggested as soon as the database is large enough to matter. */
+function rewriteFinding({ node, oldDatabase, freeBytes }: NodeStatus): readonly DoctorFinding[] {
+  const { usedBytes = 0, reusableBytes = 0 } = oldDatabase ?? {};
+  if (usedBytes + reusableBytes < FREE_BYTES_MIN / 2) return [];
+  const name = nodeName(node.number);
+  const what = `the database of ${name} cannot return the space of deleted small files until it has been rewritten once`;
+  const examples = [
+    `it has ${formatSize(reusableBytes)} of free pages`,
+    `the rewrite needs about ${formatSize(usedBytes)} of free space, and the disk has ${formatSize(freeBytes)}`,
+  ];
+  const key = node.encrypted ? " --encrypt --key-file FILE" : "";
+  const fix = [`qdfs compact DIR${key}   # on the machine of ${name}, while its server is stopped; no file is deleted`];
+  return [finding("database-needs-rewrite", "note", what, { count: 1, examples, fix })];
 }

@@ -7,9 +7,6 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { type Head, Kind, type Older, type Version } from "../wire/messages.ts";
 
-/** Most ranges per file. Each may take 16 bytes of every head. New ones arise only when single versions are discarded. */
-export const ARCHIVED_RANGES_MAX = 2_000;
-
 /** The highest number that a version of the file ever had. No number is assigned twice (I3). */
 export function lastNumber({ current, older }: Head): number {
   return Math.max(current.version, older?.last ?? 0);

@@ -12,19 +12,11 @@ import { assert, type ErrorCode } from "../base/errors.ts";
 import { isArchivedName } from "../base/register-name.ts";
 import { isLocked, mayRelock, unlocked } from "../cluster/locks.ts";
 import { isKept, keptFromMs, type Periods } from "../cluster/versioning.ts";
-import { HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../limits.ts";
+import { ARCHIVED_RANGES_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../limits.ts";
 import { plainExtents } from "../wire/extents.ts";
 import type { Mutate, Precondition, SetAttributes } from "../wire/messages.ts";
 import { type Head, Kind, type OperationId, type Outcome, type Version } from "../wire/messages.ts";
-import {
-  ARCHIVED_RANGES_MAX,
-  archivedUpTo,
-  isArchived,
-  lastNumber,
-  olderWith,
-  withArchived,
-  withoutArchived,
-} from "./archived.ts";
+import { archivedUpTo, isArchived, lastNumber, olderWith, withArchived, withoutArchived } from "./archived.ts";
 import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
 import { attributesChecksum } from "./file-attributes.ts";
 import { asNewFile, claimIdOf, fileIdOf, MOVED_TYPE, unclaimed } from "./file-id.ts";
@@ -362,6 +354,8 @@ function refusalOf(
     if (found !== undefined && found.operation.random !== random) return "VERSION_DIFFERS";
     if (found !== undefined && isLocked(found.headers, passedMs(found), bypass)) return "NOT_ALLOWED";
     const ranges = base.older?.archived ?? [];
+    // The limit never keeps an owner from undoing the latest change, which may be a deletion.
+    if (kept === base.current) return undefined;
     const leavesGap = kept !== undefined || withoutArchived(ranges, version).length > ranges.length;
     if (leavesGap && ranges.length >= 2 * ARCHIVED_RANGES_MAX) return "BAD_USAGE";
   }

@@ -225,6 +225,8 @@ function nodeStatuses({ map, totals, liveness, possibleHolders }: StatusInput): 
       flaps,
       heldForMs,
       freeBytes: heartbeat?.freeBytes ?? 0,
+      lacksInodes: heartbeat?.lacksInodes,
+      oldDatabase: heartbeat?.oldDatabase,
       version: heartbeat?.version ?? "",
       peers: [],
       shards: heartbeat?.storage?.shards ?? 0,

@@ -628,6 +628,8 @@ export interface Release {
   readonly path: Path;
   readonly uploads: readonly string[];
   readonly afterMs: number;
+  /** a keep-alive: the puts of these other uploads still need their chunks (P60) */
+  readonly running?: readonly string[];
 }
 
 /** A step of automatic purging (P60). Exactly one field is set. */
@@ -1743,6 +1745,10 @@ export interface HeartbeatRequest {
   readonly usedBytes: number;
   readonly capacityBytes: number;
   readonly freeBytes: number;
+  /** it refuses chunks, because too few inodes are free */
+  readonly lacksInodes?: boolean;
+  /** absent: its database needs no rewrite, or its release does not say */
+  readonly oldDatabase?: OldDatabase | null;
   /** shutting down on purpose */
   readonly leaving: boolean;
   /** changes that it still has to fetch from peers; 0: up to date */
@@ -1842,6 +1848,13 @@ export interface AuditPage {
   readonly next: string;
   /** the last batch of the log, as the server remembers it */
   readonly written: Seal | null;
+}
+
+/** A DataNode's database that keeps its free pages until `qdfs compact` has rewritten it. */
+export interface OldDatabase {
+  readonly usedBytes: number;
+  /** its free pages */
+  readonly reusableBytes: number;
 }
 
 /** Garbage on a node's disk, and what was collected since the process started. */
@@ -2137,6 +2150,10 @@ export interface NodeStatus {
   /** how much longer it must be steady before it is no longer held back; 0: it is not held back */
   readonly heldForMs: number;
   readonly freeBytes: number;
+  /** as in HeartbeatRequest */
+  readonly lacksInodes?: boolean;
+  /** as in HeartbeatRequest */
+  readonly oldDatabase?: OldDatabase | null;
   /** the program's version; empty: unknown */
   readonly version: string;
   /** if requested: response times of the replicas that it asks, including its own */
@@ -3067,6 +3084,7 @@ export interface Messages {
   readonly Seal: Seal;
   readonly AuditRequest: AuditRequest;
   readonly AuditPage: AuditPage;
+  readonly OldDatabase: OldDatabase;
   readonly Garbage: Garbage;
   readonly Alarm: Alarm;
   readonly PeerTimes: PeerTimes;

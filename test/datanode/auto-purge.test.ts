@@ -2,6 +2,8 @@
 import { afterEach, beforeAll, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { FREE_INODES_MIN } from "../../src/base/inodes.ts";
+import { bucketName } from "../../src/base/register-name.ts";
 import { retentionOf, retentionOfNewServer } from "../../src/cli/flags/retention-flags.ts";
 import type { Client } from "../../src/client/client.ts";
 import { FREE_BYTES_MIN, MIB } from "../../src/limits.ts";
@@ -63,6 +65,24 @@ test("the oldest files give way, no more than needed, and the reports say so, al
   expect(cluster.superNode.metrics()).toMatch(/^qdfs_trash_reach_seconds 3\d\b/m);
   const events = (await cluster.until(client.events())).filter(({ kind }) => kind === "trash-shortened");
   expect(events).toHaveLength(1);
+});
+
+test("without free inodes, the disk counts as full for chunks only, and the oldest deleted files give way", async () => {
+  await start();
+  for (const path of NAMES) await put(path);
+  cluster.disk(1).files.filesMax = FREE_INODES_MIN + NAMES.length - 1;
+  cluster.runtime.advance(2_000);
+  expect((await cluster.until(client.status())).nodes).toMatchObject([{ lacksInodes: true, node: { full: true } }]);
+  expect(await put("/b/new").catch(String)).toContain("inodes");
+  await put("/b/small", randomBytes(10));
+  for (const path of NAMES) {
+    await cluster.until(client.remove(path));
+    cluster.runtime.advance(10);
+  }
+  cluster.runtime.advance(1_000);
+  await put("/b/new");
+  cluster.runtime.advance(2_000);
+  expect(await purgedOf(NAMES)).toEqual(NAMES.slice(0, 8));
 });
 
 test.if(LONG)("without the setting, nothing gives way", async () => {
@@ -238,6 +258,38 @@ test.if(LONG)("a paused put does not count as finished because another replica a
   const { upload } = partsOfId(store.chunksAfter("", 1)[0].chunk);
   node.chunks.missing({ path: "/b/slow", upload, indexes: [], configurations: [], stripes: true });
   expect(await finish()).toMatchObject({ version: 1 });
+});
+
+test("on a full disk, the chunks of a put give way once its writer has gone, but not while it only pauses", async () => {
+  await start();
+  pausedPut("/b/failed");
+  await cluster.until(client.close());
+  client = await cluster.client();
+  const remains = cluster.disk(1).files.names();
+  expect(remains).toHaveLength(2);
+  expect(await pausedPut("/b/slow")()).toMatchObject({ version: 1 });
+  expect(cluster.disk(1).files.names()).not.toContainAnyValues(remains);
+});
+
+test("with suspended versioning, exactly the versions that S3 does not list give way", async () => {
+  await start();
+  const fromMs = cluster.runtime.clock.wallMs() + 1_000;
+  await put(bucketName("/b"), Buffer.from(JSON.stringify({ versioned: [{ fromMs, toMs: fromMs + 1_000 }] })));
+  const phases = [
+    ["/b/null", "/b/mixed"],
+    ["/b/null", "/b/mixed"],
+    ["/b/mixed", "/b/mixed"],
+  ];
+  for (const paths of phases) {
+    for (const path of paths) await put(path);
+    cluster.runtime.advance(1_100);
+  }
+  await putAndDelete(["/b/marked"]);
+  cluster.disk(1).files.bytesMax = 0;
+  cluster.runtime.advance(3 * GRACE_MS);
+  const kept = await cluster.until(Promise.all(["/b/null", "/b/mixed", "/b/marked"].map((path) => client.versions(path))));
+  expect(kept.map((versions) => versions.map(({ version }) => version))).toEqual([[2, 1], [4, 2], [2]]);
+  expect(cluster.disk(1).files.names()).toHaveLength(4);
 });
 
 test("a new server purges automatically and says so, unless any retention is set", () => {

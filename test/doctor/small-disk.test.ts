@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { spaceOf } from "../../src/datanode/garbage/low-space.ts";
 import { roomHints, storageFindings } from "../../src/doctor/storage.ts";
+import { trashFindings } from "../../src/doctor/trash.ts";
 import { FREE_BYTES_MIN, MIB } from "../../src/limits.ts";
 import { observationsOf } from "./fakes.ts";
 
@@ -17,4 +18,17 @@ test.each([400, 1024, 4096])("a disk of %d MiB gets a warning only if automatic 
 
 test("draining is suggested only if another DataNode can take the data", () => {
   expect([3, 4].map((nodes) => roomHints(observationsOf({ nodes })).join().includes("qdfs drain"))).toEqual([false, true]);
+});
+
+test("a disk without free inodes is reported as full, with the cause", () => {
+  const found = storageFindings(observationsOf({ statuses: { 1: { lacksInodes: true } } }));
+  expect(found).toMatchObject([{ kind: "disk-full", severity: "critical", what: expect.stringContaining("inodes") }]);
+});
+
+test("a rewrite is suggested for a large database of an earlier release, but not for a small one", () => {
+  const fixFor = (usedBytes: number) =>
+    trashFindings(observationsOf({ statuses: { 1: { oldDatabase: { usedBytes, reusableBytes: 0 } } } })).flatMap(
+      ({ fix }) => fix,
+    );
+  expect([fixFor(MIB), fixFor(100 * MIB)]).toEqual([[], [expect.stringMatching(/^qdfs compact DIR/)]]);
 });

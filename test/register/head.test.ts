@@ -1,8 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { CHECKSUM_BYTES } from "../../src/base/checksum.ts";
-import { CHUNK_BYTES_DEFAULT, CHUNKS_MAX, EXTENTS_MAX, HEAD_BYTES_MAX, HEADERS_BYTES_MAX } from "../../src/limits.ts";
-import { ARCHIVED_RANGES_MAX } from "../../src/register/archived.ts";
+import {
+  ARCHIVED_RANGES_MAX,
+  CHUNK_BYTES_DEFAULT,
+  CHUNKS_MAX,
+  EXTENTS_MAX,
+  HEAD_BYTES_MAX,
+  HEADERS_BYTES_MAX,
+} from "../../src/limits.ts";
 import {
   absentHead,
   archiving,
@@ -277,7 +283,7 @@ test("a head that keeps every version has room for the largest ones (P37)", () =
   }
 });
 
-test("when the archive has too many gaps, versions can be discarded that leave no new one", () => {
+test("when the archive has too many gaps, the current version can be discarded, and those that leave no new gap", () => {
   const archived = Array.from({ length: ARCHIVED_RANGES_MAX }, (_, index) => [10 * index + 1, 10 * index + 3]).flat();
   const written = apply(absentHead(0), put());
   const head = {
@@ -291,7 +297,7 @@ test("when the archive has too many gaps, versions can be discarded that leave n
     return decision.kind === "stale" ? decision.kind : decision.outcome.refusal;
   };
   expect([1, 2, 3, 11, 12, 13].map(discarded)).toEqual(["", "BAD_USAGE", "", "", "BAD_USAGE", ""]);
-  expect(discarded(100_000)).toBe("BAD_USAGE"); // the next version leaves a gap after it
+  expect(discarded(100_000)).toBe("");
 });
 
 test("if a head holds very many versions, the oldest are archived first, some at a time (P37)", () => {

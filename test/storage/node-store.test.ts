@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { copyFileSync, rmSync, statSync } from "node:fs";
+import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeStore } from "../../src/datanode-ports.ts";
 import { NODE_MIGRATIONS } from "../../src/storage/datanode/node-schema.ts";
@@ -278,26 +278,5 @@ test("a database of the first format, with an index in SQLite, is converted", as
   expect(Buffer.from(taken.content("/b", "operation-0") ?? []).toString()).toBe("bytes 0");
   expect([taken.usage().files, taken.register("/b")?.ballot.counter]).toEqual([2, 3]);
   taken.close();
-  dispose();
-});
-
-test.each([
-  ["plain", undefined],
-  ["encrypted", KEY],
-])("a %s database gives the space of deleted rows back, if the disk has room for the rest", async (_, key) => {
-  const { store, reopen, dispose, path } = inFile({ key });
-  const content = new Uint8Array(60_000).fill(1);
-  const paths = Array.from({ length: 100 }, (_, at) => `/f${at}`);
-  await store.commit(writes({ accepts: [...paths, "/kept"].map((name) => acceptOf(name, 1, { content })) }));
-  await store.commit(writes({ dropped: paths }));
-  await store.commit(writes({})); // waits for the checkpoint, during which a store does not shrink
-  const { sequence } = store;
-  store.shrink(100_000);
-  expect(store.reusableBytes()).toBeGreaterThan(5_000_000);
-  store.shrink(10_000_000);
-  expect([store.reusableBytes(), statSync(path).size + statSync(`${path}-wal`).size < 500_000]).toEqual([0, true]);
-  await store.commit(writes({ accepts: [acceptOf("/new", 2)] }));
-  const again = reopen();
-  expect([again.content("/kept", "op-1")?.length, again.register("/new")?.sequence]).toEqual([60_000, sequence + 1]);
   dispose();
 });

@@ -12,7 +12,7 @@ import { ADDON_ENV, ALLOCATOR_ENV, ENGINE_ENV, programArguments } from "../../su
 
 const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos", "sim", "sync"];
 const GATEWAYS: readonly string[] = ["up", "server", "s3"];
-const WITH_ADDONS: readonly string[] = ["up", "server", "import", "restore-backup"];
+const WITH_ADDONS: readonly string[] = ["up", "server", "import", "restore-backup", "compact"];
 /** A path such as the shell passes for `<(command)`. */
 const DESCRIPTOR_PATH = /\/(dev|proc\/\w+)\/fd\//;
 

@@ -319,6 +319,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/quorum.ts")).QUORUM_COMMANDS,
   },
   {
+    name: "compact",
+    category: "Routine maintenance",
+    summary: "rewrite a stopped server's database so that it can shrink",
+    load: async () => (await import("../commands/compact.ts")).CompactCommand,
+  },
+  {
     name: "storage",
     category: "Routine maintenance",
     summary: "show or choose copies or erasure coding for large files",

@@ -9,7 +9,7 @@ import { readStripe } from "../../erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
 import { type NamedChunk, partsOfId } from "../../wire/extents.ts";
-import { type Configuration, NodeState, type RecordStripe, type Stripe } from "../../wire/messages.ts";
+import { type Configuration, NodeState, type RecordStripe, type Release, type Stripe } from "../../wire/messages.ts";
 import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
@@ -41,6 +41,7 @@ export type Comparison = "same" | "other" | "missing";
 export class ChunkStores {
   readonly #bulk: BulkClient;
   readonly #peers: Peers;
+  #isClosing = false;
   readonly #holder: MapHolder;
   readonly #runtime: Runtime;
   #copies = new Set<Promise<unknown>>();
@@ -109,9 +110,19 @@ export class ChunkStores {
 
   /** Asks the replicas to free the chunks of an upload that has failed. If one misses this, it waits for the orphan age. */
   release(owner: Path, chunks: readonly ChunkId[]): void {
+    this.#tellReplicas(chunks, { path: fileOf(owner), uploads: uploadsOf(chunks), afterMs: RELEASE_AFTER_MS });
+  }
+
+  /** Tells the replicas that the put of these chunks is still running. Returns false if the client is closing. */
+  keepAlive(path: Path, chunks: readonly ChunkId[]): boolean {
+    if (this.#isClosing) return false;
+    if (this.#holder.map.policy.autoPurge)
+      this.#tellReplicas(chunks, { path, uploads: [], afterMs: 0, running: uploadsOf(chunks) });
+    return true;
+  }
+
+  #tellReplicas(chunks: readonly ChunkId[], release: Release): void {
     const { map } = this.#holder;
-    const uploads = [...new Set(chunks.map((chunk) => partsOfId(chunk).upload))];
-    const release = { path: fileOf(owner), uploads, afterMs: RELEASE_AFTER_MS };
     const tell = async (node: NodeNumber): Promise<unknown> =>
       await this.#peers.call(node, { number: 0 }, { release }, CONTROL_CALL_MS);
     const nodes = new Set(chunks.flatMap((chunk) => replicasOf(configurationOf(map, chunkPartitionOf(map, chunk)))));
@@ -122,6 +133,7 @@ export class ChunkStores {
 
   /** Waits up to CLOSE_TIMEOUT_MS for the copies in progress. Puts do not wait for their copies beyond W. */
   async finishCopies(): Promise<void> {
+    this.#isClosing = true;
     if (this.#copies.size === 0) return;
     const copies = Promise.allSettled(this.#copies);
     await Promise.race([copies, sleep(this.#runtime.timers, CLOSE_TIMEOUT_MS)]);
@@ -320,4 +332,8 @@ export class ChunkStores {
 function requireIntact({ sizeBytes, checksum }: NamedChunk, bytes: Uint8Array): void {
   if (bytes.length !== sizeBytes) throw new QdfsError("CORRUPT", `it sent ${bytes.length} of ${sizeBytes} bytes`);
   if (checksumOf(bytes) !== checksum) throw new QdfsError("CORRUPT", "the bytes do not match their checksum");
+}
+
+function uploadsOf(chunks: readonly ChunkId[]): readonly string[] {
+  return [...new Set(chunks.map((chunk) => partsOfId(chunk).upload))];
 }

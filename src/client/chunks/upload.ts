@@ -8,6 +8,7 @@ import { NO_BYTES } from "../../base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
 import { assert, QdfsError } from "../../base/errors.ts";
 import type { ChunkId, Path } from "../../base/ids.ts";
+import { fileOf } from "../../base/register-name.ts";
 import { replicasOf } from "../../cluster/map.ts";
 import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, CHUNKS_IN_FLIGHT, CHUNKS_MAX, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
 import type { Runtime } from "../../ports.ts";
@@ -22,6 +23,7 @@ import { abandonStragglers, ChunkPut, type ChunkToPut, type StoringChunk } from 
 import type { ChunkStores, Comparison } from "./chunk-stores.ts";
 import { ContentReader } from "./content-reader.ts";
 import { DirectPut, shardTargetOf } from "./direct-put.ts";
+import { KeepAlive } from "./keep-alive.ts";
 import { SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
 
 export interface UploadPorts {
@@ -155,7 +157,7 @@ class Uploading {
   /** The chunks of the new version, in order. */
   readonly #chunks: NamedChunk[] = [];
   /** Those of them that this upload has sent itself. */
-  readonly #sent: ChunkId[] = [];
+  readonly #sent: KeepAlive;
   readonly #abort = new AbortController();
   #buffers: number;
   #durableBytes = 0;
@@ -171,6 +173,7 @@ class Uploading {
     const compare = (chunk: ChunkId, bytes: Uint8Array) => this.#compare(chunk, bytes);
     this.#chooser = new ChunkChooser({ random: ports.runtime.random, chunkSizeBytes, current, unfinished, compare });
     this.#owner = unfinished?.register ?? request.path;
+    this.#sent = new KeepAlive(ports.stores, ports.runtime.timers, fileOf(request.path));
     this.#events = new EventQueue(ports.runtime.timers);
     this.#buffers = Math.max(2, Math.min(CHUNKS_IN_FLIGHT + 1, Math.floor(TRANSFER_BUFFER_BYTES_MAX / chunkSizeBytes)));
     this.#failed = new Promise((_, reject) => {
@@ -201,6 +204,7 @@ class Uploading {
       this.#releaseSent();
       throw this.#failure;
     } finally {
+      this.#sent.stop();
       filler.close();
       signal?.removeEventListener("abort", onAbort);
     }
@@ -210,7 +214,7 @@ class Uploading {
   #releaseSent(): void {
     const { holder, stores } = this.#ports;
     const isResumable = this.#owner !== this.#request.path;
-    if (holder.map.policy.autoPurge && !isResumable) stores.release(this.#owner, this.#sent);
+    if (holder.map.policy.autoPurge && !isResumable) stores.release(this.#owner, this.#sent.chunks);
   }
 
   /** The checksum is undefined if it is that of the only chunk. */
@@ -266,7 +270,7 @@ class Uploading {
     const toPut = { ...chunk, owner: this.#owner, bytes, what: `chunk ${index} of ${this.#request.path}` };
     const put = await sendChunk(this.#ports, toPut, this.#chunkSizeBytes, () => this.#check());
     if (this.#failure !== undefined) put.abandon();
-    this.#sent.push(chunk.chunk);
+    this.#sent.add(chunk.chunk);
     this.#puts.add(put);
     void put.ended.then((clean) => {
       this.#puts.delete(put);

@@ -16,6 +16,7 @@ import type { Version } from "../../wire/messages.ts";
 import { checkedOptions } from "../check-options.ts";
 import type { StoringChunk } from "../chunks/chunk-put.ts";
 import type { DownloadPorts } from "../chunks/download.ts";
+import { KeepAlive } from "../chunks/keep-alive.ts";
 import { sendChunk } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { ChangeOptions } from "../types.ts";
@@ -45,6 +46,8 @@ export class ChunkUpload {
   /** The register (an internal file) that owns the chunks stored long before the commit. Undefined until it is created. */
   #register: Path | undefined;
   #begun: { readonly register: Promise<Path>; readonly atMs: number } | undefined;
+  /** Covers the chunks that no such register owns. */
+  readonly #keepAlive: KeepAlive;
   #closedBy: unknown;
   /** Ends the wait for memory. */
   #interrupt: ((error: unknown) => void) | undefined;
@@ -54,6 +57,7 @@ export class ChunkUpload {
     this.#ports = ports;
     this.#path = path;
     this.#defaults = defaults;
+    this.#keepAlive = new KeepAlive(ports.stores, ports.runtime.timers, path);
   }
 
   /**
@@ -88,6 +92,7 @@ export class ChunkUpload {
       const bytes = await this.#filled(id, index, sizeBytes, fill);
       const chunk = { chunk: id, sizeBytes, checksum: checksumOf(bytes) };
       if (!isEarly && index !== ZEROS_INDEX) this.#ports.chunkCache?.put(this.#path, chunk, bytes);
+      if (!isEarly) this.#keepAlive.add(id);
       await this.#send(index, chunk, bytes, isEarly);
       return chunk;
     } finally {
@@ -132,6 +137,7 @@ export class ChunkUpload {
   async close(reason?: unknown): Promise<void> {
     if (this.#closedBy !== undefined) return;
     this.#closedBy = reason ?? CLOSED;
+    this.#keepAlive.stop();
     this.#interrupt?.(this.#closedError());
     for (const put of this.#sending) put.abandon();
     this.#whole.end();

@@ -408,7 +408,7 @@ function refusalError({ path, precondition, change }: Mutation, { refusal, versi
     case "BAD_USAGE": {
       if (change.attributes) return new QdfsError(refusal, `${path} would have too much metadata`, { path, metadata: true });
       const problem = change.discard
-        ? "too many gaps between its old versions: delete the oldest ones first"
+        ? "too many gaps between its old versions: delete them in order, from the oldest or from the newest"
         : "too many headers";
       return new QdfsError(refusal, `${path} would have ${problem}`, { path });
     }

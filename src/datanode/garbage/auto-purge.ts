@@ -1,19 +1,21 @@
 /**
- * Automatic purging (P60): when this DataNode's disk runs low, dropped versions, deleted files and old versions give way to new
- * data. Each round frees the dropped versions first, because nobody can read them any more. If that is not enough, it has the
- * oldest candidates of a scan (candidate-scan.ts) purged by their coordinators (reclaim-service.ts). Chunks are deleted by P22.
+ * Automatic purging (P60): when the disk runs low on bytes or inodes, dropped versions, deleted files and old versions
+ * give way to new data. Each round first frees what nobody can read any more: free pages of the database, and dropped versions.
+ * If that is not enough, it has the oldest candidates of a scan (candidate-scan.ts) purged by their coordinators
+ * (reclaim-service.ts). Chunks are deleted by P22.
  */
 import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
+import { FREE_INODES_MIN, inodeGoalOf } from "../../base/inodes.ts";
 import { several } from "../../base/parallel.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
 import { tombstoneGraceMs } from "../../cluster/retention.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, FREE_BYTES_MIN, FREEING_WAIT_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
+import { CONTROL_CALL_MS, FREE_BYTES_MIN, FREEING_WAIT_MS, MIB, QUORUM_TIMEOUT_MS } from "../../limits.ts";
 import type { Reclaimed } from "../../wire/messages.ts";
 import type { Worker } from "../../workers/worker.ts";
 import { type Candidate, CandidateScan, type ScanParts, type Target } from "./candidate-scan.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
-import { type Space, spaceOf } from "./low-space.ts";
+import { databaseBytesOf, type Space, spaceOf } from "./low-space.ts";
 import { Undelivered } from "./undelivered.ts";
 
 const BATCH_MAX = 256;
@@ -32,6 +34,10 @@ const REPORTED_MS = 30_000;
 /** The pause after a scan that has left nothing to do: at least `msMin`, and `factor` times as long as the scan took. */
 const REST = { msMin: 10_000, factor: 20 };
 const REST_WHILE_WRITES_WAIT = { msMin: 1_000, factor: 3 };
+/** The pause between two steps in which the database shrinks, and the number of steps after which a round does its other work. */
+const SHRINK = { pauseMs: 10, stepsMax: 500 };
+/** Deleted small files that take less than this together are never purged, because that would free next to nothing. */
+const SMALL_FILES_BYTES_MIN = 2 * MIB;
 
 export interface AutoPurgeParts extends ScanParts {
   readonly files: ChunkFiles;
@@ -60,6 +66,7 @@ export class AutoPurge {
   /** Whether the last periodic check has found the disk full. Chunks are then refused until the next one. */
   #wasFull = false;
   #isLow = false;
+  #isLowOnInodes = false;
   #isPurging = false;
   #hasWaitingWriter = false;
 
@@ -71,8 +78,8 @@ export class AutoPurge {
   }
 
   /** Called with each periodic check of the disk. */
-  tick(freeBytes: number): void {
-    this.#wasFull = freeBytes < FREE_BYTES_MIN;
+  tick(isFull: boolean): void {
+    this.#wasFull = isFull;
     this.#wake();
   }
 
@@ -91,11 +98,12 @@ export class AutoPurge {
 
   /** Whether space is known to become free within the time for which a writer waits. */
   get isFreeing(): boolean {
-    const { maps, release } = this.#parts;
+    const { maps, release, store } = this.#parts;
     if (!maps.map.policy.autoPurge) return false;
     const limitMs = this.#nowMs + FREEING_WAIT_MS;
     if (this.#isPurging || this.#leaving.some(({ isPurged, dueMs }) => isPurged && dueMs <= limitMs)) return true;
-    const isSoon = ({ sample, dueMs }: Candidate): boolean => sample !== undefined && dueMs <= limitMs;
+    const takesSmall = this.#isLow && !store.needsRewrite();
+    const isSoon = ({ sample, dueMs }: Candidate): boolean => (sample === undefined ? takesSmall : dueMs <= limitMs);
     return release.hasScheduled(limitMs) || this.#dropped.nextDueMs <= limitMs || this.#candidates.some(isSoon);
   }
 
@@ -104,7 +112,7 @@ export class AutoPurge {
    * @throws QdfsError OVERLOADED with `isFreeing`: the writer should try again; and what `write` throws
    */
   async admit<Result>(write: () => Promise<Result>): Promise<Result> {
-    const { chunks, maps } = this.#parts;
+    const { chunks, files, maps } = this.#parts;
     const { autoPurge, chunkSizeBytes } = maps.map.policy;
     if (!autoPurge) return await write();
     const { spareBytes, lowBytes, tightBytes } = this.#space();
@@ -115,7 +123,10 @@ export class AutoPurge {
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
       const leftBytes = this.#space().spareBytes;
-      throw (this.#wasFull && leftBytes >= 0) || (leftBytes < lowBytes && mayFree()) ? this.#busy() : error;
+      const inodes = files.inodes();
+      const hasRoom = leftBytes >= 0 && inodes.free >= FREE_INODES_MIN;
+      const isLow = leftBytes < lowBytes || inodes.free < inodeGoalOf(inodes).low;
+      throw (this.#wasFull && hasRoom) || (isLow && mayFree()) ? this.#busy() : error;
     }
   }
 
@@ -134,19 +145,37 @@ export class AutoPurge {
     return spaceOf(store.usage().bytes + store.reusableBytes(), files.freeBytes());
   }
 
+  /** Whether chunks have to wait, or are refused. */
+  get #isTight(): boolean {
+    const { spareBytes, tightBytes } = this.#space();
+    return this.#wasFull || this.#hasWaitingWriter || spareBytes < tightBytes;
+  }
+
   #hasRested({ msMin, factor }: typeof REST): boolean {
     return this.#nowMs >= this.#scan.endedMs + Math.max(msMin, factor * this.#scan.tookMs);
   }
 
   /** How much has to be purged, beyond what is already being freed. */
-  #missingBytes(): number {
-    const { usableBytes, spareBytes, lowBytes, goalBytes } = this.#space();
+  #missing(): { readonly bytes: number; readonly inodes: number } {
     this.#leaving = this.#leaving.filter(({ candidate, untilMs }) => this.#nowMs < untilMs && this.#isStored(candidate));
-    const isRecent = this.#nowMs < this.#before.untilMs;
-    const unreportedBytes = isRecent && spareBytes > lowBytes / 2 ? Math.max(0, this.#before.usableBytes - usableBytes) : 0;
     const late = this.#leaving.filter(({ dueMs }) => dueMs > this.#nowMs + FREEING_WAIT_MS);
     const replaced = late.sort((a, b) => b.candidate.sizeBytes - a.candidate.sizeBytes).slice(0, LATE_REPLACED_MAX);
     const counted = this.#leaving.filter((leaving) => !replaced.includes(leaving));
+    return { bytes: this.#missingBytes(counted), inodes: this.#missingInodes(counted) };
+  }
+
+  #missingInodes(counted: readonly Leaving[]): number {
+    const inodes = this.#parts.files.inodes();
+    const { low, goal } = inodeGoalOf(inodes);
+    const expected = counted.reduce((sum, { candidate }) => sum + candidate.inodes, inodes.free);
+    this.#isLowOnInodes = expected < (this.#isLowOnInodes ? goal : low);
+    return this.#isLowOnInodes ? goal - expected : 0;
+  }
+
+  #missingBytes(counted: readonly Leaving[]): number {
+    const { usableBytes, spareBytes, lowBytes, goalBytes } = this.#space();
+    const isRecent = this.#nowMs < this.#before.untilMs;
+    const unreportedBytes = isRecent && spareBytes > lowBytes / 2 ? Math.max(0, this.#before.usableBytes - usableBytes) : 0;
     const expectedBytes = counted.reduce((sum, { candidate }) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
     this.#isLow = expectedBytes < (this.#isLow ? goalBytes : lowBytes);
     if (this.#isLow && !isRecent) this.#before = { usableBytes, untilMs: this.#nowMs + REPORTED_MS };
@@ -160,7 +189,13 @@ export class AutoPurge {
 
   /** Resolves with true if the next round should follow at once. */
   async #round(): Promise<boolean> {
-    if (!this.#parts.maps.map.policy.autoPurge || this.#missingBytes() === 0) return false;
+    if (!this.#parts.maps.map.policy.autoPurge) return false;
+    if (this.#missing().bytes > 0 && (await this.#shrink())) return true;
+    const { bytes, inodes } = this.#missing();
+    if (bytes === 0 && inodes === 0) {
+      this.#hasWaitingWriter = false;
+      return false;
+    }
     if (await this.#releaseDropped()) return true;
     const isUsedUp = this.#scan.hasPurged && this.#candidates.length === 0;
     if (isUsedUp || this.#hasRested(this.#hasWaitingWriter ? REST_WHILE_WRITES_WAIT : REST)) await this.#findCandidates();
@@ -173,6 +208,22 @@ export class AutoPurge {
       this.#isPurging = false;
     }
     return true;
+  }
+
+  /** Returns the database's free pages to the disk. True if that is making progress, and has not ended yet. */
+  async #shrink(): Promise<boolean> {
+    const { files, replica, store } = this.#parts;
+    const beforeBytes = store.reusableBytes();
+    try {
+      for (let step = 0; step < SHRINK.stepsMax && !this.#worker.isStopped; step += 1) {
+        if (!(await replica.readBetweenCommits(() => store.shrink(files.freeBytes(), true)))) return false;
+        this.#isPurging = true;
+        await this.#worker.pause(SHRINK.pauseMs);
+      }
+      return store.reusableBytes() < beforeBytes;
+    } finally {
+      this.#isPurging = false;
+    }
   }
 
   /** Has all coordinators release the versions that retention has dropped. True if that has freed something at once. */
@@ -192,12 +243,14 @@ export class AutoPurge {
     const { store } = this.#parts;
     const beganMs = this.#nowMs;
     const [large, small] = [new CandidateScan(this.#parts, this.#worker), new CandidateScan(this.#parts, this.#worker)];
-    const databaseBytes = store.usage().bytes - store.copyBytes() - store.shardUsage().sizeBytes;
+    const databaseBytes = databaseBytesOf(store);
+    const smallBytesMin = this.#isTight && !store.needsRewrite() ? SMALL_FILES_BYTES_MIN : this.#poolBytes;
     try {
+      this.#dropped.beginScan(this.#wasFull || this.#hasWaitingWriter);
       await large.chunks(this.#dropped);
       await large.shards();
-      if (databaseBytes >= this.#poolBytes) await small.smallFiles();
-      const found = [...large.candidates, ...(small.totalBytes >= this.#poolBytes ? small.candidates : [])];
+      if (this.#isLow && databaseBytes >= smallBytesMin) await small.smallFiles();
+      const found = [...large.candidates, ...(small.totalBytes >= smallBytesMin ? small.candidates : [])];
       this.#candidates = found.sort((a, b) => a.replacedAtMs - b.replacedAtMs);
     } finally {
       const canShrink = databaseBytes - small.totalBytes < FREE_BYTES_MIN / 2;
@@ -207,8 +260,8 @@ export class AutoPurge {
   }
 
   /**
-   * Purging small files frees pages in the database, which only new small files can use. So they are purged only if they take
-   * more space than this, and only until this much is reusable. That keeps the database from growing.
+   * Scanning small files is slow, so while there is room they are purged only if they take more space than this. A database that
+   * needs a rewrite keeps their pages for new small files. There they are purged only until this much is reusable.
    */
   get #poolBytes(): number {
     return Math.max(this.#space().lowBytes / 8, FREE_BYTES_MIN / 4);
@@ -217,20 +270,22 @@ export class AutoPurge {
   /** Removes the oldest candidates that free enough space from the list, and returns them. */
   #takeBatch(): readonly Candidate[] {
     const { spareBytes, tightBytes } = this.#space();
-    let missingBytes = this.#missingBytes();
-    // A database that would be nearly empty can be rewritten, which gives its space back to the disk.
-    const shrinks = this.#scan.canShrink && spareBytes < tightBytes;
-    let missingPagesBytes = shrinks ? Number.POSITIVE_INFINITY : this.#poolBytes - this.#parts.store.reusableBytes();
+    const { store } = this.#parts;
+    const missing = { ...this.#missing() };
+    // A database that would be nearly empty is rewritten while the DataNode runs.
+    const shrinks = !store.needsRewrite() || (this.#scan.canShrink && spareBytes < tightBytes);
+    let missingPagesBytes = shrinks ? Number.POSITIVE_INFINITY : this.#poolBytes - store.reusableBytes();
     const batch: Candidate[] = [];
     const left: Candidate[] = [];
     for (const candidate of this.#candidates) {
       const isSmall = candidate.sample === undefined;
-      const isNeeded = missingBytes > 0 && batch.length < BATCH_MAX && (!isSmall || missingPagesBytes > 0);
-      if (!isNeeded || candidate.dueMs > this.#nowMs) left.push(candidate);
+      const isNeeded = isSmall ? missing.bytes > 0 && missingPagesBytes > 0 : missing.bytes > 0 || missing.inodes > 0;
+      if (!isNeeded || batch.length >= BATCH_MAX || candidate.dueMs > this.#nowMs) left.push(candidate);
       else if (this.#isStored(candidate)) {
         batch.push(candidate);
         if (isSmall) missingPagesBytes -= candidate.sizeBytes;
-        else missingBytes -= candidate.sizeBytes;
+        if (!isSmall || shrinks) missing.bytes -= candidate.sizeBytes;
+        missing.inodes -= candidate.inodes;
       }
     }
     this.#candidates = left;
@@ -238,7 +293,7 @@ export class AutoPurge {
   }
 
   async #purgeBatch(batch: readonly Candidate[]): Promise<void> {
-    const { files, replica, runtime, store } = this.#parts;
+    const { replica, runtime, store } = this.#parts;
     const undelivered = new Undelivered(this.#parts);
     let purgedThroughMs = 0;
     await several(batch, PURGES_AT_ONCE, async (candidate) => {
@@ -260,7 +315,7 @@ export class AutoPurge {
     this.#scan.hasPurged = true;
     // This commit also deletes the bytes of the small files (P23).
     await replica.write({ purgedThroughMs: Math.max(Math.floor(purgedThroughMs), store.diskState.purgedThroughMs ?? 0) });
-    if (batch.some(({ sample }) => sample === undefined)) await replica.readBetweenCommits(() => store.shrink(files.freeBytes()));
+    if (batch.some(({ sample }) => sample === undefined)) await this.#shrink();
   }
 
   /** Asks the file's replicas in turn, its home first. Undefined if none of them could coordinate the purge. */

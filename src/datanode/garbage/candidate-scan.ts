@@ -8,6 +8,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map
 import { orphanAgeMs } from "../../cluster/retention.ts";
 import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
 import { headAlone, isInline, isLive } from "../../register/head.ts";
+import { historyBytes } from "../../register/history-room.ts";
 import { namedIn, roleForChunk, versionsOf } from "../../register/holdings.ts";
 import { readableHead } from "../../wire/codec.ts";
 import type { Head, OldVersion, Version } from "../../wire/messages.ts";
@@ -19,7 +20,7 @@ import { chunkPages, pathPages, shardPages } from "../replica/store-pages.ts";
 import { addTo, type Group } from "./chunk-collector.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
 import type { DroppedChunks } from "./dropped-chunks.ts";
-import { isExemptFile } from "./exemptions.ts";
+import { purgeableVersions } from "./exemptions.ts";
 import type { ReclaimParts } from "./reclaim-service.ts";
 import { Undelivered, type UndeliveredParts } from "./undelivered.ts";
 
@@ -42,12 +43,13 @@ export interface Candidate extends Pick<Target, "replacedAtMs" | "dueMs"> {
   /** The name of one of the chunks or shards. Undefined if the bytes are in the database. */
   readonly sample: string | undefined;
   sizeBytes: number;
+  inodes: number;
 }
 
 interface Owner {
   readonly head: Head;
-  /** The newest version that needs the chunk. */
-  readonly versionWith: (chunk: ChunkId) => Version | undefined;
+  /** The versions that need the chunk, newest first. */
+  readonly versionsWith: (chunk: ChunkId) => readonly Version[];
 }
 
 export type ScanParts = ReclaimParts & UndeliveredParts;
@@ -75,7 +77,6 @@ export class CandidateScan {
   /** Scans the copies of chunks. Rows that no version names are passed to `dropped`. */
   async chunks(dropped: DroppedChunks): Promise<void> {
     const { chunks, maps, store } = this.#parts;
-    dropped.beginScan();
     for await (const page of chunkPages(this.#parts, this.#paging)) {
       const unnamed = new Map<string, Group>();
       await this.#each(page, async (row) => {
@@ -85,7 +86,7 @@ export class CandidateScan {
         const rows = store.rowsOfChunk(chunk);
         const targets = await this.#targetsOf(rows);
         if (targets === undefined) return;
-        if (owner.versionWith(chunk) === undefined) addTo(unnamed, row);
+        if (owner.versionsWith(chunk).length === 0) addTo(unnamed, row);
         if (rows[0]?.owner === row.owner && chunks.hasCopy(chunk)) this.#add(targets, chunk, sizeBytes);
       });
       await this.#each(unnamed.values(), async (group) => {
@@ -129,7 +130,7 @@ export class CandidateScan {
       await this.#each(files ?? [], async ({ path, head }) => {
         for (const version of head.history.filter(isInline)) {
           const target = await this.#target(path, head, version);
-          if (target !== undefined) this.#add([target], undefined, version.sizeBytes);
+          if (target !== undefined) this.#add([target], undefined, version.sizeBytes + historyBytes(version));
         }
       });
     }
@@ -154,18 +155,21 @@ export class CandidateScan {
     for (const row of rows) {
       const owner = await this.#owner(row.owner);
       if (owner === undefined) return undefined;
-      const version = owner.versionWith(row.chunk);
+      const [version, ...older] = owner.versionsWith(row.chunk);
       if (version === undefined) continue;
-      const target = await this.#target(row.owner, owner.head, version);
+      const target = await this.#target(row.owner, owner.head, version, older);
       if (target === undefined) return undefined;
       targets.push(target);
     }
     return targets;
   }
 
-  async #target(path: Path, head: Head, version: Version): Promise<Target | undefined> {
+  /** `older` are the versions that have to go with it, because they share its bytes. */
+  async #target(path: Path, head: Head, version: Version, older: readonly Version[] = []): Promise<Target | undefined> {
     const { exemptBuckets, maps, runtime } = this.#parts;
-    if (version === head.current || isExemptFile(path, head) || (await exemptBuckets.has(path))) return undefined;
+    if (version === head.current) return undefined;
+    const purgeable = purgeableVersions(path, head, await exemptBuckets.periodsOf(path));
+    if (![version, ...older].every((one) => purgeable.includes(one))) return undefined;
     const { version: successor, writtenAtMs: replacedAtMs } = head.history[head.history.indexOf(version) - 1] ?? head.current;
     const graceMs = isInline(version) ? 0 : Math.min(downloadGraceMs(0), orphanAgeMs(maps.map.policy));
     // A time far in the future does not hold the version up. Its coordinator then grants the whole grace after the purge.
@@ -185,10 +189,12 @@ export class CandidateScan {
       targets,
       sample,
       sizeBytes: 0,
+      inodes: 0,
       replacedAtMs: latest("replacedAtMs"),
       dueMs: latest("dueMs"),
     };
     candidate.sizeBytes += sizeBytes;
+    if (sample !== undefined) candidate.inodes += 1;
     this.totalBytes += sizeBytes;
     this.#found.set(key, candidate);
     if (this.#found.size >= 2 * CANDIDATES_MAX) this.#found = new Map(this.#oldest());
@@ -200,7 +206,10 @@ export class CandidateScan {
 }
 
 function ownerOf(name: Path, head: Head): Owner {
-  if (isUpload(name)) return { head, versionWith: () => (isLive(head) ? head.current : undefined) };
+  if (isUpload(name)) return { head, versionsWith: () => (isLive(head) ? [head.current] : []) };
   const versions = versionsOf(head).map((version) => ({ version, named: namedIn(headAlone(version)) }));
-  return { head, versionWith: (chunk) => versions.find(({ named }) => named(chunk) !== undefined)?.version };
+  return {
+    head,
+    versionsWith: (chunk) => versions.flatMap(({ version, named }) => (named(chunk) === undefined ? [] : [version])),
+  };
 }

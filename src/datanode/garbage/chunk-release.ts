@@ -3,6 +3,7 @@
  * the versions tells the stores of their chunks. That is only a hint: each store collects them by P22, so a wrong hint deletes
  * nothing, and a lost one leaves the chunks to the regular rounds (chunk-collector.ts).
  */
+import { BoundedCache } from "../../base/bounded-cache.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { codeOf } from "../../base/errors.ts";
 import type { NodeNumber, Path } from "../../base/ids.ts";
@@ -23,6 +24,7 @@ const REPLACED_MS = 30_000;
 const SLOW_READER_BYTES_PER_SEC = 2 ** 20;
 /** Each store of a chunk settles the owning file. The stores start this far apart, so that they do not compete for ballots. */
 const STAGGER_MS = 50;
+const RUNNING_KNOWN_MAX = 16_384;
 const PARTS_PER_PAGE = 64;
 
 export type DropReason = "purged" | "discarded" | "replaced";
@@ -33,6 +35,8 @@ export class ChunkRelease {
   readonly #queue: CleanupQueue;
   /** When the releases in the queue are due (monotonic), by upload and file. */
   readonly #scheduled = new Map<string, number>();
+  /** When the last keep-alive of a put has arrived (monotonic), by upload and file. */
+  readonly #running = new BoundedCache<string, number>(RUNNING_KNOWN_MAX);
 
   constructor(parts: ChunkCollectorParts, collector: ChunkCollector, queue: CleanupQueue) {
     this.#parts = parts;
@@ -80,7 +84,8 @@ export class ChunkRelease {
   }
 
   /** Collects the rows that the file, its uploads and its archive have of these chunks and no longer need. */
-  receive({ path, uploads, afterMs }: Release): void {
+  receive({ path, uploads, afterMs, running = [] }: Release): void {
+    for (const upload of running) this.#running.set(`${upload} ${path}`, this.#parts.runtime.clock.monotonicMs());
     const delayMs = Math.min(afterMs, orphanAgeMs(this.#parts.maps.map.policy));
     for (const upload of uploads) {
       const collect = async (): Promise<void> => {
@@ -93,6 +98,10 @@ export class ChunkRelease {
         collect().finally(() => this.#scheduled.get(key) === dueMs && this.#scheduled.delete(key));
       if (this.#queue.add(task, delayMs)) this.#scheduled.set(key, dueMs);
     }
+  }
+
+  keptAliveAtMs(path: Path, upload: string): number {
+    return this.#running.get(`${upload} ${path}`) ?? Number.NEGATIVE_INFINITY;
   }
 
   isScheduled(path: Path, upload: string): boolean {

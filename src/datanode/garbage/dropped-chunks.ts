@@ -1,8 +1,11 @@
 /**
  * On a low disk, collects chunks that no version names and that nobody has released, without waiting for the orphan age (P60).
  * They are left when a coordinator restarts, for example. The chunks of a put that is under way look the same, and must stay.
+ * A put counts as failed when its writer has long been silent. Older clients send no keep-alives, so such remains are collected
+ * only if writes would fail otherwise.
  */
 import { fileOf, isUpload } from "../../base/register-name.ts";
+import { PUT_KEEP_ALIVE_MS } from "../../cluster/retention.ts";
 import { S3_SILENT_MS } from "../../limits.ts";
 import { lastNumber } from "../../register/archived.ts";
 import { versionsOf } from "../../register/holdings.ts";
@@ -28,12 +31,15 @@ export class DroppedChunks {
   #watched = new Map<string, Watched>();
   /** When the first chunks that the current scan has left may be collected (monotonic). */
   nextDueMs = Number.POSITIVE_INFINITY;
+  #isFull = false;
 
   constructor(parts: PurgeParts) {
     this.#parts = parts;
   }
 
-  beginScan(): void {
+  /** `isFull` says whether chunks are being refused, or have to wait. */
+  beginScan(isFull: boolean): void {
+    this.#isFull = isFull;
     [this.#before, this.#watched] = [this.#watched, new Map()];
     this.nextDueMs = Number.POSITIVE_INFINITY;
   }
@@ -44,10 +50,11 @@ export class DroppedChunks {
     const { key, owner, rows } = group;
     if (rows.some(({ chunk }) => release.isScheduled(fileOf(owner), partsOfId(chunk).upload))) return;
     const put = orphans.recentPuts.of(key);
-    if (!put && !isUpload(owner) && rows.some(({ chunk }) => unfinishedPuts.mayHave(partsOfId(chunk).upload))) return;
+    if (!put && !isUpload(owner) && rows.some(({ chunk }) => unfinishedPuts.mayHave(partsOfId(chunk).upload)))
+      return await this.#examineUnfinished(group);
     // An older release does not keep that list up to date. So the head must also show that it has dropped a version.
     const isFinished = put ? put.isConfirmed && put.quietMs >= ACCEPT_MS : lastNumber(head) > 1 + head.history.length;
-    if (!isFinished && !isUpload(owner)) return;
+    if (!isFinished && !isUpload(owner)) return put?.isConfirmed ? undefined : await this.#examineUnfinished(group);
     const nowMs = runtime.clock.monotonicMs();
     const known = this.#watched.get(key) ?? this.#before.get(key) ?? { sinceMs: nowMs, sizeBytes: 0 };
     const sizeBytes = Math.max(
@@ -59,5 +66,20 @@ export class DroppedChunks {
     if (nowMs >= dueMs) return await orphans.collect(group);
     if (this.#watched.size < WATCHED_MAX) this.#watched.set(key, { ...known, sizeBytes });
     this.nextDueMs = Math.min(this.nextDueMs, dueMs);
+  }
+
+  async #examineUnfinished(group: Group): Promise<void> {
+    const { orphans, release, runtime } = this.#parts;
+    const { key, owner, rows } = group;
+    const nowMs = runtime.clock.monotonicMs();
+    const known = this.#watched.get(key) ?? this.#before.get(key) ?? { sinceMs: nowMs, sizeBytes: 0 };
+    if (this.#watched.size < WATCHED_MAX) this.#watched.set(key, known);
+    const silentMs = Math.min(
+      orphans.recentPuts.of(key)?.quietMs ?? nowMs - known.sinceMs,
+      ...rows.map(({ chunk }) => nowMs - release.keptAliveAtMs(owner, partsOfId(chunk).upload)),
+    );
+    if (silentMs >= S3_SILENT_MS && this.#isFull) return await orphans.collect(group);
+    // Writers do not wait for the space of a put whose keep-alives arrive.
+    if (silentMs > 2 * PUT_KEEP_ALIVE_MS) this.nextDueMs = Math.min(this.nextDueMs, nowMs + S3_SILENT_MS - silentMs);
   }
 }

@@ -1,22 +1,32 @@
-/** The files that automatic purging never touches (P60). undelivered.ts adds the changes that wait for a webhook. */
+/** The versions that automatic purging never touches (P60). undelivered.ts adds the changes that wait for a webhook. */
 import { BoundedCache } from "../../base/bounded-cache.ts";
 import type { Path } from "../../base/ids.ts";
 import { isInternalName, mirrorName } from "../../base/register-name.ts";
 import { hasFeature } from "../../cluster/features.ts";
 import { isLocked } from "../../cluster/locks.ts";
+import { isKept, type Periods } from "../../cluster/versioning.ts";
 import { SETTINGS_KNOWN_MS } from "../../limits.ts";
 import { newestArchived } from "../../register/archived.ts";
 import { isLive } from "../../register/head.ts";
-import type { Head } from "../../wire/messages.ts";
+import type { Head, Version } from "../../wire/messages.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 
 const BUCKETS_KNOWN_MAX = 1_000;
 
-/** Whether the head alone exempts a register. A lock counts even if it has expired, so that no clock is involved. */
-export function isExemptFile(name: Path, head: Head): boolean {
+/**
+ * The old versions of a head that may be purged, newest first: those that S3 does not list. S3 lists every version from a period
+ * of versioning, and the newest of the others as the null version. `periods` is undefined if the whole bucket is exempt.
+ */
+export function purgeableVersions(name: Path, head: Head, periods: Periods | undefined): readonly Version[] {
+  if (periods === undefined || isExemptFile(name, head, periods)) return [];
+  return [head.current, ...head.history].filter((version) => !isKept(periods, version.writtenAtMs)).slice(1);
+}
+
+/** Even an expired lock counts, so that no clock is involved. An archive shows versioning that the settings have lost. */
+function isExemptFile(name: Path, head: Head, periods: Periods): boolean {
   const hasLock = head.history.some(({ headers }) => isLocked(headers, 0, false));
-  return hasLock || isInternalName(name) || newestArchived(head) > 0;
+  return hasLock || isInternalName(name) || (newestArchived(head) > 0 && periods.length === 0);
 }
 
 export class ExemptBuckets {
@@ -29,17 +39,17 @@ export class ExemptBuckets {
     this.#parts = parts;
   }
 
-  /** Whether the file's bucket has or had versioning or a mirror. @throws QdfsError if that cannot be read now */
-  async has(path: Path): Promise<boolean> {
+  /** When the file's bucket had versioning. Undefined if it has or had a mirror. @throws QdfsError if that cannot be read now */
+  async periodsOf(path: Path): Promise<Periods | undefined> {
     const bucket = bucketOf(path);
-    if (bucket === undefined) return false;
-    if (await this.#hadMirror(bucket)) return true;
-    return (await this.#parts.coordinator.buckets.require(bucket)).periods.length > 0;
+    if (bucket === undefined) return [];
+    if (await this.#hadMirror(bucket)) return undefined;
+    return (await this.#parts.coordinator.buckets.require(bucket)).periods;
   }
 
-  /** True unless settings that are still valid say otherwise. Whoever turns versioning on waits until those have expired. */
-  mayHaveVersioning(path: Path): boolean {
-    return this.#parts.coordinator.buckets.known(path)?.periods.length !== 0;
+  /** The periods in settings that are still valid, if any. Whoever turns versioning on waits until those have expired. */
+  knownPeriodsOf(path: Path): Periods | undefined {
+    return this.#parts.coordinator.buckets.known(path)?.periods;
   }
 
   /** A mirror's register is written before its first object, and stays when the mirror ends. */

@@ -1,4 +1,5 @@
 /** When a disk counts as low, and how much automatic purging has to free on it (P60). Pure. */
+import type { NodeStore } from "../../datanode-ports.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../limits.ts";
 
 export interface Space {
@@ -20,4 +21,9 @@ export function spaceOf(heldBytes: number, freeBytes: number): Space {
   const lowBytes = Math.max(usableBytes / 8, Math.min(usableBytes / 4, 2 * LOW_SPACE_BYTES));
   const tightBytes = Math.min(lowBytes / 4, FREE_BYTES_MIN / 2);
   return { usableBytes, spareBytes, lowBytes, goalBytes: lowBytes + lowBytes / 8, tightBytes };
+}
+
+/** The size of the database without its free pages. */
+export function databaseBytesOf(store: NodeStore): number {
+  return store.usage().bytes - store.copyBytes() - store.shardUsage().sizeBytes;
 }

@@ -9,7 +9,7 @@ import { historyBytes } from "../../register/history-room.ts";
 import { confirmsOf } from "../../register/holdings.ts";
 import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../wire/messages.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
-import { type ExemptBuckets, isExemptFile } from "./exemptions.ts";
+import { type ExemptBuckets, purgeableVersions } from "./exemptions.ts";
 import type { NoTrashCollector } from "./no-trash-collector.ts";
 import type { PurgeParts } from "./purge.ts";
 import { ReadTimes } from "./read-times.ts";
@@ -125,23 +125,25 @@ export class ReclaimService {
     return count;
   }
 
-  /** Drops an old version and those before it. If these stayed, restoring a deleted file would bring back outdated content. */
+  /** Drops an old version and the unlisted ones before it. If these stayed, a restore would bring back outdated content. */
   async #purge({ path, version: number, random }: OldVersion): Promise<Reclaimed> {
     const { coordinator, exemptBuckets, noTrash, release } = this.#parts;
-    if (await exemptBuckets.has(path)) return NOTHING;
-    let successor: Version | undefined;
+    if ((await exemptBuckets.periodsOf(path)) === undefined) return NOTHING;
+    let versions: readonly Version[] = [];
     let isEmptied = false;
     const choose = (head: Head): readonly Version[] => {
-      const at = head.history.findIndex(({ version, operation }) => version === number && operation.random === random);
-      if (at === -1 || isExemptFile(path, head) || exemptBuckets.mayHaveVersioning(path)) return [];
-      successor = head.history[at - 1] ?? head.current;
-      isEmptied = at === 0 && head.current.tombstone;
-      return head.history.slice(at);
+      const periods = exemptBuckets.knownPeriodsOf(path);
+      const purgeable = purgeableVersions(path, head, periods);
+      const at = purgeable.findIndex(({ version, operation }) => version === number && operation.random === random);
+      if (at === -1) return [];
+      versions = [head.current, ...head.history];
+      // In a bucket that has had versioning, the tombstone may be a delete marker, which S3 lists.
+      isEmptied = at === 0 && head.current.tombstone && periods?.length === 0;
+      return purgeable.slice(at);
     };
     const dropped = await coordinator.dropVersions(path, choose, CONTROL_CALL_MS);
-    const delaysMs = await Promise.all(
-      dropped.map((one, at) => this.#graceLeftMs(path, one, dropped[at - 1] ?? successor ?? one)),
-    );
+    const successorOf = (one: Version): Version => versions.findLast(({ version }) => version > one.version) ?? one;
+    const delaysMs = await Promise.all(dropped.map((one) => this.#graceLeftMs(path, one, successorOf(one))));
     const afterMs = Math.ceil(Math.max(0, ...delaysMs)); // the versions may share chunks
     release.announceAfter(path, dropped, afterMs);
     if (isEmptied && dropped.length > 0) noTrash.deleted(path);

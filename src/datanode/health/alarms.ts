@@ -3,6 +3,7 @@
  * kind (cluster/alarm.ts) and the items that it is about, each with its own key. It ends when no item is left.
  */
 import { QdfsError } from "../../base/errors.ts";
+import { FREE_INODES_MIN } from "../../base/inodes.ts";
 import { formatSize } from "../../base/units.ts";
 import type { AlarmKind } from "../../cluster/alarm.ts";
 import { FREE_BYTES_MIN } from "../../limits.ts";
@@ -15,12 +16,14 @@ export const ALARMS_MAX = 20;
 const RESERVE_HINT = `new data is refused until ${formatSize(FREE_BYTES_MIN)} are free`;
 /** The error message with which a DataNode refuses new data. */
 export const NO_ROOM = `no room on this DataNode: ${RESERVE_HINT}`;
+const NO_INODES = `the disk has run out of inodes: large files are refused until ${FREE_INODES_MIN} are free`;
 
 export class Alarms {
   readonly #log: Log;
   readonly #raised = new Map<AlarmKind, Map<string, string>>();
   readonly #found = new Map<AlarmKind, number>();
   #hasRoomInDatabase = false;
+  #lacksInodes = false;
 
   constructor(log: Log) {
     this.#log = log;
@@ -63,7 +66,7 @@ export class Alarms {
 
   // -------------------------------------------------------------------------------------------------------- common alarms
 
-  /** Whether less than FREE_BYTES_MIN is free, so that new data is refused. */
+  /** Whether too few bytes or inodes are free, so that new data is refused. */
   get diskFull(): boolean {
     return this.isRaised("disk-full", "");
   }
@@ -75,12 +78,18 @@ export class Alarms {
 
   /** @throws QdfsError STORAGE_FULL while new data is refused */
   requireRoom(): void {
-    if (this.diskFull) throw new QdfsError("STORAGE_FULL", NO_ROOM);
+    if (this.diskFull) throw new QdfsError("STORAGE_FULL", this.#lacksInodes ? NO_INODES : NO_ROOM);
   }
 
-  setDiskFull(full: boolean, hasRoomInDatabase = false): void {
-    this.#hasRoomInDatabase = hasRoomInDatabase;
-    this.set("disk-full", full ? `the disk is full: ${RESERVE_HINT}` : "");
+  /** Whether the disk is full only because it has too few free inodes. */
+  get lacksInodes(): boolean {
+    return this.#lacksInodes;
+  }
+
+  setDiskFull(lacksBytes: boolean, hasRoomInDatabase = false, lacksInodes = false): void {
+    this.#hasRoomInDatabase = hasRoomInDatabase || !lacksBytes;
+    this.#lacksInodes = lacksInodes && !lacksBytes;
+    this.set("disk-full", lacksBytes ? `the disk is full: ${RESERVE_HINT}` : lacksInodes ? NO_INODES : "");
   }
 
   /** Raises an alarm that is about the node itself and has no items. An empty text clears the alarm. */

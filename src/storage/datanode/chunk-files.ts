@@ -20,6 +20,7 @@ import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../bas
 import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
 import { freeBytes } from "../../base/free-bytes.ts";
 import type { ChunkId } from "../../base/ids.ts";
+import type { Inodes } from "../../base/inodes.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
 import type { ChunkBody, SealedBlob, StagedChunk } from "../../ports.ts";
 import { RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
@@ -30,6 +31,7 @@ import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import { InodeCounter } from "../files/inodes.ts";
 import { NewFile } from "../files/new-file.ts";
 import { appendSealed, readSealed } from "../files/sealed-file.ts";
 import { SealedRanges } from "../files/sealed-ranges.ts";
@@ -69,6 +71,7 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #sealedRanges: SealedRanges | undefined;
   readonly #directories = new DirectorySync();
   readonly #cached = new CachedReader();
+  readonly #inodes: InodeCounter;
   #serial = 0;
   /** The modification time of the staged file that caused the last search for leftovers. */
   #sweptMs = 0;
@@ -91,6 +94,7 @@ export class DiskChunkFiles implements ChunkFiles {
     this.#key = key;
     this.#sealedRanges = key && new SealedRanges(key);
     this.#chunks = join(dataDir, "chunks");
+    this.#inodes = new InodeCounter(this.#chunks);
     this.#incoming = join(this.#chunks, "incoming");
     this.#quarantine = join(dataDir, "quarantine");
     rmSync(this.#incoming, { recursive: true, force: true });
@@ -249,6 +253,10 @@ export class DiskChunkFiles implements ChunkFiles {
 
   freeBytes(): number {
     return diskSpace(this.#chunks).freeBytes;
+  }
+
+  inodes(): Inodes {
+    return this.#inodes.count();
   }
 
   #pathOf(chunk: ChunkId): string {

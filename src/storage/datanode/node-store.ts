@@ -17,14 +17,15 @@ import type {
   StoredRow,
   StripeRow,
 } from "../../datanode-ports.ts";
-import { KIB, MIB } from "../../limits.ts";
+import { FREE_BYTES_MIN, KIB, MIB } from "../../limits.ts";
 import { sameBallot } from "../../register/ballot.ts";
 import type { Ballot } from "../../wire/messages.ts";
 import { type OwnedChunk, rowName } from "../../wire/owned-chunk.ts";
 import type { ShardName } from "../../wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
-import { Database, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { type Rewritten, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
+import { Database, type DatabaseOptions, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
 import { ChunkIndex } from "./chunk-index.ts";
@@ -59,9 +60,20 @@ export interface NodeStoreOptions {
 /** Up to this many accepts, a commit is flushed on this thread. Using another thread would cost more than the flush. */
 const FLUSH_HERE_ACCEPTS = 2;
 
-const SHRINK_GAIN_BYTES_MIN = 4 * 2 ** 20;
-/** The database is shrunk only if it uses at most this much: that copies all rows, and blocks the DataNode meanwhile. */
-const SHRINK_USED_BYTES_MAX = 64 * 2 ** 20;
+/** The free pages that a database keeps for new rows, so that it does not shrink and grow all the time. */
+const SLACK_BYTES = 32 * MIB;
+const LOW_DISK_SLACK_BYTES = MIB;
+const VACUUM_GAIN_BYTES_MIN = 4 * MIB;
+/** A running DataNode rewrites its database only if at most this much is in use, because it is blocked meanwhile. */
+const VACUUM_USED_BYTES_MAX = 64 * MIB;
+
+const DATABASE_OPTIONS: DatabaseOptions = {
+  synchronous: "NORMAL",
+  pageBytes: LARGE_PAGE_BYTES,
+  shrinks: true,
+  migrations: NODE_MIGRATIONS,
+  additions: STRIPE_TABLES + PATH_INDEX_TRIGGERS,
+};
 
 export class SqliteNodeStore implements NodeStore {
   readonly #database: Database;
@@ -92,14 +104,8 @@ export class SqliteNodeStore implements NodeStore {
    * @throws QdfsError DATA_DIR_UNUSABLE (also if it belongs to another disk), DATA_DIR_LOCKED, STORAGE_FULL
    */
   static open(path: string, diskId: string, { youngMax = YOUNG_ROWS_MAX, key }: NodeStoreOptions = {}): SqliteNodeStore {
-    const options = {
-      synchronous: "NORMAL",
-      pageBytes: LARGE_PAGE_BYTES,
-      migrations: NODE_MIGRATIONS,
-      additions: STRIPE_TABLES + PATH_INDEX_TRIGGERS,
-      key,
-    } as const;
-    const database = Database.open(path, options);
+    removeUnfinishedRewrite(path);
+    const database = Database.open(path, { ...DATABASE_OPTIONS, key });
     try {
       const store = database.reading(() => new SqliteNodeStore(database, diskId, youngMax));
       database.settleLog(); // before anyone relies on what is read
@@ -108,6 +114,11 @@ export class SqliteNodeStore implements NodeStore {
       database.close();
       throw error;
     }
+  }
+
+  /** Rewrites a database that is not open, so that it no longer `needsRewrite`. @throws as rewriteDatabase */
+  static rewrite(path: string, key: SealingKey | undefined, dryRun: boolean): Rewritten {
+    return rewriteDatabase(path, { ...DATABASE_OPTIONS, key }, dryRun);
   }
 
   private constructor(database: Database, diskId: string, youngMax: number) {
@@ -436,12 +447,33 @@ export class SqliteNodeStore implements NodeStore {
     return this.#database.freePagesBytes();
   }
 
-  shrink(freeBytes: number): void {
-    if (this.#committing !== undefined || this.#checkpointing !== undefined) return;
-    this.#deleteTrimmed();
-    const usedBytes = this.#database.usedBytes();
-    const isWorthIt = this.reusableBytes() >= Math.max(usedBytes, SHRINK_GAIN_BYTES_MIN);
-    if (isWorthIt && usedBytes <= Math.min(freeBytes / 2, SHRINK_USED_BYTES_MAX)) this.#database.vacuum();
+  needsRewrite(): boolean {
+    return !this.#database.shrinks;
+  }
+
+  shrink(freeBytes: number, isLow: boolean): boolean {
+    if (this.#committing !== undefined || this.#checkpointing !== undefined) return true;
+    if (isLow) this.#deleteTrimmed();
+    const reusableBytes = this.reusableBytes();
+    if (reusableBytes <= (isLow ? LOW_DISK_SLACK_BYTES : SLACK_BYTES)) return false;
+    if (this.needsRewrite()) {
+      const usedBytes = this.#database.usedBytes();
+      const isWorthIt = isLow && reusableBytes >= Math.max(usedBytes, VACUUM_GAIN_BYTES_MIN);
+      if (isWorthIt && usedBytes <= Math.min(freeBytes / 2, VACUUM_USED_BYTES_MAX)) this.#database.vacuum();
+      return false;
+    }
+    // If the disk would stay full, the last pages are of more use here, where small files can still be stored in them.
+    if (freeBytes + reusableBytes < FREE_BYTES_MIN && reusableBytes <= SLACK_BYTES / 2) return false;
+    try {
+      this.#database.withReserve(() => this.#database.shrinkStep());
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      return false;
+    }
+    this.#database.syncNow();
+    this.#checkpointBytes = 1;
+    this.#checkpointIfDue();
+    return true;
   }
 
   maintain(): void {

@@ -3,6 +3,7 @@ import { type AllocateBytes, copyOf } from "../../base/buffer-pool.ts";
 import { checksumOf } from "../../base/checksum.ts";
 import { QdfsError } from "../../base/errors.ts";
 import type { ChunkId } from "../../base/ids.ts";
+import type { Inodes } from "../../base/inodes.ts";
 import type { ChunkFiles } from "../../datanode-ports.ts";
 import { checkChunkId } from "../datanode/chunk-files.ts";
 
@@ -11,6 +12,7 @@ export class MemoryChunkFiles implements ChunkFiles {
   readonly #quarantined = new Map<ChunkId, Uint8Array>();
   /** Capacity. Beyond it, writes fail with STORAGE_FULL. */
   bytesMax: number;
+  filesMax = Number.POSITIVE_INFINITY;
   readonly #delay: () => Promise<void>;
 
   /** `delay` simulates how long it takes until a chunk is durable. */
@@ -93,6 +95,10 @@ export class MemoryChunkFiles implements ChunkFiles {
     let used = 0;
     for (const held of this.#chunks.values()) used += held.length;
     return this.bytesMax - used;
+  }
+
+  inodes(): Inodes {
+    return { total: this.filesMax, free: this.filesMax - this.#chunks.size };
   }
 
   /** Copies all chunks of the other store. */

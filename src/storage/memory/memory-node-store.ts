@@ -305,7 +305,13 @@ export class MemoryNodeStore implements NodeStore {
     return 0;
   }
 
-  shrink(): void {}
+  needsRewrite(): boolean {
+    return false;
+  }
+
+  shrink(): boolean {
+    return false;
+  }
 
   maintain(): void {
     this.rows.saveMarks();

@@ -50,6 +50,8 @@ export interface DatabaseOptions {
   readonly synchronous: "FULL" | "NORMAL";
   /** Page size of a new database. An existing one keeps its own. */
   readonly pageBytes: number;
+  /** Whether a new database is created so that it can return free pages to the file system. */
+  readonly shrinks?: boolean;
   /** Entry i brings a database from format i to i + 1. There is no way back. Never change an entry that was released. */
   readonly migrations: readonly string[];
   /** SQL that creates further tables if they do not exist. Older releases ignore these tables, so the format number stays. */
@@ -57,6 +59,11 @@ export interface DatabaseOptions {
   /** The encryption key; undefined if the database is unencrypted. */
   readonly key?: SealingKey | undefined;
 }
+
+/** The value of `PRAGMA auto_vacuum` with which free pages are returned on request. It is fixed when a database is written. */
+const INCREMENTAL = 2;
+/** One transaction returns at most this much. It ends earlier if a long list of free pages makes it slow. */
+const SHRINK_STEP = { bytesMax: 4 * MIB, msMax: 25, pagesAtOnce: 8 } as const;
 
 const SYNCHRONOUS_LEVEL = { NORMAL: 1, FULL: 2 } as const;
 
@@ -160,6 +167,7 @@ export class Database {
       driver.pragma(`page_size = ${options.pageBytes}`);
       const version = userVersionOf(driver);
       refuseNewerFormat(path, version, options.migrations.length);
+      if (version === 0 && options.shrinks) driver.pragma(`auto_vacuum = ${INCREMENTAL}`);
       setModes(driver, path, options.synchronous);
       const database = new Database(path, driver);
       database.#migrate(version % FORMATS_PER_LEVEL, options.migrations);
@@ -359,10 +367,35 @@ export class Database {
     return Number(this.#driver.pragma("freelist_count", { simple: true })) * this.pageBytes;
   }
 
+  /** Whether `shrinkStep` works. It does after a `vacuum`, and in the copy of a `vacuumInto`. */
+  get shrinks(): boolean {
+    return this.reading(() => this.#driver.pragma("auto_vacuum", { simple: true })) === INCREMENTAL;
+  }
+
+  /** Moves some pages from the end into free ones. The next checkpoint truncates the file. @throws as `transaction` */
+  shrinkStep(): void {
+    const { bytesMax, msMax, pagesAtOnce } = SHRINK_STEP;
+    const endMs = performance.now() + msMax;
+    this.transaction(() => {
+      for (let bytes = 0; bytes < bytesMax; bytes += pagesAtOnce * this.pageBytes) {
+        this.#driver.exec(`PRAGMA incremental_vacuum(${pagesAtOnce})`);
+        if (performance.now() > endMs) return;
+      }
+    }, bytesMax);
+  }
+
+  /** Copies the database without its free pages into an empty file, with the same encryption key. */
+  vacuumInto(path: string): void {
+    this.reading(() => {
+      this.#driver.pragma(`auto_vacuum = ${INCREMENTAL}`);
+      this.#driver.prepare("VACUUM INTO ?").run(path);
+    });
+  }
+
   /** Rewrites the database without its free pages, in one transaction, and empties the log. A full disk leaves it as it was. */
   vacuum(): void {
     try {
-      this.reading(() => this.#driver.exec("VACUUM"));
+      this.reading(() => this.#driver.exec(`PRAGMA auto_vacuum = ${INCREMENTAL}; VACUUM`));
     } catch (error) {
       if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
     }

@@ -96,7 +96,7 @@ export class LivenessWatch {
     this.#heartbeat = heartbeat;
     this.#format = heartbeat.format;
     this.#storeLevel = heartbeat.storeLevel;
-    this.#isFull = heartbeat.freeBytes < FREE_BYTES_MIN;
+    this.#isFull = heartbeat.freeBytes < FREE_BYTES_MIN || heartbeat.lacksInodes === true;
     this.#heardSinceJoin = true;
     this.#present(nowMs);
     this.#damping.back(nowMs);

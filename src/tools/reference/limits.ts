@@ -2,6 +2,7 @@
 import { formatCount, formatDuration, formatRoundSize } from "../../base/units.ts";
 import {
   ACCOUNTS_MAX,
+  ARCHIVED_RANGES_MAX,
   ATTACHED_POLICIES_MAX,
   CHUNK_BYTES_DEFAULT,
   CHUNKS_MAX,
@@ -52,6 +53,8 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "an object that is uploaded in one request": size(FILE_BYTES_MAX),
     // The last chunk of each part is not full. In the worst case, that wastes one chunk in four.
     "an object that is uploaded in parts": `${(FILE_BYTES_MAX * 0.75) / 2 ** 40} TiB`,
+    "gaps among the versions of one key; with more, delete versions in order, from the oldest or the newest":
+      count(ARCHIVED_RANGES_MAX),
     "parts of a multipart upload": count(PARTS_MAX),
     "how long a presigned URL with signature version 4 is valid; version 2 has no limit": time(S3_PRESIGNED_SEC_MAX * 1000),
     "the difference between the clocks of client and gateway": time(S3_SKEW_MS_MAX),

@@ -120,6 +120,7 @@ export function storeOf({ store }: Disk, proc: SimProcess): NodeStore {
     usage: () => store.usage(),
     copyBytes: () => store.copyBytes(),
     reusableBytes: () => store.reusableBytes(),
+    needsRewrite: () => store.needsRewrite(),
     shrink: () => store.shrink(),
     maintain: () => {
       if (!proc.over) store.maintain();
@@ -146,6 +147,7 @@ export function filesOf(disk: Disk, proc: SimProcess): ChunkFiles {
     quarantined: () => files.quarantined(),
     remove: (chunk) => alive(() => disk.delete(chunk)),
     list: () => files.list(),
+    inodes: () => files.inodes(),
     freeBytes: () => files.freeBytes(),
   };
 }

@@ -71,7 +71,7 @@ class LowDisks {
     await Promise.all([this.#rotate(count), Promise.all(downloads).then(() => this.#crashOne())]);
     await finishPut();
     for (const [path, why] of this.#exempt) this.#check(await this.#isKept(path), `${path} was purged, although ${why}`);
-    for (const path of ["/hooks/delivered", "/plain/old-download", "/plain/night-0"])
+    for (const path of ["/suspended/hidden", "/hooks/delivered", "/plain/old-download", "/plain/night-0"])
       this.#check(!(await this.#isKept(path)), `${path} was kept, although younger files were purged`);
     // A SuperNode that has just restarted learns the figure from the next heartbeats.
     await this.#client.status();
@@ -82,8 +82,12 @@ class LowDisks {
   async #storeExamples(): Promise<void> {
     const client = this.#client;
     const nowMs = this.#cluster.runtime.clock.wallMs();
-    await this.#store(bucketName("/versioned"), { versioned: [this.#either({ fromMs: 0 }, { fromMs: 0, toMs: 1 })] });
-    await this.#supersede("/versioned/file", "its bucket has or had versioning");
+    await this.#store(bucketName("/versioned"), {
+      versioned: [{ fromMs: 0, toMs: this.#either(undefined, nowMs + CHECK_MS_MAX) }],
+    });
+    await this.#supersede("/versioned/file", "it is from a period of versioning");
+    await this.#store(bucketName("/suspended"), { versioned: [{ fromMs: 0, toMs: 1 }] });
+    await this.#supersede("/suspended/hidden");
     await client.requireFeature("mirrors", "a bucket can be a copy");
     await this.#store(mirrorName("/copy"), { endedAtMs: this.#either(nowMs, undefined) });
     await this.#supersede("/copy/file", "its bucket is or was the copy of a mirror");

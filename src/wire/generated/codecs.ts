@@ -1166,13 +1166,14 @@ function writeErase(w: DirectWriter, m: Message): void {
   if (m.remove != null) w.uint32(32).bool(m.remove);
 }
 function readRelease(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", uploads: [], afterMs: 0 };
+  const m: Message = { path: "", uploads: [], afterMs: 0, running: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
       case 18: m.uploads.push(r.string()); break;
       case 24: m.afterMs = r.uint32(); break;
+      case 34: m.running.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -1183,6 +1184,7 @@ function writeRelease(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(10).string(m.path);
   if (m.uploads != null) for (const value of m.uploads) w.uint32(18).string(value);
   if (m.afterMs != null) w.uint32(24).uint32(m.afterMs);
+  if (m.running != null) for (const value of m.running) w.uint32(34).string(value);
 }
 function readReclaim(r: StrictReader, outer: number): Message {
   const m: Message = { droppedAt: 0, purge: null, readsOf: null, ownersOf: [] };
@@ -3310,7 +3312,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, alarms: [], version: "", run: "", serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3321,6 +3323,8 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 40: m.usedBytes = r.uint64(); break;
       case 48: m.capacityBytes = r.uint64(); break;
       case 56: m.freeBytes = r.uint64(); break;
+      case 760: m.lacksInodes = r.bool(); break;
+      case 770: m.oldDatabase = m.oldDatabase == null && !r.merges ? readOldDatabase(r, r.enter()) : r.merged(tag, m.oldDatabase, readOldDatabase); break;
       case 72: m.leaving = r.bool(); break;
       case 80: m.catchingUp = r.uint64(); break;
       case 88: m.reads = r.uint64(); break;
@@ -3392,6 +3396,8 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.copyBytes != null) w.uint32(568).uint64(m.copyBytes);
   if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
   if (m.serial != null) w.uint32(648).uint64(m.serial);
+  if (m.lacksInodes != null) w.uint32(760).bool(m.lacksInodes);
+  if (m.oldDatabase != null) { w.uint32(770).fork(); writeOldDatabase(w, m.oldDatabase); w.ldelim(); }
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0 };
@@ -3474,6 +3480,23 @@ function writeAuditPage(w: DirectWriter, m: Message): void {
   if (m.lines != null) w.uint32(10).bytes(m.lines);
   if (m.next != null) w.uint32(18).string(m.next);
   if (m.written != null) { w.uint32(26).fork(); writeSeal(w, m.written); w.ldelim(); }
+}
+function readOldDatabase(r: StrictReader, outer: number): Message {
+  const m: Message = { usedBytes: 0, reusableBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.usedBytes = r.uint64(); break;
+      case 16: m.reusableBytes = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeOldDatabase(w: DirectWriter, m: Message): void {
+  if (m.usedBytes != null) w.uint32(8).uint64(m.usedBytes);
+  if (m.reusableBytes != null) w.uint32(16).uint64(m.reusableBytes);
 }
 function readGarbage(r: StrictReader, outer: number): Message {
   const m: Message = { orphanChunks: 0, orphanBytes: 0, doomedChunks: 0, doomedBytes: 0, tombstones: 0, collectedChunks: 0, collectedBytes: 0, erasedTombstones: 0, waitsFor: "", uploadChunks: 0, uploadBytes: 0, trashReachMs: 0 };
@@ -3984,7 +4007,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4003,6 +4026,8 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 184: m.flaps = r.uint32(); break;
       case 192: m.heldForMs = r.uint64(); break;
       case 200: m.freeBytes = r.uint64(); break;
+      case 760: m.lacksInodes = r.bool(); break;
+      case 770: m.oldDatabase = m.oldDatabase == null && !r.merges ? readOldDatabase(r, r.enter()) : r.merged(tag, m.oldDatabase, readOldDatabase); break;
       case 210: m.version = r.string(); break;
       case 218: m.peers.push(readPeerTimes(r, r.enter())); break;
       case 320: m.shards = r.uint64(); break;
@@ -4042,6 +4067,8 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.mayHoldShards != null) w.uint32(344).bool(m.mayHoldShards);
   if (m.health != null) { w.uint32(402).fork(); writeNodeHealth(w, m.health); w.ldelim(); }
   if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
+  if (m.lacksInodes != null) w.uint32(760).bool(m.lacksInodes);
+  if (m.oldDatabase != null) { w.uint32(770).fork(); writeOldDatabase(w, m.oldDatabase); w.ldelim(); }
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
@@ -5708,6 +5735,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Seal: { read: readSeal, write: writeSeal },
   AuditRequest: { read: readAuditRequest, write: writeAuditRequest },
   AuditPage: { read: readAuditPage, write: writeAuditPage },
+  OldDatabase: { read: readOldDatabase, write: writeOldDatabase },
   Garbage: { read: readGarbage, write: writeGarbage },
   Alarm: { read: readAlarm, write: writeAlarm },
   PeerTimes: { read: readPeerTimes, write: writePeerTimes },

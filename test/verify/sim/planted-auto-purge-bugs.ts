@@ -14,7 +14,8 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "current-version-purged",
     "a current version is purged like an old one",
     1,
-    edit("candidate-scan", "version === head.current || isExemptFile", "isExemptFile"),
+    edit("candidate-scan", "if (version === head.current) return undefined;", ""),
+    edit("candidate-scan", "purgeable.includes(one)", "purgeable.includes(one) || one === head.current"),
     edit(
       "reclaim-service",
       "let isEmptied = false;",
@@ -24,11 +25,10 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     ),
   ),
   bug(
-    "suspended-versioning-purged",
-    "a bucket is exempt only while its versioning is on",
+    "listed-version-purged",
+    "versions from a period of versioning are purged like hidden ones",
     1,
-    edit("exemptions", "periods.length > 0", "periods.some(({ toMs }) => toMs === undefined)"),
-    edit("exemptions", "periods.length !== 0", "periods.some(({ toMs }) => toMs === undefined) ?? true"),
+    edit("exemptions", "(version) => !isKept(", "(version) => version.version > 0 || !isKept("),
   ),
   bug(
     "locked-version-purged",
@@ -40,13 +40,19 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "copy-of-a-mirror-purged",
     "the copy of a mirror is purged like any bucket",
     1,
-    edit("exemptions", "if (await this.#hadMirror(bucket)) return true;", ""),
+    edit("exemptions", "if (await this.#hadMirror(bucket)) return undefined;", ""),
   ),
   bug(
     "unfinished-put-purged",
     "the chunks of a slow put are taken for those of a dropped version",
     1,
     edit("dropped-chunks", "put.isConfirmed && put.quietMs >= ACCEPT_MS", "put.quietMs >= ACCEPT_MS"),
+  ),
+  bug(
+    "keep-alive-ignored",
+    "a stalled put counts as failed although its writer is alive",
+    1,
+    edit("chunk-release", "for (const upload of running)", "for (const upload of running.slice(0, 0))"),
   ),
   bug(
     "undelivered-change-purged",
