@@ -4,10 +4,13 @@ import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { ALARM_KINDS, type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
+import { withStanding } from "../cluster/leave.ts";
+import { canDrain } from "../cluster/replacement.ts";
+import { shortagesOf } from "../cluster/room.ts";
 import { hasLittleSpace } from "../cluster/space-warning.ts";
 import { FREE_BYTES_MIN } from "../limits.ts";
 import type { NodeAlarm, NodeStatus, Policy } from "../wire/messages.ts";
-import { NodeState } from "../wire/messages.ts";
+import { NodeState, Standing } from "../wire/messages.ts";
 import { formatOverCapacity } from "./capacity.ts";
 import { addition, type DoctorFinding, finding, type Severity } from "./finding.ts";
 import { dyingDiskHints } from "./machines.ts";
@@ -27,13 +30,20 @@ export function storageFindings(observations: Observations): readonly DoctorFind
 }
 
 /** How to make room on disks that are full or nearly so. */
-export function roomHints({ map }: Observations): readonly string[] {
+export function roomHints({ map, status }: Observations): readonly string[] {
   return [
     "qdfs du --reclaimable",
     "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",
     addition(map, "on another disk; data moves there by itself"),
-    ...(map.nodes.length > map.policy.n ? ["qdfs drain NODE   # moves all its data to others"] : []),
+    ...(canDrainFullest(map, status?.nodes ?? []) ? ["qdfs drain NODE   # moves all its data to others"] : []),
   ];
+}
+
+/** Whether the others can take the data of the DataNode with the least free space. */
+function canDrainFullest(map: Observations["map"], nodes: readonly NodeStatus[]): boolean {
+  const [fullest] = nodes.filter(({ node }) => node.state === NodeState.UP).toSorted((a, b) => a.freeBytes - b.freeBytes);
+  if (fullest === undefined || !canDrain(map, fullest.node.number)) return false;
+  return shortagesOf(map, withStanding(map, fullest.node.number, Standing.DRAINING), nodes).length === 0;
 }
 
 /** What a DataNode can hold. Its disk may contain other data, too, so this can be far less than the size of the disk. */

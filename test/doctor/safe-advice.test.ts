@@ -59,3 +59,11 @@ test("whatever has failed, a destructive command never comes first, and has a co
   expect(destructive.filter((line) => !/# .*\bif\b/.test(line))).toEqual([]);
   expect(losing.filter((line) => !/data that/i.test(line))).toEqual([]);
 });
+
+test("a full disk is drained only if the others have room", () => {
+  const advisesDrain = (...full: number[]) => {
+    const statuses = Object.fromEntries(full.map((node) => [node, { freeBytes: 0 }]));
+    return diagnose(observationsOf({ statuses })).some(({ fix }) => fix.join().includes("qdfs drain"));
+  };
+  expect([advisesDrain(1), advisesDrain(1, 2, 3, 4)]).toEqual([true, false]);
+});
