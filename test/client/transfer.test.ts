@@ -447,3 +447,12 @@ test.each([
   const { read } = await coded(1000, change);
   expect(await read()).toEqual({ replicas: 2, holders: [0, 0, 0] });
 });
+
+test("a DataNode that answers at the outdated addresses of others counts as one copy", async () => {
+  const c = testCluster();
+  remembering(c);
+  const putChunk = c.bulk.putChunk.bind(c.bulk);
+  c.bulk.putChunk = async (...put) => ({ ...(await putChunk(...put)), diskId: "disk1" });
+  const client = await c.client();
+  await expect(c.run(client.put("/f", someBytes(20_000)))).rejects.toThrow("dn-1 answers at the address of");
+});

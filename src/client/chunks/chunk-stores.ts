@@ -5,6 +5,7 @@ import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/i
 import { fileOf } from "../../base/register-name.ts";
 import { sleep } from "../../base/sleep.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
+import { requireStoredBy } from "../../cluster/receipts.ts";
 import { readStripe } from "../../erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
@@ -82,7 +83,9 @@ export class ChunkStores {
     );
     this.#copies.add(copying);
     try {
-      return await copying;
+      const receipt = await copying;
+      requireStoredBy(this.#holder.map, node, receipt);
+      return receipt;
     } catch (error) {
       // The node may have restarted at another address. The next try then uses it.
       if (codeOf(error) === "NODE_UNREACHABLE" || codeOf(error) === "CONFIGURATION_STALE") void this.#holder.refresh();

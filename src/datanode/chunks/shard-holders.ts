@@ -6,6 +6,7 @@ import { checksumOf, sha256 } from "../../base/checksum.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
 import { chunkPartitionOf, nodeOf } from "../../cluster/map.ts";
+import { requireStoredBy } from "../../cluster/receipts.ts";
 import { standingOf } from "../../cluster/standing.ts";
 import { isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
 import { readStripe } from "../../erasure/read-stripe.ts";
@@ -96,7 +97,8 @@ export class Holders {
    */
   async send(node: NodeNumber, shard: ShardName, bytes: Uint8Array): Promise<void> {
     const { bulk, maps } = this.#parts;
-    await bulk.putChunk(nodeOf(maps.map, node).http, shard, "", bytes, checksumOfShard(shard));
+    const receipt = await bulk.putChunk(nodeOf(maps.map, node).http, shard, "", bytes, checksumOfShard(shard));
+    requireStoredBy(maps.map, node, receipt);
   }
 
   /** Fetches and verifies one shard. Undefined if the node cannot provide it now. */
