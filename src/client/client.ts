@@ -484,8 +484,13 @@ export class Client implements FileClient {
   }
 
   /** The secrets for verifying S3 signatures. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
-  async signingKeys(timeoutMs?: number, ports: readonly GatewayPort[] = []): Promise<readonly SigningKey[]> {
-    return (await this.#ports.superNodes.call((server) => server.signingKeys({ ports }), { reachMs: timeoutMs })).entries;
+  async signingKeys(timeoutMs?: number): Promise<readonly SigningKey[]> {
+    return (await this.#ports.superNodes.call((server) => server.signingKeys({}), { reachMs: timeoutMs })).entries;
+  }
+
+  /** Tells a SuperNode the ports of this gateway. @throws QdfsError CLUSTER_UNREACHABLE, also if all are too old */
+  async reportPorts(ports: readonly GatewayPort[]): Promise<void> {
+    await this.#ports.superNodes.call((server) => server.reportPorts({ ports }));
   }
 
   /** The signing key that seals the S3 users, which admins may read, too. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */

@@ -1,9 +1,8 @@
-/** Findings about a secure cluster: tokens that expire soon, have expired or are not used, and ports without TLS. */
+/** Findings about a secure cluster: tokens that expire soon, have expired or are not used. */
 import { shellCommand } from "../base/shell.ts";
-import { formatAddress, formatDuration, formatMany, isLoopback } from "../base/units.ts";
+import { formatDuration, formatMany } from "../base/units.ts";
 import { isRootAccount, isUsersAccount, SECRET_ACCOUNT } from "../cluster/accounts.ts";
 import { labelIn } from "../cluster/machines.ts";
-import type { GatewayPort } from "../wire/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { KnownAccount, Observations } from "./observations.ts";
 
@@ -11,7 +10,7 @@ import type { KnownAccount, Observations } from "./observations.ts";
 const DOCTOR_TOKEN_UNUSED_MS = 90 * 24 * 3_600_000;
 const DOCTOR_TOKEN_ENDS_MS = 14 * 24 * 3_600_000;
 
-export function accessFindings({ accounts = [], gatewayPorts = [] }: Observations): readonly DoctorFinding[] {
+export function accessFindings({ accounts = [] }: Observations): readonly DoctorFinding[] {
   // Enrollment tokens are skipped, because they always expire soon. DataNodes that are down have separate findings.
   const tokens = accounts.filter(({ role }) => role !== "newcomer" && role !== "datanode");
   const expired = tokens.filter(({ leftMs = 1 }) => leftMs <= 0);
@@ -21,7 +20,6 @@ export function accessFindings({ accounts = [], gatewayPorts = [] }: Observation
   const unusedFor = formatDuration(DOCTOR_TOKEN_UNUSED_MS);
   return [
     ...ending.map(endingFinding),
-    ...plainHttp(gatewayPorts),
     ...revocable("token-expired", expired, "expired, and can be removed from the list"),
     ...revocable(
       "token-unused",
@@ -51,20 +49,6 @@ function formatRevocation(tokens: readonly KnownAccount[]): string {
   return `   # only if nobody needs it, not even for a restore: its holders are locked out${ofKeys}`;
 }
 
-/** This is only a note, because a reverse proxy may provide TLS. If SuperNodes differ about a port, the latest news counts. */
-function plainHttp(ports: readonly GatewayPort[]): readonly DoctorFinding[] {
-  const oldestFirst = ports.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0));
-  const latest = new Map(oldestFirst.map((port) => [formatPort(port), port]));
-  const examples = [...latest].flatMap(([name, port]) => (port.tls || isLoopback(port.host) ? [] : [name]));
-  if (examples.length === 0) return [];
-  const what =
-    "objects and sign-ins cross the network unencrypted: these ports use plain HTTP, and other machines can reach them";
-  const fix = [
-    "qdfs s3 --tls-cert FILE --tls-key FILE   # or add these flags to `qdfs up` or `qdfs server`; not needed behind a TLS proxy",
-  ];
-  return [finding("plain-http", "note", what, { examples, fix })];
-}
-
 /** True in the last tenth of a token's lifetime, so that a one-day token is not reported as expiring all day. */
 function endsSoon({ leftMs, untilMs, madeAtMs }: KnownAccount): boolean {
   return leftMs !== undefined && leftMs < Math.min(DOCTOR_TOKEN_ENDS_MS, (untilMs - madeAtMs) / 10);
@@ -89,8 +73,4 @@ function revocable(kind: string, tokens: readonly KnownAccount[], what: string, 
       fix: fix.map((name) => shellCommand`qdfs token revoke ${name}` + remark),
     }),
   ];
-}
-
-function formatPort({ host, port, console: isConsole }: GatewayPort): string {
-  return `${isConsole ? "the web console" : "S3"} at ${port === 0 ? host : formatAddress(host, port)}`;
 }

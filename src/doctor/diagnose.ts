@@ -7,6 +7,7 @@ import { changeFindings } from "./changes.ts";
 import { copyFindings } from "./copies.ts";
 import { type DoctorFinding, SEVERITIES } from "./finding.ts";
 import { grantFindings } from "./grants.ts";
+import { httpsFindings } from "./https.ts";
 import { mirrorFindings } from "./mirrors.ts";
 import { leftOutFindings, movedBucketFindings } from "./moved-buckets.ts";
 import type { Observations } from "./observations.ts";
@@ -30,6 +31,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     waitingRepairFindings,
     changeFindings,
     accessFindings,
+    httpsFindings,
     grantFindings,
     policyFindings,
     movedBucketFindings,

@@ -14,7 +14,7 @@ import type { Client } from "../client/client.ts";
 import { isUsersAccount } from "../cluster/accounts.ts";
 import type { Cancel, Clock, Timers } from "../ports.ts";
 import type { Secret } from "../s3/secrets.ts";
-import type { GatewayPort, SigningKey } from "../wire/messages.ts";
+import type { SigningKey } from "../wire/messages.ts";
 
 export interface KnownKey extends Caller {
   /** This field tells a key from a KnownUser, and keeps the compiler from accepting a user in the place of a key. */
@@ -150,12 +150,12 @@ export class AccessKeys {
 }
 
 /**
- * Loads the access keys of a secure cluster. Each load also reports the gateway's `ports`, for `qdfs doctor`.
+ * Loads the access keys of a secure cluster.
  * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the client is not a gateway
  */
-export async function keysOfAccounts(client: Client, clock: Clock, ports: readonly GatewayPort[] = []): Promise<AccessKeys> {
+export async function keysOfAccounts(client: Client, clock: Clock): Promise<AccessKeys> {
   const read = async (timeoutMs?: number): Promise<Keys> => {
-    const keys = await client.signingKeys(timeoutMs, ports);
+    const keys = await client.signingKeys(timeoutMs);
     return new Map(
       keys.map(({ accessKey, owner, days, secretKey, ...rights }) => {
         const secret = secretKey || new Map(days.map(({ day, key }) => [day, key]));

@@ -42,6 +42,7 @@ import { Health } from "./health.ts";
 import { listenOn } from "./listen-on.ts";
 import { RequestLog, requestLogMetrics } from "./log/request-log.ts";
 import { MirrorMetrics } from "./mirror/metrics.ts";
+import { PortReporter } from "./port-reporter.ts";
 import { parseRequest } from "./request.ts";
 import { requestMemory } from "./request-memory.ts";
 import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
@@ -154,7 +155,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
     if (isSecure && key !== undefined) throw foreignKey();
     const { keys, newest } = isSecure
-      ? { keys: await keysOfAccounts(client, runtime.clock, portsOf(options)), newest: { accessKey: "", secretKey: "" } }
+      ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
       : await openKeys(client, runtime, key, options.keyUse);
     const names = new Set(webhooks.map(({ name }) => name));
     const forward = (operation: string, address: string): void => void siblings?.tell({ kind: "source", operation, address });
@@ -172,6 +173,7 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false, options.machine);
     const meter = new RequestMeter();
     let validity = certificate && validityOf(certificate);
+    const reporter = new PortReporter(client, runtime, portsOf(options));
     let notifiers: readonly Notifier[] = [];
     let loop: EventLoopWatch | undefined;
     const ownMetrics = (): string => {
@@ -257,15 +259,18 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     const renew = (renewed: Certificate): void => {
       use(renewed);
       share(renewed);
+      reporter.report(validity);
     };
     const stopWatching = isFirst ? tls && certificate && watchCertificate(runtime, tls, certificate, renew) : undefined;
     if (isFirst && certificate !== undefined) share(certificate);
+    if (isFirst) reporter.report(validity);
     const stopReading = keys.keepFresh(runtime.timers);
     const drain = async () => {
       responses.drain();
       gateway.drain();
       loop?.stop();
       guard.stop();
+      reporter.stop();
       stopReading();
       stopWatching?.();
       const late = new Promise<void>((resolve) => runtime.timers.after(DRAIN_MS, resolve));

@@ -20,7 +20,7 @@ import { Tickets } from "./tickets.ts";
 import { statusWithoutNames, withoutNames } from "./without-names.ts";
 
 /** The calls that a SuperNode answers once it serves. The front answers the others itself. */
-export const SERVED_CALLS = SUPERNODE_CALLS.filter((name) => name !== "audit" && name !== "forward");
+export const SERVED_CALLS = SUPERNODE_CALLS.filter((name) => name !== "audit" && name !== "forward" && name !== "reportPorts");
 export type ServedCall = (typeof SERVED_CALLS)[number];
 
 /** The interface of a SuperNode that has finished starting. */
@@ -93,6 +93,10 @@ export class SuperNodeFront {
           this.#route(name, request, caller),
     ),
     audit: (request, caller) => pageOf(this.#audit, request, caller),
+    reportPorts: async ({ ports }, { address, grant }) => {
+      if (this.#gate === undefined || grant?.role === "gateway") this.#gatewayPorts?.note(ports, address);
+      return {};
+    },
     forward: (request) => answerForwarded(request, SERVED_CALLS, this.#gate, (...call) => this.#handle(...call)),
   };
 
@@ -161,6 +165,9 @@ export class SuperNodeFront {
   readonly #filters: Filters = {
     getMap: async (_, { grant }, pass) => {
       const reply = { ...(await pass()), ...(this.#launch && { launch: this.#launch }) };
+      // An open cluster is not expected to use HTTPS, so only its certificates are of interest.
+      if (this.#gate === undefined && this.#gatewayPorts !== undefined)
+        return { ...reply, gatewayPorts: this.#gatewayPorts.list().filter(({ tls }) => tls) };
       if (grant?.role !== "admin") return reply;
       return { ...reply, lastSeen: this.#lastSeen?.list() ?? null, gatewayPorts: this.#gatewayPorts?.list() ?? [] };
     },

@@ -155,7 +155,7 @@ async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
     if (before !== undefined) know(before);
     const lastSeen = gate && new LastSeenAccounts(serving, gate, lastSeenFile(dataDir.path));
     undo.push(() => lastSeen?.save());
-    const gatewayPorts = gate && new GatewayPorts(runtime.clock);
+    const gatewayPorts = new GatewayPorts(runtime.clock);
     const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts, launch: options.launch });
     const { httpPort, page, openFiles } = options;
     const metrics = () => front.metrics();

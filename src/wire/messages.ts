@@ -1556,7 +1556,7 @@ export interface EnrollReply {
 export interface SigningKeysRequest {
   /** as in ListRequest */
   readonly known?: string;
-  /** where the gateway listens */
+  /** from gateways that do not know ReportPorts */
   readonly ports?: readonly GatewayPort[];
   /** only the key that seals the S3 users; an admin gets no others, and must say so */
   readonly usersOnly?: boolean;
@@ -1572,7 +1572,16 @@ export interface GatewayPort {
   readonly console: boolean;
   /** from a SuperNode: how long ago the gateway named it */
   readonly ageMs?: number;
+  /** the validity of its HTTPS certificate, Unix epoch; 0: none or unknown */
+  readonly validFromMs?: number;
+  readonly validUntilMs?: number;
 }
+
+export interface ReportPortsRequest {
+  readonly ports: readonly GatewayPort[];
+}
+
+export type ReportPortsReply = Readonly<Record<never, never>>;
 
 /** The keys with which an S3 gateway checks signatures. */
 export interface SigningKeysReply {
@@ -1622,7 +1631,7 @@ export interface MapReply {
   readonly version: string;
   /** what the caller may do; absent: everything, because the cluster is open */
   readonly grant?: Grant | null;
-  /** only for admins, and only from a SuperNode */
+  /** only from a SuperNode; in a secure cluster, only for admins */
   readonly gatewayPorts?: readonly GatewayPort[];
   /** only from a DataNode */
   readonly health?: NodeHealth | null;
@@ -3065,6 +3074,8 @@ export interface Messages {
   readonly EnrollReply: EnrollReply;
   readonly SigningKeysRequest: SigningKeysRequest;
   readonly GatewayPort: GatewayPort;
+  readonly ReportPortsRequest: ReportPortsRequest;
+  readonly ReportPortsReply: ReportPortsReply;
   readonly SigningKeysReply: SigningKeysReply;
   readonly SigningKey: SigningKey;
   readonly DayKey: DayKey;

@@ -1,4 +1,4 @@
-/** Doctor names the S3 ports and web consoles of a secure cluster that other machines reach without TLS. */
+/** Doctor names the S3 ports and web consoles that lack TLS, or whose certificate needs to be renewed. */
 import { expect, test } from "bun:test";
 import { diagnose, isHealthy } from "../../src/doctor/diagnose.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
@@ -31,4 +31,18 @@ test("a gateway is no longer named once it has a certificate, whichever SuperNod
   expect([named(first), named(first, second), named(second, first)]).toEqual([["S3 at 10.0.0.5:9000"], [], []]);
   runtime.advance(66 * 60_000);
   expect(named(first)).toEqual([]);
+});
+
+test.each([
+  [-60, 30, 0, []],
+  [-80, 10, 0, ["warning certificate-ends"]],
+  [-4, 2, 0, []],
+  [-90, -1, 0, ["critical certificate-invalid"]],
+  [1, 90, 0, ["critical certificate-invalid"]],
+  [-90, -1, 600_000, []],
+])("a certificate from day %d to day %d, reported %d ms ago, gives %j", (from, until, ageMs, expected) => {
+  const observations = observationsOf();
+  const [validFromMs, validUntilMs] = [from, until].map((days) => observations.wallMs + days * 86_400_000);
+  const findings = diagnose({ ...observations, gatewayPorts: [{ ...S3, tls: true, ageMs, validFromMs, validUntilMs }] });
+  expect(findings.flatMap(({ kind, severity }) => (kind.startsWith("cert") ? `${severity} ${kind}` : []))).toEqual(expected);
 });

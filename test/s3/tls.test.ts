@@ -10,6 +10,7 @@ import { makeCaCertificate, makeServerCertificate } from "../../src/access/certi
 import { newTlsKey, pemOf } from "../../src/access/keys.ts";
 import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { readCertificate, watchCertificate } from "../../src/transport/certificate-files.ts";
+import { until } from "../patience.ts";
 import { ServedS3 } from "./served.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -168,4 +169,5 @@ test("a gateway reports when the certificate expires, also in an open cluster", 
   await using s3 = await ServedS3.start({ tls: files });
   const answer = await fetch(`${s3.gateway.endpoint}/.metrics`, { tls: { ca, serverName: "dn-1.qdfs.internal" } });
   expect(await answer.text()).toContain(`qdfs_s3_certificate_expiry_timestamp_seconds ${validUntilMs / 1_000}\n`);
+  await until(async () => (await s3.client.examine(0)).gatewayPorts[0]?.validUntilMs === validUntilMs, "it is reported");
 });

@@ -1,6 +1,6 @@
 /**
- * The ports of the S3 gateways and web consoles of a secure cluster, so that `qdfs doctor` can name those without TLS. Gateways
- * are not members of the cluster. They name their ports whenever they fetch the signing keys, which is at least once an hour.
+ * The ports of the S3 gateways and web consoles, so that `qdfs doctor` can check their HTTPS. Gateways are not members of the
+ * cluster. They report their ports every minute, and those of older releases at least once an hour.
  */
 import { withoutMapping } from "../../base/units.ts";
 import { hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";

@@ -2961,7 +2961,7 @@ function writeSigningKeysRequest(w: DirectWriter, m: Message): void {
   if (m.usersOnly != null) w.uint32(24).bool(m.usersOnly);
 }
 function readGatewayPort(r: StrictReader, outer: number): Message {
-  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0 };
+  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0, validFromMs: 0, validUntilMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2970,6 +2970,8 @@ function readGatewayPort(r: StrictReader, outer: number): Message {
       case 24: m.tls = r.bool(); break;
       case 32: m.console = r.bool(); break;
       case 40: m.ageMs = r.uint64(); break;
+      case 48: m.validFromMs = r.uint64(); break;
+      case 56: m.validUntilMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2982,7 +2984,36 @@ function writeGatewayPort(w: DirectWriter, m: Message): void {
   if (m.tls != null) w.uint32(24).bool(m.tls);
   if (m.console != null) w.uint32(32).bool(m.console);
   if (m.ageMs != null) w.uint32(40).uint64(m.ageMs);
+  if (m.validFromMs != null) w.uint32(48).uint64(m.validFromMs);
+  if (m.validUntilMs != null) w.uint32(56).uint64(m.validUntilMs);
 }
+function readReportPortsRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { ports: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.ports.push(readGatewayPort(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReportPortsRequest(w: DirectWriter, m: Message): void {
+  if (m.ports != null) for (const value of m.ports) { w.uint32(10).fork(); writeGatewayPort(w, value); w.ldelim(); }
+}
+function readReportPortsReply(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReportPortsReply(_w: DirectWriter, _m: Message): void {}
 function readSigningKeysReply(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], tag: "" };
   while (r.pos < r.len) {
@@ -5716,6 +5747,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   EnrollReply: { read: readEnrollReply, write: writeEnrollReply },
   SigningKeysRequest: { read: readSigningKeysRequest, write: writeSigningKeysRequest },
   GatewayPort: { read: readGatewayPort, write: writeGatewayPort },
+  ReportPortsRequest: { read: readReportPortsRequest, write: writeReportPortsRequest },
+  ReportPortsReply: { read: readReportPortsReply, write: writeReportPortsReply },
   SigningKeysReply: { read: readSigningKeysReply, write: writeSigningKeysReply },
   SigningKey: { read: readSigningKey, write: writeSigningKey },
   DayKey: { read: readDayKey, write: writeDayKey },
