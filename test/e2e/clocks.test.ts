@@ -6,7 +6,7 @@ import { LONG } from "../long.ts";
 import { PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "./harness.ts";
 import { untilSettled } from "./machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
-import { FOURTH_RELEASE, releaseOf } from "./old-release.ts";
+import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "./old-release.ts";
 import { WrongClock } from "./wrong-clock.ts";
 
 setDefaultTimeout(2 * PATIENCE_MS);
@@ -110,43 +110,104 @@ test.if(WITH_MACHINES && compiler !== null)(
   },
 );
 
+async function startAlone(network: TestNetwork, clock: WrongClock): Promise<void> {
+  const [machine] = network.machines;
+  Object.assign(machine.variables, clock.env);
+  delete machine.variables.QDFS_SUPERNODE;
+  const { supernode } = await machine.start([`${network.mount}/data1`, "--secure"]).ready;
+  machine.variables.QDFS_SUPERNODE = String(supernode);
+}
+
 test.if(WITH_MACHINES && compiler !== null)(
-  "a single machine keeps its time after a boot in 1970, and after a jump until that is confirmed",
+  "a single machine keeps its time after a boot in 1970, and a clock that returns from a jump revives no token",
   async () => {
     using files = scratch();
     const clock = new WrongClock(files.path);
     await using network = await TestNetwork.create(1);
     const [machine] = network.machines;
-    Object.assign(machine.variables, clock.env);
-    const start = async (): Promise<void> => {
-      delete machine.variables.QDFS_SUPERNODE;
-      const { supernode } = await machine.start([`${network.mount}/data1`, "--secure"]).ready;
-      machine.variables.QDFS_SUPERNODE = String(supernode);
-    };
-    await start();
+    await startAlone(network, clock);
     await createLockedBucket(machine);
     await machine.stop();
     clock.set(60 - Date.now() / 1_000);
-    await start();
+    await startAlone(network, clock);
     await checkLocks(machine);
     clock.set(0);
     await until(async () => (await clockFindings(machine)).length === 0, "the clock is accepted");
 
+    await machine.ok(["put", "-", "/file"], { stdin: "x" });
+    const newReader = async () => {
+      const [{ token }] = await machine.rows(["token", "create", "--role", "reader", "--ttl", "1h"]);
+      const options = { env: { QDFS_SUPERNODE: token } };
+      await machine.ok(["cat", "/file"], options);
+      return async () => (await machine.run(["cat", "/file"], options)).stderr.toString();
+    };
+    const readError = await newReader();
     clock.set(YEAR_S / 12);
     await until(async () => (await clockFindings(machine)).length === 1, "the jump is reported");
+    expect(await readError()).toContain("has expired");
     await machine.stop();
-    await start();
+    await startAlone(network, clock);
+    await newReader();
+    await machine.stop();
+    clock.set(0);
+    await startAlone(network, clock);
+    expect(await readError()).toContain("has expired");
+    await newReader();
     await checkLocks(machine);
-    await machine.ok(["put", "-", "/file"], { stdin: "x" });
-    const [{ token }] = await machine.rows(["token", "create", "--role", "reader", "--ttl", "1h"]);
-    await machine.ok(["cat", "/file"], { env: { QDFS_SUPERNODE: token } });
-    await machine.ok(["user", "add", "anna"]);
-    const [{ accessKey }] = await machine.rows(["user", "key", "anna", "--ttl", "30d"]);
-    expect(await machine.ok(["user", "show", accessKey, "--json"])).toContain(
-      `"${new Date(Date.now() + 30 * DAY_MS).toISOString().slice(0, 7)}`,
-    );
-    const [{ fix }] = await clockFindings(machine);
-    await machine.ok(fix[1].split(" ").slice(1, 3));
     expect(await clockFindings(machine)).toEqual([]);
+  },
+);
+
+test.if(WITH_MACHINES && compiler !== null)("links and sessions follow a clock that was set back", async () => {
+  using files = scratch();
+  const clock = new WrongClock(files.path);
+  await using network = await TestNetwork.create(1);
+  const [machine] = network.machines;
+  clock.set(5 * 3_600);
+  await startAlone(network, clock);
+  await machine.ok(["put", "-", "/data/file"], { stdin: "x" });
+  clock.set(0);
+  const form = { "content-type": "application/x-www-form-urlencoded" };
+  const to = { region: "us-east-1", host: new URL(machine.s3).host };
+  const key = { accessKeyId: ROOT_KEY.accessKey, secretAccessKey: ROOT_KEY.secretKey };
+  const body = "Action=AssumeRole&Version=2011-06-15&DurationSeconds=3600";
+  const { headers } = sign({ ...to, service: "sts", method: "POST", path: "/", headers: form, body }, key);
+  const answer = await (await fetch(machine.s3, { method: "POST", headers, body })).text();
+  const field = (name: string): string => new RegExp(`<${name}>(.*?)<`).exec(answer)?.[1] ?? answer;
+  expect((Date.parse(field("Expiration")) - Date.now()) / 3_600_000).toBeCloseTo(1, 0);
+  const session = { accessKeyId: field("AccessKeyId"), secretAccessKey: field("SecretAccessKey"), sessionToken: field("SessionToken") };
+  const { path } = sign({ ...to, service: "s3", path: "/data/file?X-Amz-Expires=600", signQuery: true }, session);
+  expect(await (await fetch(machine.s3 + path)).text()).toBe("x");
+});
+
+test.if(WITH_MACHINES && compiler !== null)(
+  "a server that 0.4.0 left in the past recovers by the upgrade, can go back, and ends no lock until the clock is confirmed",
+  async () => {
+    using files = scratch();
+    const clock = new WrongClock(files.path);
+    await using network = await TestNetwork.create(1);
+    const [machine] = network.machines;
+    const [current, old] = [machine.binary, releaseOf(FIFTH_RELEASE.commit)];
+    machine.binary = old;
+    clock.set(-62 * 3_600);
+    await startAlone(network, clock);
+    clock.set(0);
+    await until(async () => (await clockFindings(machine)).length === 1, "the jump is reported");
+    await createLockedBucket(machine);
+    const id = (await request(machine, "PUT", "/locked/old", {}, "x")).headers.get("x-amz-version-id");
+    const discard = async () => (await request(machine, "DELETE", `/locked/old?versionId=${id}`)).status;
+    for (const binary of [current, old, current]) {
+      await machine.stop();
+      machine.binary = binary;
+      await startAlone(network, clock);
+      await checkLocks(machine);
+      expect(await discard()).toBe(403);
+    }
+    const [{ fix }] = await clockFindings(machine);
+    const confirm = fix[1].split(" ").slice(1, 3);
+    expect(await machine.ok([...confirm, "--dry-run"])).toContain('bucket "locked": object locks that end from');
+    expect(await discard()).toBe(403);
+    await machine.ok(confirm);
+    expect([await clockFindings(machine), await discard()]).toEqual([[], 204]);
   },
 );
