@@ -4,10 +4,12 @@
  *
  * While the cluster is only becoming secure, callers without a proof are let in, too. A wrong proof is refused even then.
  */
+
 import { BoundedCache } from "../base/bounded-cache.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { codeOf, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, parseNodeName } from "../base/ids.ts";
+import { validUntilMs } from "../cluster/time/expired-accounts.ts";
 import type { Caller, Clock, Gate, Grant, Proved } from "../ports.ts";
 import type { ClusterMap } from "../wire/messages.ts";
 import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
@@ -245,11 +247,11 @@ export class Gatekeeper implements Gate {
   }
 }
 
-function knownAs({ name, key, role, prefixes, untilMs, former: isFormer, policies }: Account): Known {
+function knownAs({ name, key, role, prefixes, untilMs, expired, former: isFormer, policies }: Account): Known {
   return {
     key,
     keyId: keyIdOf(key),
     node: role === "datanode" ? (parseNodeName(name) ?? 0) : 0,
-    grant: { name, role, prefixes, untilMs, isFormer, policies },
+    grant: { name, role, prefixes, untilMs: validUntilMs({ untilMs, expired }), isFormer, policies },
   };
 }

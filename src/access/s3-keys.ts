@@ -4,8 +4,10 @@
  * key for each day, with which they can check the signatures of that day only. Signatures of version 2 need the secret itself,
  * so gateways get it if the account allows these.
  */
+
 import { createHmac, hkdfSync, type KeyObject } from "node:crypto";
 import { assert } from "../base/errors.ts";
+import { validUntilMs } from "../cluster/time/expired-accounts.ts";
 import type { Random } from "../ports.ts";
 import type { Account, S3Key, SigningKey } from "../wire/messages.ts";
 import { NONCE_BYTES, sealed, unsealed } from "./sealing.ts";
@@ -66,7 +68,7 @@ export class S3Secrets {
     const today = `${dayAt(wallMs)} ${dayAt(systemMs)}`;
     if (this.#known?.accounts === accounts && this.#known.today === today) return this.#known.keys;
     const days = [...new Set([wallMs, systemMs].flatMap(daysAround))];
-    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false, untilMs, signatureV2 }) => {
+    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false, untilMs, expired, signatureV2 }) => {
       const secretKey = s3 ? this.open(s3) : undefined;
       if (!s3 || secretKey === undefined) return []; // somebody has changed the secret, so nobody can use it
       return {
@@ -75,7 +77,7 @@ export class S3Secrets {
         role,
         prefixes,
         policies,
-        untilMs,
+        untilMs: validUntilMs({ untilMs, expired }),
         secretKey: signatureV2 ? secretKey : "",
         days: days.map((day) => ({ day, key: dayKeyOf(secretKey, day) })),
       };

@@ -1,4 +1,5 @@
 /** The accounts of a secure cluster, as part of its map. Pure. */
+
 import { QdfsError } from "../base/errors.ts";
 import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
@@ -6,6 +7,7 @@ import { andList } from "../base/text.ts";
 import { ACCOUNTS_MAX } from "../limits.ts";
 import { type Account, type ClusterMap, type Insecure, type Node, SecurityMode, Standing } from "../wire/messages.ts";
 import { standingOf } from "./standing.ts";
+import { validUntilMs } from "./time/expired-accounts.ts";
 
 /** The modes by their names in `qdfs security`. */
 export const SECURITY_MODES: Readonly<Record<string, SecurityMode>> = {
@@ -52,12 +54,12 @@ export function validateAccountName(name: string): void {
  * @throws QdfsError ALREADY_EXISTS
  */
 export function requireUnusedName(
-  accounts: readonly Pick<Account, "name" | "role" | "untilMs">[],
+  accounts: readonly Pick<Account, "name" | "role" | "untilMs" | "expired">[],
   name: string,
   nowMs: number,
 ): void {
   const known = accounts.find((account) => account.name === name);
-  if (known === undefined || known.role === "datanode" || (known.untilMs !== 0 && known.untilMs < nowMs)) return;
+  if (known === undefined || known.role === "datanode" || (known.untilMs !== 0 && validUntilMs(known) < nowMs)) return;
   throw new QdfsError(
     "ALREADY_EXISTS",
     `there is a token called ${name}. Choose another name, or revoke that one first, which locks out its holders: ${shellCommand`qdfs token revoke ${name}`}`,

@@ -157,6 +157,7 @@ export class Leader {
     const reply = await this.#unlessReplaced(() => this.membership.heartbeat(request));
     this.monitoring.heard(request, this.maps.map);
     this.liveStorage.heard(request);
+    if (this.#shared.nodes.haveReportedTime) this.accounts.markExpired().catch(this.#given.onFatal);
     return reply;
   }
 

@@ -1507,6 +1507,8 @@ export interface Account {
   readonly policies?: boolean;
   /** an S3 key that may sign with version 2, so gateways get its secret (store level 1) */
   readonly signatureV2?: boolean;
+  /** `untilMs` has passed, whatever the clock shows now (P59); older versions ignore it */
+  readonly expired?: boolean;
 }
 
 export interface S3Key {

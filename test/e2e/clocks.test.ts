@@ -175,7 +175,11 @@ test.if(WITH_MACHINES && compiler !== null)("links and sessions follow a clock t
   const answer = await (await fetch(machine.s3, { method: "POST", headers, body })).text();
   const field = (name: string): string => new RegExp(`<${name}>(.*?)<`).exec(answer)?.[1] ?? answer;
   expect((Date.parse(field("Expiration")) - Date.now()) / 3_600_000).toBeCloseTo(1, 0);
-  const session = { accessKeyId: field("AccessKeyId"), secretAccessKey: field("SecretAccessKey"), sessionToken: field("SessionToken") };
+  const session = {
+    accessKeyId: field("AccessKeyId"),
+    secretAccessKey: field("SecretAccessKey"),
+    sessionToken: field("SessionToken"),
+  };
   const { path } = sign({ ...to, service: "s3", path: "/data/file?X-Amz-Expires=600", signQuery: true }, session);
   expect(await (await fetch(machine.s3 + path)).text()).toBe("x");
 });

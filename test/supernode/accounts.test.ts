@@ -94,3 +94,14 @@ test("the key of a DataNode is worthless as soon as it is declared dead", () => 
   expect(namesIn(withStanding(MAP, 2, Standing.DEAD))).toEqual(["admin", "dn-1", "dn-3"]);
   expect(namesIn(withStanding(MAP, 2, Standing.DRAINING))).toEqual(namesIn(MAP));
 });
+
+test("on one machine, only the tokens whose time has passed are marked as expired", async () => {
+  const { maps, accounts } = accountsOf();
+  const nowMs = new FakeRuntime().clock.wallMs();
+  const tokens = [0, nowMs - 1, nowMs + 1].map((untilMs, at) => ({ ...account(`guest-${at}`, "reader"), untilMs }));
+  await maps.change((map) => ({
+    map: { ...map, nodes: map.nodes.map((node) => ({ ...node, hostId: "one" })), accounts: tokens },
+  }));
+  await accounts.markExpired();
+  expect(accountsIn(maps.map).map(({ expired }) => expired === true)).toEqual([false, true, false]);
+});

@@ -20,7 +20,7 @@ export async function accounts(superNodes: SuperNodes): Promise<readonly KnownAc
   const seen = new Map(all.map(({ keyId, atMs }) => [keyId, atMs]));
   return (map.accounts ?? []).map((account) => {
     const seenAtMs = seen.get(keyIdOf(account.key)) ?? 0;
-    const leftMs = account.untilMs === 0 ? undefined : account.untilMs - wallMs;
+    const leftMs = account.untilMs === 0 ? undefined : Math.min(account.untilMs - wallMs, account.expired ? -1 : Infinity);
     return { ...account, seenAtMs, unusedMs: wallMs - Math.max(seenAtMs, sinceMs, account.madeAtMs), leftMs };
   });
 }

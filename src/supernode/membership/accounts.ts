@@ -10,7 +10,7 @@
 import { isMemberKey, isSigned, keyIdOf, textForTlsKey } from "../../access/keys.ts";
 import { type S3Secrets, validateS3Key } from "../../access/s3-keys.ts";
 import { certifiedName } from "../../access/server-names.ts";
-import { QdfsError } from "../../base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { checkedDirectory } from "../../base/register-name.ts";
 import { shellCommand } from "../../base/shell.ts";
@@ -29,6 +29,7 @@ import {
 import { standingOf } from "../../cluster/standing.ts";
 import { withFeature } from "../../cluster/store-level.ts";
 import { hasSeveral } from "../../cluster/supernodes.ts";
+import { withExpiredMarked } from "../../cluster/time/expired-accounts.ts";
 import { systemTimeMs } from "../../cluster/time/running-time.ts";
 import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../limits.ts";
 import type { Caller, Clock } from "../../ports.ts";
@@ -84,6 +85,7 @@ export class Accounts {
   readonly #heard = new Map<NodeNumber, Heard & { readonly atMs: number }>();
   /** The version of the map when a DataNode last got keys. */
   #enrolledIn = 0;
+  #isMarking = false;
 
   /** `holder` performs the operations that need the cluster key; it is undefined in an open cluster. */
   constructor(maps: MapInForce, clock: Clock, holder: ClusterKeyHolder | undefined, tellAll: () => Promise<void>) {
@@ -104,7 +106,7 @@ export class Accounts {
     checkAccount(account, secretKey);
     const madeAtMs = this.#clock.wallMs();
     const untilMs = account.untilMs === 0 ? 0 : madeAtMs + account.untilMs - account.madeAtMs;
-    const added = { ...account, ...sealedKey(account, secretKey, this.#holder.s3), madeAtMs, untilMs };
+    const added = { ...account, ...sealedKey(account, secretKey, this.#holder.s3), madeAtMs, untilMs, expired: undefined };
     await this.#maps.change((map) => {
       requireFree(map, added);
       const changed = managed(withAccount(withRoom(changeable(map, caller)), added));
@@ -152,6 +154,15 @@ export class Accounts {
     const certificate = await this.#holder.certify(certifiedName(server, keyIdOf(key)), tlsKey);
     await this.#tellAll();
     return { server, certificate };
+  }
+
+  /** Marks the accounts that have expired by the cluster time. If the map cannot be stored, the next call tries again. */
+  async markExpired(): Promise<void> {
+    const marked = (map: ClusterMap): ClusterMap => withExpiredMarked(map, this.#clock.wallMs());
+    if (this.#isMarking || marked(this.#maps.map) === this.#maps.map) return;
+    this.#isMarking = true;
+    await this.#maps.change((map) => ({ map: marked(map) })).catch(ignoreFailure);
+    this.#isMarking = false;
   }
 
   /** Records a DataNode's heartbeat, and whether it was authenticated. */

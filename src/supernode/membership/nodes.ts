@@ -53,6 +53,11 @@ export class DialedNodes implements Nodes {
     this.#runtime = runtime;
   }
 
+  /** Until then, this SuperNode has only its own clock. */
+  get haveReportedTime(): boolean {
+    return this.#time?.isKnown ?? false;
+  }
+
   node(number: NodeNumber): Node | undefined {
     return this.map().nodes.find((node) => node.number === number);
   }

@@ -2799,7 +2799,7 @@ function readRequireEncryptionReply(r: StrictReader, outer: number): Message {
 }
 function writeRequireEncryptionReply(_w: DirectWriter, _m: Message): void {}
 function readAccount(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false, signatureV2: false };
+  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false, signatureV2: false, expired: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2813,6 +2813,7 @@ function readAccount(r: StrictReader, outer: number): Message {
       case 64: m.former = r.bool(); break;
       case 72: m.policies = r.bool(); break;
       case 80: m.signatureV2 = r.bool(); break;
+      case 88: m.expired = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2830,6 +2831,7 @@ function writeAccount(w: DirectWriter, m: Message): void {
   if (m.former != null) w.uint32(64).bool(m.former);
   if (m.policies != null) w.uint32(72).bool(m.policies);
   if (m.signatureV2 != null) w.uint32(80).bool(m.signatureV2);
+  if (m.expired != null) w.uint32(88).bool(m.expired);
 }
 function readS3Key(r: StrictReader, outer: number): Message {
   const m: Message = { accessKey: "", secret: NO_BYTES };
