@@ -10,7 +10,6 @@ import { refusalOf } from "../refusal.ts";
 
 /** Fields that may be null in messages.ts, or that codec.ts checks itself (in a Version). Fields of a oneof are not listed. */
 const MAY_BE_ABSENT = new Set([
-  "ClockReport.steps",
   "Accept.base",
   "Account.s3",
   "Amend.attributes",
@@ -18,6 +17,7 @@ const MAY_BE_ABSENT = new Set([
   "Batch.hello",
   "Blocks.stripe",
   "ChangeBatch.health",
+  "ClockReport.steps",
   "ClusterMap.leader",
   "ClusterMap.security",
   "ClusterMap.signature",
