@@ -79,12 +79,14 @@ export const HARMLESS_EVENTS: Record<string, (server: SingleServer, owner: Owner
 
   async "a boot with a read-only disk"(server, owner) {
     await server.host.kill();
-    await server.shell(`mount -o remount,ro ${server.disk}`);
+    await server.host.bays[0].unmount();
+    await server.host.bays[0].mount();
+    await server.shell(`mount --options-source mtab -o remount,ro ${server.disk}`);
     server.start();
     await Bun.sleep(FAULT_MS);
     expect(await owner.put()).not.toBe(200);
     if (server.kind === "qdfs") await until(() => server.host.log().includes("read-only"), "the log names the cause");
-    await server.shell(`mount -o remount,rw ${server.disk}`);
+    await server.shell(`mount --options-source mtab -o remount,rw ${server.disk}`);
   },
 
   async "a restart during uploads"(server, owner) {
