@@ -27,7 +27,7 @@ export interface FilteredTrees {
   /** The ways to write the source and the target, with which a pattern may begin by mistake. */
   readonly roots: readonly string[];
   /** Shows the items of both trees to `see`. It is called only if a pattern is suspicious. */
-  scan(see: (item: Item) => void): Promise<void>;
+  scan(see: (item: Item, isInSource: boolean) => void): Promise<void>;
 }
 
 const EVERYTHING: readonly string[] = ["*", "**", "**/*", "/**"];
@@ -64,6 +64,8 @@ interface Correction {
   readonly because: string;
   /** The pattern is wrong even if its correction matches no file yet. */
   readonly isCertain?: boolean;
+  /** The pattern may well be meant as it is. It then stops --delete only if the correction matches in the target alone. */
+  readonly isDoubtful?: boolean;
 }
 
 /** What a pattern may have been meant to say. */
@@ -84,7 +86,22 @@ function correctionsOf(pattern: string, roots: readonly string[]): readonly Corr
   if (/\\[\w*]/.test(pattern)) found.push({ patterns: [pattern.replaceAll("\\", "/")], because: "only / separates directories" });
   if (/^[^*\\]*\[\w+\]/.test(pattern))
     found.push({ patterns: [pattern.replace(/[[\]]/g, "\\$&")], because: "brackets stand for a single character" });
-  return found;
+  return [...found, ...fromRegularExpression(pattern), ...atOtherDepths(pattern)];
+}
+
+function fromRegularExpression(pattern: string): readonly Correction[] {
+  if (!/^\^|\$$|\.\*\\\.|^\\\./.test(pattern)) return [];
+  const body = pattern.replace(/^\^|\$$/g, "").replace(/\\(\.)|\.[*+]/g, (_, dot?: string) => dot ?? "*");
+  const glob = `${/^\^(?!\.[*+])/.test(pattern) ? "/" : "*"}${body}${/[$/]$/.test(pattern) ? "" : "*"}`.replace(/\*+/g, "*");
+  return [{ patterns: [glob], because: "a pattern is not a regular expression" }];
+}
+
+/** rsync and rclone look for `cache/*` in every directory, and for the AWS CLI, `app/*.log` reaches into subdirectories. */
+function atOtherDepths(pattern: string): readonly Correction[] {
+  if (!/^(?!\*\*\/|\.\.?\/)[^/]+\/[^/]/.test(pattern)) return [];
+  const because = `it means the same as ${quoted(`/${pattern}`)}, which matches at no other depth`;
+  const deeper = pattern.replace(/\/(?=\*[^*/]+$)/, "/**/");
+  return [deeper, `**/${pattern}`].map((one) => ({ patterns: [one], because, isDoubtful: true }));
 }
 
 /** Files can have odd names, so a pattern counts as misspelled only if it matches nothing in either tree. */
@@ -99,12 +116,16 @@ async function misspelledPatterns(filters: Filters, trees: FilteredTrees): Promi
   if (suspects.length === 0) return [];
   const ignored = ignoredBy(filters.exclude, filters.include);
   const matched = new Set<object>();
-  await trees.scan((item) => {
+  const matchedInSource = new Set<Correction>();
+  await trees.scan((item, isInSource) => {
     for (const suspect of suspects.filter((one) => !matched.has(one))) {
       if (suspect.matches(item)) matched.add(suspect);
       // A correction makes no difference to an item that another pattern already covers.
       if (ignored(item) === (suspect.flag === "--exclude")) continue;
-      for (const correction of suspect.corrections) if (correction.matches(item)) matched.add(correction);
+      for (const correction of suspect.corrections.filter(({ matches }) => matches(item))) {
+        matched.add(correction);
+        if (isInSource) matchedInSource.add(correction);
+      }
     }
   });
   return suspects
@@ -113,7 +134,8 @@ async function misspelledPatterns(filters: Filters, trees: FilteredTrees): Promi
       const meant = corrections.find((one) => matched.has(one)) ?? corrections.find(({ isCertain }) => isCertain);
       if (meant === undefined) return [];
       const problem = `matches nothing, because ${meant.because}; write ${written(flag, meant.patterns)}`;
-      return mistake(flag, pattern, problem, flag === "--exclude" && matched.has(meant));
+      const mayBeIntended = meant.isDoubtful && matchedInSource.has(meant);
+      return mistake(flag, pattern, problem, flag === "--exclude" && matched.has(meant) && !mayBeIntended);
     });
 }
 

@@ -12,11 +12,11 @@ function parse(line: string): Filters {
   return { exclude: values("exclude"), include: values("include") };
 }
 
-function mistakesOf(line: string): Promise<readonly FilterMistake[]> {
+function mistakesOf(line: string, isInSource = false): Promise<readonly FilterMistake[]> {
   return filterMistakes(parse(line), {
     roots: ["site", "/srv/site", "qdfs:/www/"],
     scan: async (see) => {
-      for (const name of FILES) see({ name, kind: "file" });
+      for (const name of FILES) see({ name, kind: "file" }, isInSource);
     },
   });
 }
@@ -34,6 +34,10 @@ test.each([
   ["--exclude *.{jpg,log}", true, without(/jpg|log/)],
   ["--exclude #recycle", true, without(/#/)],
   ["--exclude [id]", true, without(/id/)],
+  ["--exclude .*\\.jpg$", true, without(/jpg/)],
+  ["--exclude ^uploads/", true, without(/^uploads/)],
+  ["--exclude 2026/*", true, without(/2026/)],
+  ["--exclude uploads/*.jpg", true, without(/2026/)],
   ["--exclude ./absent", false, FILES],
   ["--include ./tmp", false, ["tmp/c.jpg"]],
   ["--exclude * --include *.jpg", false, ["a.jpg", "tmp/c.jpg", "uploads/2026/b.jpg"]],
@@ -55,6 +59,8 @@ test.each([
   "--exclude site/own",
   "--exclude site/absent",
   "--exclude a,b",
+  "--exclude /2026/* --exclude /uploads/*.jpg",
+  "--exclude .* --exclude .*.jpg",
   "--exclude uploads --exclude site/uploads",
   "--exclude *.log --exclude tmp --include a.log",
   "--exclude tmp/* --include *.jpg",
@@ -68,4 +74,8 @@ test.each([
 
 test("an empty --exclude protects nothing", async () => {
   expect(await mistakesOf("--exclude ''")).toMatchObject([{ exposesFiles: true }]);
+});
+
+test("a valid pattern does not stop a backup whose source has the same name at another depth", async () => {
+  expect(await mistakesOf("--exclude 2026/*", true)).toMatchObject([{ exposesFiles: false }]);
 });

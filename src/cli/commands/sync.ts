@@ -84,12 +84,14 @@ export class SyncCommand extends ClientCommand {
       await this.#checkFilters(output, {
         roots: [...spellingsOf(this.source, source), ...spellingsOf(this.target, target)],
         scan: async (see) => {
-          const watching: Ignored = (item) => {
-            see(item);
-            return ignored(item);
-          };
-          await readThrough(sideOf(client, this.source, source, { ignored: watching }));
-          await readThrough(sideOf(other, this.target, target, { ignored: watching }));
+          const watching =
+            (isInSource: boolean): Ignored =>
+            (item) => {
+              see(item, isInSource);
+              return ignored(item);
+            };
+          await readThrough(sideOf(client, this.source, source, { ignored: watching(true) }));
+          await readThrough(sideOf(other, this.target, target, { ignored: watching(false) }));
         },
       });
       const report = await copyTree({ source: from, target: to }, output, {
