@@ -8,8 +8,9 @@ import { ClientCommand, QdfsCommand } from "../base-command.ts";
 import { SERVERS } from "../config/settings.ts";
 import { withAdvice } from "../locations/advice.ts";
 import { withoutClusters } from "../locations/named-paths.ts";
+import { remoteLookalike } from "../locations/remote-lookalike.ts";
 import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
-import { StdoutClosed } from "../output/output.ts";
+import { Output, StdoutClosed } from "../output/output.ts";
 import { endTracing } from "../tracing.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst } from "./arguments.ts";
 import { helpOf, syntaxOf } from "./help.ts";
@@ -96,6 +97,8 @@ async function runServer(verb: Verb, runnable: Runnable, typed: readonly string[
 
 async function run(verb: Verb, runnable: Runnable, typed: readonly string[]): Promise<Exit> {
   const { command, locations } = await parse(verb, runnable, typed);
+  const message = remoteLookalike(verb.name, locations);
+  if (message !== undefined) new Output({ json: command.json, quiet: false, verbose: false }).warning(message, { message });
   try {
     return await command.execute();
   } catch (error) {
