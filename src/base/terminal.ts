@@ -22,3 +22,15 @@ export function fillLines(words: readonly string[], width: number): string[] {
   }
   return lines;
 }
+
+/**
+ * Breaks the long lines of a report between words, and indents their continuations. Suggested commands, which follow "> " or
+ * stand in backticks, stay whole so that they can be copied. So do the rows of tables.
+ */
+export function fitProse(text: string, width: number = terminalColumns()): string {
+  return text.replace(/^( *(?:[!-]+ +)?)(.*)$/gm, (line: string, margin: string, rest: string) => {
+    if (Bun.stringWidth(line) <= width || rest.startsWith("> ") || rest.includes("  ")) return line;
+    const lines = fillLines(rest.match(/(?:`[^`]*`|[^ ])+/g) ?? [], width - margin.length);
+    return `${margin}${lines.join(`\n${" ".repeat(margin.length)}`)}`;
+  });
+}

@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import { codeOf, Exit, messageOf, QdfsError } from "../../base/errors.ts";
+import { fitProse } from "../../base/terminal.ts";
 import { formatCount } from "../../base/units.ts";
 import { readLines } from "../../local/line-file.ts";
 import { judgementLines } from "../../verify/check/format.ts";
@@ -63,7 +64,7 @@ export class CheckCommand extends QdfsCommand {
   override async run(output: Output): Promise<Exit> {
     const { operations, listings } = await readHistory(this.file);
     const judgement = judge(operations, listings, { tombstonesErased: this.tombstonesErased });
-    output.row(judgement, judgementLines(judgement).join("\n"));
+    output.row(judgement, fitProse(judgementLines(judgement).join("\n")));
     const failure = failureOf(judgement);
     if (failure !== undefined) throw failure;
     return Exit.DONE;

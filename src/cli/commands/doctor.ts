@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import { codeOf, Exit, ignoreFailure } from "../../base/errors.ts";
 import { shellCommand } from "../../base/shell.ts";
+import { fitProse } from "../../base/terminal.ts";
 import { oneLine } from "../../base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../base/units.ts";
 import { asQdfsError } from "../../buckets/bucket-error.ts";
@@ -61,7 +62,7 @@ export class DoctorCommand extends ClientCommand {
     );
     return await this.#examine(output, filesMax, moved).catch((error: unknown) => {
       if (moved.length > 0 && codeOf(error) === "CLUSTER_UNREACHABLE")
-        output.row({ healthy: false, findings: moved }, moved.flatMap(findingLines).join("\n"));
+        output.row({ healthy: false, findings: moved }, fitProse(moved.flatMap(findingLines).join("\n")));
       throw error;
     });
   }
@@ -159,7 +160,7 @@ function formatDiagnosis(
   const wrong = findings.filter(({ severity }) => severity !== "note").length;
   const verdict = wrong === 0 ? "healthy" : formatMany(wrong, "problem");
   const looked = files === undefined ? "no files were compared" : `the replicas of ${formatFiles(files.checked)} were compared`;
-  return [
+  const lines = [
     headline(map, answering(observations), status, files).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...formatSuperNodes(status ?? {}),
@@ -169,7 +170,8 @@ function formatDiagnosis(
     table(rows, SERVER_COLUMNS),
     ...hostLines(hosts),
     ...(backup === undefined ? [] : ["", `${backup.words}   # ${backup.make}`]),
-  ].join("\n");
+  ];
+  return fitProse(lines.join("\n"));
 }
 
 /** Empty if all DataNodes run on one machine, or each on its own: then the table of DataNodes is enough. */

@@ -1,6 +1,7 @@
 /** `qdfs bench --s3 --check`: runs the consistency check, and prints its result. */
 import { Exit } from "../../../base/errors.ts";
 import type { Reporter } from "../../../base/reporter.ts";
+import { fitProse } from "../../../base/terminal.ts";
 import { LineFile } from "../../../local/line-file.ts";
 import { runS3Check } from "../../s3/check.ts";
 import { failureOfS3Check, s3CheckLines } from "../../s3/check-report.ts";
@@ -32,7 +33,10 @@ export async function checkS3(service: S3Service, plan: BenchPlan, output: Repor
       record: (operation) => history?.write(JSON.stringify(operation)),
     });
     const s3 = { endpoints: service.endpoints, bucket: service.bucket };
-    output.row({ ...originOf(process.argv.slice(2)), s3, clients, files, sizes, check }, ["", ...s3CheckLines(check)].join("\n"));
+    output.row(
+      { ...originOf(process.argv.slice(2)), s3, clients, files, sizes, check },
+      fitProse(["", ...s3CheckLines(check)].join("\n")),
+    );
     if (options.stopped() && check.verdict !== "violated") return Exit.INTERRUPTED;
     const failure = failureOfS3Check(check);
     if (failure !== undefined) throw failure;

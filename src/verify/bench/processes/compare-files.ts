@@ -2,6 +2,7 @@
 
 import { Exit } from "../../../base/errors.ts";
 import type { Reporter } from "../../../base/reporter.ts";
+import { fitProse } from "../../../base/terminal.ts";
 import { formatCount } from "../../../base/units.ts";
 import { readLines } from "../../../local/line-file.ts";
 import { localFailure } from "../../../local/local-failure.ts";
@@ -16,7 +17,7 @@ export async function compareFiles(fileA: string, fileB: string, output: Reporte
   const comparison = compare(await read(fileA), await read(fileB));
   const { conditions, figures, runsA, runsB } = comparison;
   if (output.options.json) for (const row of [...conditions, ...figures]) output.row({ ...row, runsA, runsB });
-  else output.row(comparison, comparisonLines(comparison, fileA, fileB).join("\n"));
+  else output.row(comparison, fitProse(comparisonLines(comparison, fileA, fileB).join("\n")));
   return Exit.DONE;
 }
 

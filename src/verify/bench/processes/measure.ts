@@ -3,6 +3,7 @@ import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 import { Exit, QdfsError } from "../../../base/errors.ts";
 import type { Reporter } from "../../../base/reporter.ts";
 import { shellCommand } from "../../../base/shell.ts";
+import { fitProse } from "../../../base/terminal.ts";
 import { VERSION } from "../../../base/version.ts";
 import { checkWritable, LineFile } from "../../../local/line-file.ts";
 import type { Runtime } from "../../../ports.ts";
@@ -65,7 +66,7 @@ export async function measure(target: BenchTarget, plan: BenchPlan, output: Repo
     process.once("SIGINT", interrupt);
     const ports = portsOf(output, options, historyFile, histogramFile, () => interrupted || options.stopped?.() === true);
     const result = await runBench(target, plan, ports.runtime, ports);
-    output.row(result, ["", ...reportOf(result)].join("\n"));
+    output.row(result, fitProse(["", ...reportOf(result)].join("\n")));
     if (html !== undefined) writePage(html, result);
     const failure = (result.check && failureOf(result.check)) ?? failureOfMissing(result);
     if (failure !== undefined) throw failure;
