@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { QdfsError } from "../../src/base/errors.ts";
 import { AdoptedMap } from "../../src/datanode/membership/adopted-map.ts";
 import { Heartbeats } from "../../src/datanode/membership/heartbeats.ts";
@@ -36,7 +36,7 @@ function setUp(changes: Partial<JoinRequest>) {
   const supernodes = new SuperNodes(runtime, control, ["super:1"], []);
   const onRefused = (error: QdfsError) => superNode.refused.push(error.code);
   const beats = new Heartbeats(runtime, supernodes, maps, joined, () => heartbeat(own.number), onRefused);
-  return { superNode, beats, control };
+  return { superNode, beats, control, runtime };
 }
 
 test("a DataNode reports its host once to a SuperNode that has returned and does not know it", async () => {
@@ -75,4 +75,15 @@ test("a DataNode numbers its heartbeats, and continues after the newest that the
   };
   for (let beat = 0; beat < 4; beat++) await beats.send(false);
   expect(serials).toEqual([1, 2, 901, 902]);
+});
+
+test("a DataNode logs each new reason for failed heartbeats once", async () => {
+  const { superNode, beats, runtime } = setUp({});
+  using warn = spyOn(runtime.log, "warn");
+  superNode.isAway = true;
+  for (let beat = 0; beat < 2; beat++) await beats.send(false);
+  superNode.refusal = new QdfsError("WRONG_CLUSTER", "this is another cluster");
+  for (let beat = 0; beat < 2; beat++) await beats.send(false);
+  expect(warn).toHaveBeenCalledTimes(2);
+  expect(JSON.stringify(warn.mock.lastCall)).toContain("another cluster");
 });

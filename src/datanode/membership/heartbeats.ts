@@ -34,6 +34,8 @@ export class Heartbeats {
   readonly #worker: Worker;
   #serial = 0;
   #lost = false;
+  /** The codes of the failures that were logged since the last heartbeat that succeeded. */
+  readonly #logged = new Set<string>();
   #askingPeer = false;
   /** The loads of the other nodes, from the last heartbeat. */
   loads: readonly NodeLoad[] = [];
@@ -110,13 +112,15 @@ export class Heartbeats {
       else if (!leaving && this.#lost && this.#isWithoutHost()) await this.#joinAgain();
       if (this.#lost) this.#runtime.log.info("the SuperNode is back");
       this.#lost = false;
+      this.#logged.clear();
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       if (isPermanentRefusal(error)) this.#onFatal(error);
       if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
       if (this.#lost && !leaving) void this.#askPeer();
-      if (!this.#lost)
+      if (!this.#logged.has(error.code))
         this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(withOperatorAdvice(error)) });
+      this.#logged.add(error.code);
       this.#lost = true;
     }
   }
