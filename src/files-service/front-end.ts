@@ -24,12 +24,17 @@ export class FrontEnd implements FilesFrontEnd {
   readonly #requests: MessageMemory;
   readonly #uploads: MessageMemory;
   readonly #downloads: MessageMemory;
+  /** Listings need a SuperNode, so versions must not wait behind them. */
+  readonly #listings: MessageMemory;
+  readonly #versions: MessageMemory;
 
   constructor(clients: Clients, timers: Timers) {
     this.#clients = clients;
     this.#requests = new MessageMemory(timers);
     this.#uploads = new MessageMemory(timers);
     this.#downloads = new MessageMemory(timers);
+    this.#listings = new MessageMemory(timers);
+    this.#versions = new MessageMemory(timers);
   }
 
   answer(call: FilesCall): Promise<void> {
@@ -49,14 +54,14 @@ export class FrontEnd implements FilesFrontEnd {
           send(call, "FileReply", await files.stat(request)),
         );
       case "List":
-        return this.#withRequest(call, "ListFilesRequest", async (files, request) =>
-          send(call, "ListFilesReply", await files.list(request)),
+        return this.#withRequest(call, "ListFilesRequest", (files, request) =>
+          this.#listings.hold(call.stream.signal, async () => send(call, "ListFilesReply", await files.list(request))),
         );
       case "Delete":
         return this.#withRequest(call, "DeleteFileRequest", (files, request) => files.delete(request));
       case "Versions":
-        return this.#withRequest(call, "FileVersionsRequest", async (files, request) =>
-          send(call, "FileVersionsReply", await files.versions(request)),
+        return this.#withRequest(call, "FileVersionsRequest", (files, request) =>
+          this.#versions.hold(call.stream.signal, async () => send(call, "FileVersionsReply", await files.versions(request))),
         );
     }
   }

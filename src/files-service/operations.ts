@@ -87,10 +87,12 @@ export class FileOperations {
 
   async list({ recursive, datanode, eventual, limit, after }: ListFilesRequest): Promise<ListFilesReply> {
     const count = Math.min(limit || ENTRIES_MAX, ENTRIES_MAX);
-    const listing = this.#client.list(this.#path, { recursive, node: datanode || undefined, eventual, limit: count + 1, after });
+    const listing = this.#client.list(this.#path, { recursive, node: datanode || undefined, eventual, limit: count + 2, after });
     const found = await Array.fromAsync(listing);
-    const last = found.length > count ? found[count - 1] : undefined;
-    return { entries: found.slice(0, count), nextAfter: last?.path ?? "", incomplete: listing.incomplete };
+    // A file and a directory can have the same path. They stay on one page, because the next one begins after that path.
+    const end = found[count]?.path === found[count - 1]?.path ? count + 1 : count;
+    const last = found.length > end ? found[end - 1] : undefined;
+    return { entries: found.slice(0, end), nextAfter: last?.path ?? "", incomplete: listing.incomplete };
   }
 
   async versions({ limit, below }: FileVersionsRequest): Promise<FileVersionsReply> {

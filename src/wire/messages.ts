@@ -2902,7 +2902,7 @@ export interface ListFilesRequest {
   readonly datanode: string;
   /** do not wait for the newest changes */
   readonly eventual: boolean;
-  /** 0, or more than 1,000: 1,000 */
+  /** 0, or more than 1,000: 1,000; one more if a file and a directory share the last path */
   readonly limit: number;
   /** `nextAfter` of the previous page */
   readonly after: string;

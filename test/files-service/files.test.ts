@@ -128,6 +128,14 @@ describe("in an open cluster", () => {
     expect((await files.call("List", {})).entries).toContainEqual(expect.objectContaining({ path: "/list", directory: true }));
   });
 
+  test("the end of a page does not hide a directory that has the name of a file", async () => {
+    for (const name of ["a", "a/x", "b"]) await files.call("Put", { path: `/twins/${name}` });
+    const first = await files.call("List", { path: "/twins", limit: 1 });
+    const second = await files.call("List", { path: "/twins", limit: 1, after: first.nextAfter });
+    expect([...first.entries, ...second.entries].map(({ path }) => path)).toEqual(["/twins/a", "/twins/a", "/twins/b"]);
+    expect(second.nextAfter).toBe("");
+  });
+
   test("a large file streams in both directions, and a unary call refuses it", async () => {
     const [path, large] = ["/large", randomBytes(5 * MIB)];
     await files.putStream([
@@ -222,10 +230,11 @@ describe("in a secure cluster", () => {
     expect(await audited()).toContainEqual(expect.objectContaining({ what: "Files/Put", from: "127.0.0.1", path, version: 1 }));
 
     const { stream, reply } = files.upload();
+    const ended = endOf(reply); // the refusal can arrive before the stream ends
     await new Promise((sent) => stream.write({ file: { path }, content: large }, sent));
     await cluster.client.removeAccount(who);
     stream.end({ last: true });
-    expect(await endOf(reply)).toBe("UNAUTHENTICATED refused");
+    expect(await ended).toBe("UNAUTHENTICATED refused");
     expect(await endOf(files.call("Get", { path }))).toBe("UNAUTHENTICATED refused");
     expect((await cluster.client.head(path))?.version).toBe(1);
   });
