@@ -30,7 +30,8 @@ export function alreadyExists(path: Path, version: number): QdfsError {
 
 export function versionDiffers(path: Path, version: number, expected: number | undefined): QdfsError {
   const found = version === 0 ? "does not exist" : `has version ${version}`;
-  const message = `${path} ${found}, but version ${expected} was expected`;
+  const wanted = version === expected ? "another id or other attributes were" : `version ${expected} was`;
+  const message = `${path} ${found}, but ${wanted} expected`;
   return new QdfsError("VERSION_DIFFERS", message, { path, version, expected });
 }
 
