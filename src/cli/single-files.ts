@@ -1,5 +1,4 @@
 /** Gets files that the user has named one by one: the work of `qdfs get` without -r. */
-import { lstatSync } from "node:fs";
 import type { Exit } from "../base/errors.ts";
 import { baseName, typedName } from "../base/path.ts";
 import { RUN_AGAIN } from "../base/reporter.ts";
@@ -8,7 +7,7 @@ import type { Client } from "../client/connect.ts";
 import type { FoundFile } from "../client/files/get.ts";
 import type { GetOptions, GetResult } from "../client/types.ts";
 import { TakenNames } from "../local/aliases.ts";
-import { asLocalFailure, localFailure } from "../local/local-failure.ts";
+import { unlessExisting } from "../local/existing-file.ts";
 import { writeLocalFile } from "../local/local-target.ts";
 import { LocalTree } from "../local/local-tree.ts";
 import { largeFile, withProgress } from "../sync/large-file.ts";
@@ -32,16 +31,6 @@ export interface SingleFilesOptions extends GetOptions {
   readonly instead: string;
   /** Fail if a local file of the same name has appeared by the end of its download. */
   readonly keepsExisting?: boolean;
-}
-
-/** @throws QdfsError LOCAL_FILE if anything has this name, even a dangling symbolic link */
-export function refuseExisting(target: string): void {
-  try {
-    if (lstatSync(target, { throwIfNoEntry: false }) === undefined) return;
-  } catch (error) {
-    throw asLocalFailure(error, target);
-  }
-  throw localFailure(target, "it exists already", "name another target, or add --force to replace it");
 }
 
 export class SingleFiles {
@@ -90,13 +79,9 @@ export class SingleFiles {
     const large = largeFile(result, this.#options);
     if (large !== undefined) adviseIfInterrupted(RUN_AGAIN);
     if (isWhole) progress.expect(result.version.sizeBytes);
-    const { keepsExisting } = this.#options;
-    const guarded = async function* (bytes: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-      yield* bytes;
-      if (keepsExisting) refuseExisting(target);
-    };
-    const body = progress.through(guarded(result.passingBody));
-    const rest = large && { ...large, from: async (startByte: number) => guarded(await large.from(startByte)) };
+    const download = { content: result.passingBody, large };
+    const { content, large: rest } = this.#options.keepsExisting ? unlessExisting(target, download) : download;
+    const body = progress.through(content);
     await writeLocalFile(target, body, isWhole ? result.version : undefined, false, withProgress(rest, progress));
   }
 

@@ -3,6 +3,7 @@ import { readlink, rm, rmdir } from "node:fs/promises";
 import { directoriesAbove } from "../base/register-name.ts";
 import { INLINE_BYTES_MAX } from "../limits.ts";
 import { Aliases, aliasFailure, splitName } from "../local/aliases.ts";
+import { refuseExisting, unlessExisting } from "../local/existing-file.ts";
 import {
   asLocalFailure,
   directoryInTheWay,
@@ -28,6 +29,8 @@ export interface LocalSideOptions {
   readonly withAbandoned?: boolean;
   /** If given, the tree consists of these items instead of the directory's contents. It is then read-only. */
   readonly named?: Named;
+  /** A write fails instead of replacing a file. */
+  readonly keepsExisting?: boolean;
 }
 
 /** A local directory. */
@@ -163,12 +166,22 @@ export class LocalSide implements TreeSide {
       if (attributes !== undefined) await this.#tree.addDirectory(name, attributes);
       return;
     }
+    await this.#writeFile(name, kind, { attributes, content, large });
+  }
+
+  async #writeFile(name: string, kind: TreeItem["kind"], { attributes, content, large }: Read): Promise<void> {
     if (attributes === undefined) throw localFailure(this.locationOf(name), "its size and time are unknown");
     const location = await this.#tree.prepare(name);
-    if (kind === "link") await writeLink(location.file, await joined(content), attributes);
-    else if (content instanceof Uint8Array || attributes.sizeBytes <= INLINE_BYTES_MAX)
-      writeSmallFile(location, await joined(content), attributes);
-    else await writeLocalFile(location.file, content, attributes, true, large);
+    const { keepsExisting } = this.#options;
+    if (kind === "link" || content instanceof Uint8Array || attributes.sizeBytes <= INLINE_BYTES_MAX) {
+      const bytes = await joined(content);
+      if (keepsExisting) refuseExisting(location.file);
+      if (kind === "link") await writeLink(location.file, bytes, attributes);
+      else writeSmallFile(location, bytes, attributes);
+      return;
+    }
+    const download = keepsExisting ? unlessExisting(location.file, { content, large }) : { content, large };
+    await writeLocalFile(location.file, download.content, attributes, true, download.large);
   }
 
   async touch({ location }: TreeItem, attributes: FileAttributes): Promise<void> {

@@ -7,6 +7,7 @@ import type { Client } from "../../client/connect.ts";
 import type { GetOptions } from "../../client/types.ts";
 import { foldName, TakenNames } from "../../local/aliases.ts";
 import { isStandardOutput } from "../../local/destination.ts";
+import { refuseExisting } from "../../local/existing-file.ts";
 import { localFailure } from "../../local/local-failure.ts";
 import { isLocalDirectory } from "../../local/local-source.ts";
 import { locationBelow } from "../../local/local-tree.ts";
@@ -19,7 +20,7 @@ import { expanded, typedItems } from "../locations/patterns.ts";
 import { forEachItem } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { copyTree } from "../output/tree-report.ts";
-import { refuseExisting, SingleFiles } from "../single-files.ts";
+import { SingleFiles } from "../single-files.ts";
 
 const FOR_DIRECTORIES = "use -r to get everything below it";
 
@@ -35,7 +36,7 @@ export class GetCommand extends ClientCommand {
       fails, unless --force is given. A target that you name is always replaced.
 
       To resume an interrupted download, run the same command again. Until then, the downloaded part of a large file stays next
-      to the target, in a hidden file whose name ends with .part.
+      to the target, in a hidden file whose name ends with .part. With -r and PATH alone, resuming needs --force.
 
       With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, it goes into a directory inside
       DIR that has the name of PATH. Symbolic links stay links. If the local file system cannot distinguish two names, such as
@@ -68,6 +69,10 @@ export class GetCommand extends ClientCommand {
 
   private get hasTarget(): boolean {
     return this.locations.length > 1;
+  }
+
+  private get keepsExisting(): boolean {
+    return !this.hasTarget && !this.force;
   }
 
   private get files(): readonly string[] {
@@ -103,7 +108,7 @@ export class GetCommand extends ClientCommand {
       if (this.recursive) {
         return await this.#getTrees(client, output, files, { get: options, atMs });
       }
-      const keepsExisting = !this.hasTarget && !this.force;
+      const { keepsExisting } = this;
       const single = new SingleFiles(client, output, { ...options, atMs, keepsExisting, instead: FOR_DIRECTORIES });
       return this.local === "-" || isStandardOutput(this.local)
         ? await forEachItem(output, files, (file) => single.print(file))
@@ -135,7 +140,8 @@ export class GetCommand extends ClientCommand {
       const earlier = (sources.get(name) ?? []).filter((other) => other !== path);
       const copy = async (): Promise<void> => {
         sources.set(name, [...earlier, path]);
-        const target = new LocalSide(keepsNames && path !== ROOT ? locationBelow(this.local, name) : this.local);
+        const root = keepsNames && path !== ROOT ? locationBelow(this.local, name) : this.local;
+        const target = new LocalSide(root, { keepsExisting: this.keepsExisting });
         const source = new ClusterSide(client, path, options);
         (await copyTree({ source, target }, output, { renames: this.collisions === "rename" })).finish();
       };
