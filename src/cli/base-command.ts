@@ -44,11 +44,15 @@ export abstract class QdfsCommand extends Command<CommandContext> {
   /** Parses the flags, does the work and prints the result. Failures are thrown; run.ts reports them. */
   abstract run(output: Output): Promise<Exit>;
 
+  /** Says how the command line was understood, where that may surprise. */
+  protected announce(_output: Output): void {}
+
   override async execute(): Promise<Exit> {
     const { json, quiet, verbose } = this;
     const output = new Output({ json, quiet, verbose, logFormat: parseLogFormat(this.logFormat) });
     let exit: Exit;
     try {
+      this.announce(output);
       exit = await this.run(output);
     } finally {
       await output.flush();
@@ -92,6 +96,12 @@ export abstract class ClientCommand extends QdfsCommand {
     await this.#lookForLocalServer();
     await this.requireOneCluster();
     return await super.execute();
+  }
+
+  protected override announce(output: Output): void {
+    const { cluster, unnamed } = this.#namedPaths ?? {};
+    if (unnamed !== undefined && !this.json)
+      output.notice(`${quoted(unnamed)} is taken as a path in the cluster ${cluster}, too`);
   }
 
   /** @throws QdfsError BAD_USAGE: --supernode, -c and the paths do not all mean the same cluster */

@@ -51,3 +51,16 @@ test("put refuses a target that looks like the last match of a pattern, and no o
     expect(notices).toHaveLength(1);
   }
 });
+
+test.each([
+  ["app.conf.new", "app.conf", false],
+  ["report.tmp", "report.csv", false],
+  ["a.txt", "B.txt", true],
+  ["B.txt", "a.txt", true],
+  ["ab.txt", "a-c.txt", true],
+])("put %s %s is refused only if a shell can sort them that way", async (source, last, isRefused) => {
+  const top = temporaryDir();
+  writeFileSync(join(top, last), "");
+  const [{ status }] = await Promise.allSettled([refuseExpandedPattern({ notice() {} }, join(top, source), join(top, last))]);
+  expect(status).toBe(isRefused ? "rejected" : "fulfilled");
+});

@@ -36,13 +36,14 @@ test.if(LONG)("a cluster is used by its name, and a sync goes from one to anothe
     `rm --supernode ${home.address} -c office /d/a`,
     "rm -c home office:/d/a",
     "mv qdfs:/b office:/c",
-    "rm /b office:/c",
+    "rm qdfs:/b office:/c",
   ]) {
     const refused = await home.run(line.split(" "), { env });
     expect([line, refused.exit, refused.stderr]).toEqual([line, 2, expect.stringContaining("which is not office")]);
   }
   await qdfs("cp", "/d/a", "home:/same");
-  await qdfs("cp", "-c", "office", "/b", "office:/same");
+  await qdfs("cp", "-c", "office", "/b", "office:/before");
+  expect((await qdfs("mv", "office:/before", "/same")).stderr).toContain("in the cluster office");
   await qdfs("rm", "--supernode", office.address.replace("127.0.0.1", "localhost"), "office:/same");
   expect((await qdfs("find", "--name", "d/*")).stderr).toContain("write --name '/d/*'");
   const addressed = ["--supernode", home.address, "cat", "/nope"];

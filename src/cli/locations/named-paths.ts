@@ -47,8 +47,10 @@ const CLUSTER_FLAG = /^(?:-c|--cluster)=/;
 
 export interface NamedPaths {
   readonly cluster: string;
-  /** Another argument, which is in the default cluster because neither it nor -c names one. */
-  readonly inDefault: string | undefined;
+  /** Another argument, which names the default cluster with `qdfs:`. It is undefined with -c, as is `unnamed`. */
+  readonly inDefault?: string | undefined;
+  /** Another argument, which names no cluster, and therefore is in the one that the command works on. */
+  readonly unnamed?: string | undefined;
 }
 
 /**
@@ -80,9 +82,10 @@ export function withoutClusters(command: string, words: readonly string[]): { wo
 
   const bare = [...flags, "--", ...typed.map((word, index) => (roleAt(index) === "path" && parseLocation(word)?.path) || word)];
   if (cluster === undefined) return { words: bare };
-  const unnamed = paths.find((_, index) => locations[index]?.cluster === undefined);
-  const inDefault = flags.some((flag) => CLUSTER_FLAG.test(flag)) ? undefined : unnamed;
-  return { words: [`--cluster=${cluster}`, ...bare], named: { cluster, inDefault } };
+  const unnamed = paths.find((_, index) => locations[index] === undefined);
+  const inDefault = paths.find((_, index) => locations[index] !== undefined && locations[index].cluster === undefined);
+  const named = flags.some((flag) => CLUSTER_FLAG.test(flag)) ? { cluster } : { cluster, inDefault, unnamed };
+  return { words: [`--cluster=${cluster}`, ...bare], named };
 }
 
 /** @throws QdfsError BAD_USAGE: the word names a cluster, which its role does not allow */

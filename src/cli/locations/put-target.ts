@@ -34,8 +34,14 @@ export async function refuseExpandedPattern(output: Pick<Output, "notice">, sour
   });
 }
 
+/** A shell sorts the matches of a pattern by their bytes, or by a locale that may ignore punctuation. */
+function sortsAfter(one: string, other: string): boolean {
+  return one > other && [false, true].every((ignorePunctuation) => one.localeCompare(other, "en", { ignorePunctuation }) > 0);
+}
+
 function couldMatchOnePattern(source: string, last: string): boolean {
   if (source === "-" || last.endsWith("/") || resolve(source) === resolve(last) || !existsSync(last)) return false;
+  if (sortsAfter(source, last)) return false;
   if (isAbsolute(source) || isAbsolute(last)) return dirname(source) === dirname(last);
   return source.split("/").length === last.split("/").length;
 }
