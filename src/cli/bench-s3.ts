@@ -7,7 +7,7 @@ import { locateBucket } from "./import-bucket.ts";
 import type { Output } from "./output/output.ts";
 
 const ENDPOINTS_MAX = 64;
-const REQUEST_TIMEOUT_MS = 30_000;
+export const REQUEST_TIMEOUT_MS = 30_000;
 
 interface ServiceFlags {
   readonly endpointUrl: readonly string[] | undefined;

@@ -12,12 +12,13 @@ import { BENCH_CHILD_ENV } from "../../verify/bench/processes/messages.ts";
 import { benchTargetOf } from "../../verify/bench/processes/target.ts";
 import { S3Target } from "../../verify/bench/s3-target.ts";
 import { ClientCommand } from "../base-command.ts";
-import { inOwnPrefix, openService } from "../bench-s3.ts";
+import { inOwnPrefix, openService, REQUEST_TIMEOUT_MS } from "../bench-s3.ts";
 import { asFlags } from "../entry/arguments.ts";
 import type { Output } from "../output/output.ts";
 
 /** The keys of one round of the S3 check must fit on one page of a listing. */
 const CONTENDED_KEYS_MAX = 100;
+const S3_CHECK_DEFAULTS = { files: "2", size: "64" } as const;
 
 export class BenchCommand extends ClientCommand {
   static override paths = [["bench"]];
@@ -49,7 +50,8 @@ export class BenchCommand extends ClientCommand {
       the latency of an operation that had to wait for a slot counts from the moment it was due (open loop).
 
       Operations due during --warm-up are not counted. --until-stable ends the run when the throughput of each of the last 5
-      windows of 2 seconds is within 5 % of their mean, or when --duration (then 60s by default) is over. The figures cover the
+      windows of 2 seconds is within 5 % of their mean, or when --duration (then ${PLAN_DEFAULTS.durationUntilStable} by default) is over.
+      The figures cover the
       whole run after the warm-up.
 
       Failed operations are counted as errors, by error code, and are excluded from latencies and rates. Operations with an
@@ -68,11 +70,13 @@ export class BenchCommand extends ClientCommand {
 
       --s3 runs the load against an existing bucket of any S3 service. The keys come from AWS_ACCESS_KEY_ID and
       AWS_SECRET_ACCESS_KEY, or from ~/.aws, as for \`qdfs import\`. The run uses a new prefix, qdfs-bench-ID/, and retries no
-      write. --timeout limits each request (default: 30s). At the end, also after Ctrl-C, it deletes its objects with all their
+      write. --timeout limits each request (default: ${REQUEST_TIMEOUT_MS / 1_000}s).
+      At the end, also after Ctrl-C, it deletes its objects with all their
       versions. create sends If-None-Match. replace sends If-Match, after a HEAD if it knows no ETag. There is no restore.
 
       --s3 with --check measures no speed. It sends puts, gets, HEADs, deletes, conditional writes, multipart completions and listings
-      to a few contended keys (--files, default: 2; --size, default: 64), and reports for each whether it is linearizable.
+      to a few contended keys (--files, default: ${S3_CHECK_DEFAULTS.files}; --size, default: ${S3_CHECK_DEFAULTS.size}),
+      and reports for each whether it is linearizable.
       After --duration, it continues for up to ten minutes, until it has enough evidence for each.
     `,
     examples: [
@@ -123,7 +127,9 @@ export class BenchCommand extends ClientCommand {
   readonly inFlight = Option.String("--in-flight", {
     description: `K number of concurrent operations of each client (default: ${PLAN_DEFAULTS.inFlight}; with --rate: ${PLAN_DEFAULTS.inFlightOpenLoop})`,
   });
-  readonly procs = Option.String("--procs", { description: "K number of client processes (default: 1, this process)" });
+  readonly procs = Option.String("--procs", {
+    description: `K number of client processes (default: ${PLAN_DEFAULTS.procs}, this process)`,
+  });
   readonly warmUp = Option.String("--warm-up", { description: "TIME how long to apply load before measuring (default: none)" });
   readonly duration = Option.String("--duration", {
     description: `TIME how long to measure, as in 10s or 5m (default: ${PLAN_DEFAULTS.duration}); with --until-stable the maximum (default: ${PLAN_DEFAULTS.durationUntilStable})`,
@@ -197,7 +203,7 @@ export class BenchCommand extends ClientCommand {
     const pacing = { "in-flight": this.inFlight, "warm-up": this.warmUp, "until-stable": this.untilStable };
     const unused = { mix, only, operations, procs, keys, rate, trace, histogram, html, ...pacing };
     refuse(unused, "cannot be combined with --s3 --check, which has its own load and measures no speed");
-    const { clients, duration, files = "2", size = "64" } = this;
+    const { clients, duration, files = S3_CHECK_DEFAULTS.files, size = S3_CHECK_DEFAULTS.size } = this;
     parseCount(files, "--files", 1, CONTENDED_KEYS_MAX);
     const plan = planOf({ clients, duration, files, size });
     const service = await openService(s3, this);

@@ -70,7 +70,7 @@ export class ChaosCommand extends QdfsCommand {
   });
   readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: ${PLAN_DEFAULTS.nodes})` });
   readonly gateways = Option.String("--gateways", {
-    description: "K also check an S3 load through this many gateways (default: 0)",
+    description: `K also check an S3 load through this many gateways (default: ${PLAN_DEFAULTS.gateways})`,
   });
   readonly quorum = Option.String("--quorum", {
     description: "SPEC replication factor and quorums (default: majority; see `qdfs help supernode`)",

@@ -1,7 +1,7 @@
 import { Command, Option } from "clipanion";
 import { Exit, messageOf } from "../../base/errors.ts";
 import { parseCount } from "../../base/units.ts";
-import { RECIPES } from "../../verify/sim/recipes.ts";
+import { RECIPE_DEFAULT, RECIPES } from "../../verify/sim/recipes.ts";
 import type { Failure, SweepPorts, SweepResult } from "../../verify/sim/sweep.ts";
 import { QdfsCommand } from "../base-command.ts";
 import type { Output } from "../output/output.ts";
@@ -10,6 +10,7 @@ import type { Output } from "../output/output.ts";
 const TRACE_LINES_SHOWN = 60;
 const PROGRESS_EVERY_MS = 5_000;
 const NUMBER_MAX = 1e9;
+const DEFAULTS = { seed: 1, seeds: 1 } as const;
 
 export class SimCommand extends QdfsCommand {
   static override paths = [["sim"]];
@@ -37,11 +38,13 @@ export class SimCommand extends QdfsCommand {
     ],
   });
 
-  readonly seed = Option.String("--seed", { description: "N the first seed (default: 1)" });
-  readonly seeds = Option.String("--seeds", { description: "K number of seeds (default: 1)" });
-  readonly recipe = Option.String("--recipe", { description: "NAME which faults occur (default: swarm)" });
+  readonly seed = Option.String("--seed", { description: `N the first seed (default: ${DEFAULTS.seed})` });
+  readonly seeds = Option.String("--seeds", { description: `K number of seeds (default: ${DEFAULTS.seeds})` });
+  readonly recipe = Option.String("--recipe", { description: `NAME which faults occur (default: ${RECIPE_DEFAULT})` });
   readonly nodes = Option.String("--nodes", { description: "K number of DataNodes (default: chosen by the seed)" });
-  readonly operations = Option.String("--ops", { description: "K run only the first K operations (default: 100)" });
+  readonly operations = Option.String("--ops", {
+    description: "K run only the first K operations (default: chosen by the recipe)",
+  });
   readonly faults = Option.String("--faults", {
     description: "A,B,… inject only these of the seed's faults, by number; none: no fault",
   });
@@ -80,8 +83,8 @@ export class SimCommand extends QdfsCommand {
     try {
       const result = await sweep(
         {
-          seed: numberOf("--seed", this.seed) ?? 1,
-          seeds: numberOf("--seeds", this.seeds, 1) ?? 1,
+          seed: numberOf("--seed", this.seed) ?? DEFAULTS.seed,
+          seeds: numberOf("--seeds", this.seeds, 1) ?? DEFAULTS.seeds,
           recipe: this.recipe,
           nodes: numberOf("--nodes", this.nodes),
           operations: numberOf("--ops", this.operations, 1),

@@ -39,7 +39,15 @@ export interface PlanFlags {
   readonly outages?: string | undefined;
 }
 
-export const PLAN_DEFAULTS = { duration: "60s", supernodes: "1", nodes: "3", clients: "8", rate: "80", outages: "0" } as const;
+export const PLAN_DEFAULTS = {
+  duration: "60s",
+  supernodes: "1",
+  nodes: "3",
+  gateways: "0",
+  clients: "8",
+  rate: "80",
+  outages: "0",
+} as const;
 
 const SEED_MAX = 2 ** 32 - 1;
 const NODES_MAX = 16;
@@ -57,7 +65,7 @@ export function chaosPlanOf(flags: PlanFlags, drawnSeed: number): ChaosPlan {
   const durationMs = parseSeconds(flags.duration ?? PLAN_DEFAULTS.duration);
   if (durationMs < 1 || durationMs > DURATION_MS_MAX)
     throw new QdfsError("BAD_USAGE", "--duration must be more than 0 and at most 7d");
-  const gateways = parseCount(flags.gateways ?? "0", "--gateways", 0, GATEWAYS_MAX);
+  const gateways = parseCount(flags.gateways ?? PLAN_DEFAULTS.gateways, "--gateways", 0, GATEWAYS_MAX);
   return {
     seed: flags.seed === undefined ? drawnSeed : parseCount(flags.seed, "--seed", 0, SEED_MAX),
     durationMs,

@@ -9,7 +9,16 @@ import { REPLICAS_MAX } from "../../limits.ts";
 import type { Random } from "../../ports.ts";
 import { seededRandom } from "../../runtime/seeded-random.ts";
 import type { ClusterShape, Coding, MountShape } from "./first-map.ts";
-import { COPY_FAULTS, type FaultKind, findRecipe, GOOD_LINKS, type LinkQuality, RECIPES, type Recipe } from "./recipes.ts";
+import {
+  COPY_FAULTS,
+  type FaultKind,
+  findRecipe,
+  GOOD_LINKS,
+  type LinkQuality,
+  RECIPE_DEFAULT,
+  RECIPES,
+  type Recipe,
+} from "./recipes.ts";
 
 const OPERATION_KINDS = [
   "put",
@@ -197,7 +206,7 @@ export function planOf(options: PlanOptions): Plan {
   };
 }
 
-function recipeOf({ seed, recipe = "swarm" }: PlanOptions): Recipe | undefined {
+function recipeOf({ seed, recipe = RECIPE_DEFAULT }: PlanOptions): Recipe | undefined {
   if (recipe !== ALL_RECIPES && recipe !== CODED_RECIPES) return findRecipe(recipe);
   const recipes = RECIPES.filter(({ codes }) => recipe === ALL_RECIPES || codes !== undefined);
   return pick(recipes, stream(seed, "recipe").unit());

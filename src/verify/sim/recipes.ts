@@ -687,3 +687,5 @@ export const RECIPES: readonly Recipe[] = [
 export function findRecipe(name: string): Recipe | undefined {
   return RECIPES.find((recipe) => recipe.name === name);
 }
+
+export const RECIPE_DEFAULT = "swarm";

@@ -2,6 +2,7 @@
 import { warmUpChecksums } from "../../base/checksum.ts";
 import type { Clock } from "../../ports.ts";
 import { type PlanOptions, planOf } from "./plan.ts";
+import { RECIPE_DEFAULT } from "./recipes.ts";
 import { type RunResult, simulate } from "./run.ts";
 import { replayCommand, shrink } from "./shrink.ts";
 import type { Violation } from "./violation.ts";
@@ -113,7 +114,14 @@ async function failureOf(options: PlanOptions, result: RunResult, ports: SweepPo
   const { options: smallest } = await shrink(options, result, (plan) => runOne(plan.options, false, ports));
   const { violations: shortest, trace } = await runOne(smallest, true, ports);
   const { violations } = result;
-  return { seed: options.seed, recipe: options.recipe ?? "swarm", violations, shortest, trace, replay: replayCommand(smallest) };
+  return {
+    seed: options.seed,
+    recipe: options.recipe ?? RECIPE_DEFAULT,
+    violations,
+    shortest,
+    trace,
+    replay: replayCommand(smallest),
+  };
 }
 
 function formatError(error: unknown): string {
