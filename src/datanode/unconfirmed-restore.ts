@@ -1,6 +1,7 @@
 /**
  * The state of a DataNode whose directory was restored automatically (P39). Nobody has said yet that this is the right backup, or
- * that it was copied completely. So the DataNode serves, but deletes nothing in the background until an operator confirms it.
+ * that it was copied completely. So the DataNode serves, but until an operator confirms it, only a low disk makes it
+ * delete anything in the background (P60).
  */
 import { formatSnapshotTime } from "../cluster/snapshot.ts";
 import type { NodeStore } from "../datanode-ports.ts";

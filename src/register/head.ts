@@ -200,10 +200,11 @@ export function decide(
     return { kind: "revised", outcome, head, content };
   }
 
+  const earliestMs = Math.max(nowMs, base.current.writtenAtMs);
   const { version: next, content } = nextVersion(
     base,
     mutate,
-    writeTimeOf(base, mutate, keptFromMs(besides.periods ?? [], nowMs)),
+    writeTimeOf(base, mutate, keptFromMs(besides.periods ?? [], earliestMs)),
   );
   const isReplaced =
     replacesCurrent(base, mutate) &&

@@ -125,10 +125,19 @@ describe.each([1, 2])("%d machine(s)", (count) => {
     },
   );
 
-  test("continue from the stored time after a boot in 1970, and accept the right time when it comes", () => {
+  test.each([START_MS, YEAR_MS])("do not age new data by the correction of a clock that booted %d ms behind", (behindMs) => {
     const machine = new Machine(count);
-    machine.reboot(21 * DAY_MS, -START_MS);
+    machine.reboot(21 * DAY_MS, -behindMs);
     expect(check(machine).now).toBe(-21 * DAY_MS);
+    const dateMs = machine.time.nowMs();
+    machine.skewMs = 0;
+    expect([check(machine).now, machine.ageOf(dateMs)]).toEqual([0, 0]);
+  });
+
+  test("see no jump in a short reboot that resets the clock", () => {
+    const machine = new Machine(count);
+    machine.reboot(5 * MINUTE_MS, -START_MS);
+    check(machine);
     machine.skewMs = 0;
     expect(check(machine)).toEqual(RIGHT);
   });

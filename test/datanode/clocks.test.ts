@@ -156,6 +156,8 @@ test.each([
   "ahead on right write on write",
   "on ahead write right off",
   "on ahead write right off on write",
+  "on ahead off null on right write",
+  "ahead on right upgrade write",
   "behind on confirm write",
   "on write behind confirm write off",
 ])("no step of the clock makes a versioned bucket drop a version: %s", async (events) => {
@@ -166,8 +168,16 @@ test.each([
   const write = async () => {
     for (let count = 0; count < 25; count += 1) await cluster.until(client.put("/vault/key", BYTES));
   };
+  const loseRecordOfSteps = async () => {
+    const writes = { accepts: [], trims: [], chunks: [], droppedChunks: [], clockSteps: "{}" };
+    for (const node of [1, 2, 3]) cluster.crash(node);
+    for (const node of [1, 2, 3]) await cluster.until(cluster.disk(node).store.commit(writes));
+    for (const node of [1, 2, 3]) cluster.restart(node);
+  };
   for (const event of events.split(" ")) {
     if (event === "write") await write();
+    else if (event === "null") await cluster.until(client.put("/vault/key", BYTES));
+    else if (event === "upgrade") await loseRecordOfSteps();
     else if (event === "confirm") await cluster.until(client.confirmClock(runtime.clock.wallMs()));
     else if (event === "on" || event === "off") await cluster.until(buckets.setVersioning("vault", event === "on", ""));
     else runtime.wallSkewMs = { ahead: YEAR_MS, behind: -2 * DAY_MS }[event] ?? 0;
@@ -177,7 +187,8 @@ test.each([
   await write();
   const periods = await cluster.until(buckets.versioned("vault"));
   const kept = await cluster.until(Array.fromAsync(storedVersions({ client }, "/vault/key")));
-  expect(kept.filter((one) => one.version <= writtenCount && idOf(periods, one) !== NULL).length).toBe(writtenCount);
+  const listed = kept.filter((one) => one.version <= writtenCount && idOf(periods, one) !== NULL);
+  expect(listed.length).toBe(writtenCount - Number(events.includes("null")));
 });
 
 test("links and users are dated by the cluster time, whatever the caller's clock shows", async () => {

@@ -128,9 +128,10 @@ export class ClusterTime {
     return this.passedMs(setbackOver(this.#steps, writtenAtMs)?.fromMs ?? writtenAtMs);
   };
 
-  /** Whether the cluster time has been later than `timeMs`, and has stepped back. */
-  wasAfter(timeMs: number): boolean {
-    return (this.#steps.setbacks.at(-1)?.toMs ?? 0) > timeMs;
+  /** Whether the cluster time may have been later than `timeMs`, and have stepped back. Version 0.4.0 has recorded no steps. */
+  mayHaveBeenAfter(timeMs: number): boolean {
+    const lacksHistory = (this.#steps.runs[0]?.fromMs ?? this.#record.runFromMs) === 0;
+    return (lacksHistory && !this.#hasVote) || (this.#steps.setbacks.at(-1)?.toMs ?? 0) > timeMs;
   }
 
   get stored(): StoredTime {
@@ -165,6 +166,11 @@ export class ClusterTime {
     else if (agreedMs === undefined) this.#state = ClockState.DISAGREED;
     else if (this.#hasVote || this.#phase.name === "new") this.#trust(agreedMs);
     else this.#compareWithElapsed(agreedMs);
+
+    // While no clock shows the downtime, versions get dates that lack it. So a later correction is a jump, or it would age them.
+    const isUnset = (timeMs: number): boolean => !isPossibleTime(timeMs) || timeMs < this.#floor.timeMs;
+    if (this.#phase.name === "resumed" && !this.#hasVote && hasMajority && clocksMs.every(isUnset))
+      this.#leadMs = CLOCK_JUMP_MS_MAX;
 
     // Without any known time, earlier readings still count, because a clock may have been set back since.
     const candidatesMs = this.#phase.name === "new" ? [...clocksMs, this.#guess()] : clocksMs;

@@ -17,7 +17,7 @@ export const HAS_JUMPS = 1;
 
 export interface StepRecord {
   readonly steps: ClockSteps;
-  /** The cluster time just after its last step. */
+  /** The cluster time just after its last step; 0: the disk is older than its record. */
   readonly runFromMs: number;
   /** How far the cluster time is ahead of the tracked time. */
   readonly aheadMs: number;

@@ -88,7 +88,7 @@ export class Decider {
     const decision = this.#with(base, { periods }, hasNoTrash);
     if (decision.kind !== "changed") return decision;
     if (periods === undefined) {
-      if (this.#parts.clusterTime.wasAfter(this.#writtenAtMs)) return undefined; // the date depends on the periods
+      if (this.#parts.clusterTime.mayHaveBeenAfter(this.#writtenAtMs)) return undefined; // the date depends on the periods
       if (base.current.version === 0) return decision;
       const dropsNothing = decision.head.history.length > base.history.length;
       return dropsNothing && buckets.probablyHasTrash(this.#path) ? decision : undefined;

@@ -64,7 +64,7 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
   {
     name: "version-dated-before-versioning",
     wrong: "after a step back, a version is dated before its bucket's versioning began (P59)",
-    edits: [{ file: "src/register/head.ts", find: "keptFromMs(besides.periods ?? [], nowMs)", replace: "nowMs" }],
+    edits: [{ file: "src/register/head.ts", find: "keptFromMs(besides.periods ?? [], earliestMs)", replace: "nowMs" }],
     test: "test/datanode/clocks.test.ts",
   },
   {
