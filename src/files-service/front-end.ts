@@ -12,6 +12,8 @@ import { FileOperations, type OpenedFile } from "./operations.ts";
 /** With this much content, a message stays below the 4 MiB that gRPC accepts by default. */
 export const UNARY_BYTES_MAX = 4_000_000;
 const PIECE_BYTES = 256 * KIB;
+/** A walk through a local directory yields paths such as `./a`, whose dot is not meant as a part of the name. */
+const LEADING_DOTS = /^(?:\.(?:\/+|$))+/;
 const CHANGES: readonly FilesMethod[] = ["Put", "PutStream", "Delete"];
 
 type RequestName = `${"PutFile" | "GetFile" | "StatFile" | "ListFiles" | "DeleteFile" | "FileVersions"}Request`;
@@ -105,7 +107,7 @@ export class FrontEnd implements FilesFrontEnd {
   async #run(call: FilesCall, given: string, work: (files: FileOperations) => Outcome): Promise<void> {
     const { method, delegation, caller } = call;
     // Internal registers, such as the S3 keys, have names without a leading slash. This keeps them out of reach.
-    const path = given.startsWith("/") ? given : `/${given}`;
+    const path = given.startsWith("/") ? given : `/${given.replace(LEADING_DOTS, "")}`;
     const event = { what: `Files/${method}`, path, isRead: !CHANGES.includes(method) };
     try {
       const change = await this.#clients.use(delegation, (client) => {

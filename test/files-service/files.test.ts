@@ -82,6 +82,12 @@ describe("in an open cluster", () => {
     }
   });
 
+  test("a relative path may begin with a dot, and an absolute one is taken as given", async () => {
+    for (const path of ["./dot", ".dot", "/./exact"]) await files.call("Put", { path, content });
+    const { entries } = await files.call("List", { path: ".", recursive: true });
+    expect(entries.map(({ path }) => path)).toEqual(expect.arrayContaining(["/dot", "/.dot", "/./exact"]));
+  });
+
   test("many writes of one file each get a version, its DataNodes, and the present time", async () => {
     const beforeMs = Date.now();
     const puts = await Promise.all(Array.from({ length: 50 }, () => files.call("Put", { path: "/hot", content })));
