@@ -10,12 +10,30 @@ import { hasSeveral, SUPERNODES_MAX } from "../../cluster/supernodes.ts";
 import type { NodeStore } from "../../datanode-ports.ts";
 import { CONTROL_CALL_MS } from "../../limits.ts";
 import type { Runtime, SuperNodeApi } from "../../ports.ts";
-import type { ClusterMap, JoinReply, JoinRequest } from "../../wire/messages.ts";
+import type { ClusterMap, HeartbeatRequest, JoinReply, JoinRequest, Node } from "../../wire/messages.ts";
 import { isAway, retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
 
 /** How long a refused DataNode waits for a SuperNode, which may just be starting with a restore, and how often it asks. */
 const RESTORE_WAIT_MS = 10_000;
 const RESTORE_POLL_MS = 500;
+
+/** The required fields of a heartbeat that a DataNode which never started cannot fill. */
+const NO_FIGURES = {
+  mapVersion: 0,
+  mapGeneration: 0,
+  usedBytes: 0,
+  capacityBytes: 0,
+  freeBytes: 0,
+  catchingUp: 0,
+  reads: 0,
+  writes: 0,
+  peers: [],
+  badCopiesFound: 0,
+  badCopiesRepaired: 0,
+  version: "",
+  commits: 0,
+  format: 0,
+} as const;
 
 /**
  * Requests admission until a SuperNode decides. `known` is the stored map of a member that does not serve yet; the other members
@@ -55,10 +73,11 @@ export interface Admission {
 export async function admit(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {
   const { request, store } = admission;
   const { refused, map: known } = store.diskState;
-  if (refused !== undefined && !(known && (await isRestoredSince(runtime, supernodes, known, request)))) {
+  if (refused !== undefined) {
     // The message is worded again, because the one that an earlier release has stored does not mention a restore.
     const problem = lineageErrorIn(refused);
-    throw new QdfsError("DISK_REFUSED", known && problem ? formatDiskRefusal(known, request.number, problem) : refused);
+    const why = known && problem ? formatDiskRefusal(known, request.number, problem) : refused;
+    if (!(known && (await isRestoredSince(runtime, supernodes, known, request, why)))) throw new QdfsError("DISK_REFUSED", why);
   }
   try {
     if (refused === undefined) return await firstMap(runtime, supernodes, admission);
@@ -72,26 +91,49 @@ export async function admit(runtime: Runtime, supernodes: SuperNodes, admission:
 
 /**
  * Whether the cluster was restored after this disk was refused, and still waits for the disk (P39). A refused disk adopts no map,
- * and every restore begins a generation. So a later restore has a higher generation than the stored map.
+ * and every restore begins a generation. So a later restore has a higher generation than the stored map. If the cluster does not
+ * wait for the disk, the refusal is reported to it.
  */
 async function isRestoredSince(
   runtime: Runtime,
   supernodes: SuperNodes,
   known: ClusterMap,
-  { diskId }: JoinRequest,
+  request: JoinRequest,
+  refusal: string,
 ): Promise<boolean> {
   const policy = {
     limit: deadline(runtime.clock, RESTORE_WAIT_MS),
     on: isAway,
     between: () => sleep(runtime.timers, RESTORE_POLL_MS),
   };
+  let member: Node | undefined;
   const ask = async (): Promise<boolean | Again> => {
     const { map } = await supernodes.call((supernode) => supernode.getMap());
-    if (map.generation > known.generation) return map.nodes.some((node) => node.diskId === diskId && isUntouched(map, node));
+    member = map.nodes.find(({ diskId }) => diskId === request.diskId);
+    if (map.generation > known.generation) return member !== undefined && isUntouched(map, member);
     // One of several SuperNodes may not have heard of the restore yet. It ends when it does.
     return hasSeveral(map) && again(new QdfsError("CLUSTER_WAITING", "the cluster was not restored"));
   };
-  return (await retry<boolean>(policy, ask).catch(ignoreFailure)) ?? false;
+  if (await retry<boolean>(policy, ask).catch(ignoreFailure)) return true;
+  if (member !== undefined) await reportRefusal(supernodes, known.clusterId, member, refusal);
+  return false;
+}
+
+/**
+ * Tells a SuperNode that has missed the refusal, so that `qdfs doctor` does not take the DataNode for merely stopped. The
+ * heartbeat names another incarnation than the map, so every release notes its alarm, and then rejects it as a sign of life.
+ */
+async function reportRefusal(supernodes: SuperNodes, clusterId: string, member: Node, refusal: string): Promise<void> {
+  if (member.refused || !member.run) return;
+  const heartbeat: HeartbeatRequest = {
+    clusterId,
+    run: "refused",
+    load: { number: member.number, opsPerSec: 0, inFlight: 0 },
+    alarms: [{ kind: "refused", count: 1, words: [refusal] }],
+    leaving: true,
+    ...NO_FIGURES,
+  };
+  await supernodes.call((supernode) => supernode.heartbeat(heartbeat)).catch(ignoreFailure);
 }
 
 async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Admission): Promise<ClusterMap> {

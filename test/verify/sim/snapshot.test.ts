@@ -233,6 +233,8 @@ test.each(SEEDS.slice(0, 10))("a restore ends the refusals before it, but no oth
     expect(await refusedAtStart(...hosts)).toBe(hosts.length); // no SuperNode answers
     cluster.startSuperNode();
     expect(await refusedAtStart(...hosts)).toBe(hosts.length); // it has not restored the cluster
+    const told = diagnose(await (await restored.client()).examine(0)).filter(({ kind }) => kind === "disk-refused");
+    expect(told.map(({ fix }) => fix)).toEqual(hosts.map(() => [expect.stringContaining("--restored")]));
     cluster.kill(cluster.superHost, "kill");
     await restored.startSuperNode();
     const stale = hosts[0].disk.copy();
