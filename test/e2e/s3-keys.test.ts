@@ -116,6 +116,11 @@ test("a revoked key is refused within a second or so, and so are unknown ones an
   expect(await old.text()).toContain("needs signatures of version 4");
 });
 
+test("revoking the root key warns that a restart brings it back", async () => {
+  await keyFor("--prefix", "/photos", "--name", "s3-of-up");
+  expect((await cluster.ok(["token", "revoke", "s3-of-up"])).stderr).toMatch(/was the root key.*valid again/);
+});
+
 test("a key that is created for signature version 2 can use it, and is listed so", async () => {
   const key = await keyFor("--prefix", "/photos", "--name", "annex", "--signature-v2");
   const { endpoint, accessKey, secretKey } = key.ready;

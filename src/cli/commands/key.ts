@@ -3,6 +3,7 @@ import { Exit, QdfsError } from "../../base/errors.ts";
 import type { AccessKey } from "../../buckets/open-keys.ts";
 import { type NewKey, S3Keys, type WantedKey } from "../../buckets/s3-keys.ts";
 import type { Client } from "../../client/connect.ts";
+import { isRootAccount } from "../../cluster/accounts.ts";
 import { ClientCommand } from "../base-command.ts";
 import type { CommandGroup } from "../entry/verb.ts";
 import { CreateAccountCommand } from "../flags/account-flags.ts";
@@ -83,6 +84,7 @@ class KeyRevokeCommand extends ClientCommand {
       await (await keysOf(client)).revoke(this.name);
     });
     output.notice(`the key ${this.name} is revoked`);
+    warnIfRootKey(output, this.name);
     output.row({ name: this.name, revoked: true });
     return Exit.DONE;
   }
@@ -124,4 +126,11 @@ export async function protectUserSecrets(client: Client, revoked: string): Promi
     import("../../runtime/runtime.ts"),
   ]);
   await requireKeepsUserSecrets(client, realRuntime("quiet"), revoked);
+}
+
+/** Revoking the root key is allowed, because it may have been stolen. But its name does not show what it is. */
+export function warnIfRootKey(output: Output, name: string): void {
+  if (!isRootAccount(name)) return;
+  const message = `${name} was the root key. Its clients and links are now refused, and the Allow statements of its bucket policies no longer apply. Its service accounts still work. The next start of the server that sets the root key makes it valid again, so if it was stolen, configure another access key and secret first`;
+  output.warning(message, { name, rootKey: true, message });
 }

@@ -11,7 +11,7 @@ import { CreateAccountCommand } from "../flags/account-flags.ts";
 import { forDataNodes, newToken } from "../locations/new-token.ts";
 import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../output/account-rows.ts";
 import type { Output } from "../output/output.ts";
-import { createKey, keysOf, protectUserSecrets } from "./key.ts";
+import { createKey, keysOf, protectUserSecrets, warnIfRootKey } from "./key.ts";
 import { TokenCredentialCommand } from "./token-credential.ts";
 
 class TokenCreateCommand extends CreateAccountCommand {
@@ -110,6 +110,7 @@ class TokenRevokeCommand extends ClientCommand {
       );
     } else {
       output.notice(`the token ${name} is revoked`);
+      warnIfRootKey(output, name);
       output.row({ name, revoked: true });
     }
     return Exit.DONE;
