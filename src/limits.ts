@@ -234,6 +234,10 @@ export const EVENTS_KEPT_MAX = 10_000;
 // ------------------------------------------------------------------------------------------------------ storage
 /** If less space than this is free, a DataNode refuses new data. The rest is for the change log, settles and deletes. */
 export const FREE_BYTES_MIN = 64 * MIB;
+/** The free space for rewriting a database. The copy may be slightly larger than the pages in use, and others need room, too. */
+export function rewriteRoomBytes(usedBytes: number): number {
+  return Math.ceil(usedBytes * 1.01) + 4 * MIB;
+}
 /** Disk space that a server holds in a file, for the time when another program has filled the disk (storage/files/reserve.ts). */
 export const DATANODE_RESERVE_BYTES = 16 * MIB;
 export const SUPERNODE_RESERVE_BYTES = 8 * MIB;

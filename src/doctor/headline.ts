@@ -78,11 +78,11 @@ export function headline(
     return {
       severity: "critical",
       short: "Chunks missing",
-      sentence: `${formatFiles(broken)} cannot be read: chunks are missing.`,
+      sentence: `${formatFiles(broken)} cannot be read: chunks are damaged, missing or unreadable.`,
     };
   // Without comparing all files, nobody knows whether a good copy is left.
   if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt")) {
-    const sentence = `Some copies are damaged or missing, and not repaired yet${why === "" ? "" : `; ${why}`}.`;
+    const sentence = `Some copies are damaged, missing or unreadable, and not repaired yet${why === "" ? "" : `; ${why}`}.`;
     return { severity: "warning", short: "Copies damaged", sentence };
   }
   // `qdfs server` opens its S3 port only after it has reached a SuperNode.

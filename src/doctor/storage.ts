@@ -1,6 +1,6 @@
 /** Findings about disks: free space, and the alarms that DataNodes raise. */
 
-import { nodeName } from "../base/ids.ts";
+import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { ALARM_KINDS, type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
@@ -32,6 +32,7 @@ export function storageFindings(observations: Observations): readonly DoctorFind
 /** How to make room on disks that are full or nearly so. */
 export function roomHints({ map, status }: Observations): readonly string[] {
   return [
+    "df -h   # if other files fill the disk, move them away, or enlarge the disk; qdfs notices the room by itself",
     "qdfs du --reclaimable",
     "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",
     addition(map, "on another disk; data moves there by itself"),
@@ -105,12 +106,7 @@ interface Told {
 
 const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>, Told>> = {
   corrupt: { severity: "warning", fix: (node) => [shellCommand`qdfs repair --node ${node}`, "qdfs scrub"] },
-  "read-error": {
-    severity: "warning",
-    fix: (node) => [
-      shellCommand`qdfs scrub --node ${node}   # after you have removed the cause: check the owner of the files, the mount and the disk`,
-    ],
-  },
+  "read-error": { severity: "warning", fix: rereadHints },
   restored: {
     severity: "warning",
     fix: () => ["qdfs confirm-restore   # if this is the right backup. What has expired in the meantime is then deleted"],
@@ -119,19 +115,32 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
     severity: "warning",
     fix: (node) => [shellCommand`qdfs repair --node ${node}`, shellCommand`qdfs scrub --node ${node}`],
   },
-  unreadable: {
-    severity: "critical",
-    fix: (node) => [
-      shellCommand`qdfs drain ${node}`,
-      shellCommand`qdfs remove --dead ${node}   # if it cannot be drained; stop it first, and keep its disk until this has finished`,
-    ],
-  },
+  unreadable: { severity: "critical", fix: rereadHints },
   "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },
   audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },
   forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # its keys are revoked, and it exits"] },
   unreachable: { severity: "warning", fix: () => ["qdfs nodes   # shows the addresses at which DataNodes must be reached"] },
   log: { severity: "warning", fix: () => ["qdfs status"] },
 };
+
+function rereadHints(node: string): readonly string[] {
+  return [
+    shellCommand`qdfs scrub --node ${node}   # after you have removed the cause: check the owner of the files, the mount and the disk`,
+  ];
+}
+
+/** How to give up a disk whose database stays unreadable. */
+function lastResortHints(map: Observations["map"], number: NodeNumber): readonly string[] {
+  const name = nodeName(number);
+  const remove = shellCommand`qdfs remove --dead ${name}   # if it cannot be drained; stop it first, and keep its disk until this has finished`;
+  return (
+    dyingDiskHints(map, number) ?? [
+      ...(canDrain(map, number) ? [] : [addition(map, "on a new disk, if the error stays")]),
+      shellCommand`qdfs drain ${name}   # if the error stays`,
+      ...(map.policy.n > 1 ? [remove] : []),
+    ]
+  );
+}
 
 /** An alarm of a kind that this version does not know is shown in its own words. */
 function alarmFinding({ map }: Observations, { node, alarm }: NodeAlarm): readonly DoctorFinding[] {
@@ -141,6 +150,6 @@ function alarmFinding({ map }: Observations, { node, alarm }: NodeAlarm): readon
   const { severity, fix } = told[kind] ?? { severity: "warning", fix: () => [] };
   const known = Object.entries(ALARM_KINDS).find(([name]) => name === kind)?.[1] ?? kind;
   const what = `alarm for ${nodeName(node)}: ${known}`;
-  const swap = kind === "unreadable" ? dyingDiskHints(map, node) : undefined;
-  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: swap ?? fix(nodeName(node)) })];
+  const lastResort = kind === "unreadable" ? lastResortHints(map, node) : [];
+  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: [...fix(nodeName(node)), ...lastResort] })];
 }

@@ -2,7 +2,7 @@
 import { nodeName } from "../base/ids.ts";
 import { formatSize } from "../base/units.ts";
 import { formatTrashReach } from "../cluster/retention.ts";
-import { FREE_BYTES_MIN } from "../limits.ts";
+import { FREE_BYTES_MIN, rewriteRoomBytes } from "../limits.ts";
 import type { NodeStatus } from "../wire/messages.ts";
 import { addition, type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
@@ -48,11 +48,16 @@ function rewriteFinding({ node, oldDatabase, freeBytes }: NodeStatus): readonly 
   if (usedBytes + reusableBytes < FREE_BYTES_MIN / 2) return [];
   const name = nodeName(node.number);
   const what = `the database of ${name} cannot return the space of deleted small files until it has been rewritten once`;
+  const needBytes = rewriteRoomBytes(usedBytes);
   const examples = [
     `it has ${formatSize(reusableBytes)} of free pages`,
-    `the rewrite needs about ${formatSize(usedBytes)} of free space, and the disk has ${formatSize(freeBytes)}`,
+    `the rewrite needs about ${formatSize(needBytes)} of free space, and the disk has ${formatSize(freeBytes)}`,
   ];
   const key = node.encrypted ? " --encrypt --key-file FILE" : "";
-  const fix = [`qdfs compact DIR${key}   # on the machine of ${name}, while its server is stopped; no file is deleted`];
+  const makeRoom = `df -h   # first free ${formatSize(Math.max(0, needBytes - freeBytes))}, or move the directory to a larger disk for the rewrite`;
+  const fix = [
+    ...(freeBytes < needBytes ? [makeRoom] : []),
+    `qdfs compact DIR${key}   # on the machine of ${name}, while its server is stopped; no file is deleted`,
+  ];
   return [finding("database-needs-rewrite", "note", what, { count: 1, examples, fix })];
 }

@@ -34,14 +34,14 @@ describe("the sentence about a cluster", () => {
 
   test("does not say that all files can be read if one has no copy, or may have none", () => {
     const files = { checked: 1, isAll: true, thin: [{ path: "/big", copies: 0, n: 3, lacking: [] }], sameNames: [] };
-    expect(said({ files })).toEqual(["critical", "1 file cannot be read: chunks are missing."]);
+    expect(said({ files })).toEqual(["critical", "1 file cannot be read: chunks are damaged, missing or unreadable."]);
     const observations = observationsOf({});
     const status = observations.status && {
       ...observations.status,
       raised: [{ node: 1, alarm: { kind: "corrupt", count: 1, words: [] } }],
     };
     expect(headline(observations.map, answering(observations), status).sentence).toBe(
-      "Some copies are damaged or missing, and not repaired yet.",
+      "Some copies are damaged, missing or unreadable, and not repaired yet.",
     );
   });
 

@@ -67,3 +67,19 @@ test("a full disk is drained only if the others have room", () => {
   };
   expect([advisesDrain(1), advisesDrain(1, 2, 3, 4)]).toEqual([true, false]);
 });
+
+test("an unreadable database is read again first, and the only copy is never removed", () => {
+  const status = { raised: [{ node: 1, alarm: { kind: "unreadable", count: 1, words: ["disk I/O error"] } }] };
+  const verbs = (world) =>
+    diagnose(observationsOf({ ...world, status }))
+      .find(({ kind }) => kind === "unreadable")
+      .fix.map((line) => line.split(" ")[1]);
+  expect(verbs({ nodes: 4 })).toEqual(["scrub", "drain", "remove"]);
+  expect(verbs({ nodes: 1, n: 1, w: 1, r: 1 })).toEqual(["scrub", "datanode", "drain"]);
+});
+
+test("other files on a full disk are named before a purge", () => {
+  const purging = diagnose(observationsOf({ full: [1] })).filter(({ fix }) => fix.join().includes("qdfs purge"));
+  expect(purging).not.toBeEmpty();
+  for (const { fix } of purging) expect(fix.join()).toMatch(/other files.*qdfs purge/);
+});

@@ -32,3 +32,9 @@ test("a rewrite is suggested for a large database of an earlier release, but not
     );
   expect([fixFor(MIB), fixFor(100 * MIB)]).toEqual([[], [expect.stringMatching(/^qdfs compact DIR/)]]);
 });
+
+test("nobody is told to stop a server for a rewrite that would be refused", () => {
+  const statuses = { 1: { freeBytes: 102 * MIB, oldDatabase: { usedBytes: 100 * MIB, reusableBytes: 0 } } };
+  const { fix } = trashFindings(observationsOf({ statuses })).find(({ kind }) => kind === "database-needs-rewrite");
+  expect(fix[0]).toContain("first free 3.0 MiB");
+});

@@ -109,8 +109,8 @@ describe("qdfs doctor", () => {
       const filling = await diagnosed(cluster, ({ kinds }) => kinds.includes("disk-filling"));
       expect(filling.findings[0]).toMatchObject({ kind: "disk-filling", severity: "warning" });
       expect(filling.findings[0]?.what).toMatch(/^dn-1 has .* left$/);
-      expect(filling.findings[0]?.fix[1]).toStartWith("qdfs purge / --dry-run");
-      expect(filling.findings[0]?.fix[2]).toStartWith("qdfs datanode --port 0 --data DIR");
+      expect(filling.findings[0]?.fix[2]).toStartWith("qdfs purge / --dry-run");
+      expect(filling.findings[0]?.fix[3]).toStartWith("qdfs datanode --port 0 --data DIR");
       disk.fill();
       const full = await diagnosed(cluster, ({ kinds }) => kinds.includes("disk-full"));
       expect(full.findings[0]).toMatchObject({ severity: "critical", what: "the disk of dn-1 is full: new data is refused" });

@@ -133,8 +133,8 @@ describe("the events", () => {
     await cluster.superNode.heartbeat(heartbeat(3, { freeBytes: LOW_SPACE_BYTES - 1 }));
     const raised = told(cluster).filter(({ kind }) => kind.startsWith("alarm"));
     expect(raised.map(({ kind, words }) => [kind, words])).toEqual([
-      ["alarm-raised", "dn-2: copies are damaged or missing, and not repaired yet"],
-      ["alarm-cleared", "dn-2: no longer: copies are damaged or missing, and not repaired yet"],
+      ["alarm-raised", "dn-2: copies are damaged, missing or unreadable, and not repaired yet"],
+      ["alarm-cleared", "dn-2: no longer: copies are damaged, missing or unreadable, and not repaired yet"],
       ["alarm-raised", "dn-3: little disk space is left"],
     ]);
   });

@@ -6,15 +6,11 @@ import { closeSync, existsSync, fchmodSync, fchownSync, fsyncSync, openSync, ren
 import { dirname } from "node:path";
 import { QdfsError } from "../../base/errors.ts";
 import { formatSize } from "../../base/units.ts";
-import { MIB } from "../../limits.ts";
+import { rewriteRoomBytes } from "../../limits.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { fileFailure } from "../files/file-failure.ts";
 import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
-
-/** The copy may be slightly larger than the pages in use, and other programs need some room, too. */
-const MARGIN_SHARE = 0.01;
-const MARGIN_BYTES = 4 * MIB;
 
 export interface Rewritten {
   readonly beforeBytes: number;
@@ -80,7 +76,7 @@ function withDatabase<Result>(path: string, options: DatabaseOptions, work: (dat
 }
 
 function requireRoom(path: string, usedBytes: number): void {
-  const needBytes = Math.ceil(usedBytes * (1 + MARGIN_SHARE)) + MARGIN_BYTES;
+  const needBytes = rewriteRoomBytes(usedBytes);
   const { freeBytes } = diskSpace(dirname(path));
   if (freeBytes >= needBytes) return;
   const why = `rewriting ${path} needs ${formatSize(needBytes)} of free space, but its disk has ${formatSize(freeBytes)}`;
