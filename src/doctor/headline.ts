@@ -9,7 +9,7 @@ import { deadOf } from "../cluster/standing.ts";
 import { thinStripes } from "../cluster/storage.ts";
 import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
 import { upIn } from "../cluster/up-nodes.ts";
-import type { ClusterMap, StatusReply } from "../wire/messages.ts";
+import { type ClusterMap, NodeState, type StatusReply } from "../wire/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { nodeList, type Severity } from "./finding.ts";
 import { isListed } from "./launch.ts";
@@ -63,10 +63,14 @@ export function headline(
     // The shards of a file are on other DataNodes than its replicas, so the count may leave such files out.
     const more =
       areShardsMissing && unreadable.length < map.partitions.length ? " Large files lack shards, so more may be unreadable." : "";
+    const hearsAll =
+      status?.state === "ok" && !isLeaderless(status) && status.nodes.every(({ node }) => node.state === NodeState.UP);
+    const isLocal = hearsAll && away.some((number) => !up.has(number));
+    const doubt = isLocal ? " The SuperNode still hears all DataNodes, so other clients may be unaffected." : "";
     return {
       severity: "critical",
       short: "Part stopped",
-      sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced, ...links].join(", and ")}.${more}`,
+      sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced, ...links].join(", and ")}.${more}${doubt}`,
     };
   }
   if (areShardsMissing) {

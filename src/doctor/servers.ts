@@ -2,7 +2,7 @@
 
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
-import { formatDuration, formatPhi } from "../base/units.ts";
+import { formatDuration, formatPhi, parseAddress } from "../base/units.ts";
 import { formatInsecure } from "../cluster/accounts.ts";
 import { alarmAbout, formatAlarm } from "../cluster/alarm.ts";
 import { nodesAwaitingUpgrade } from "../cluster/format-level.ts";
@@ -78,7 +78,9 @@ function nodeFindings(
   if (typeof answer === "string") {
     if (state === NodeState.UP) {
       const what = `${name} does not answer, but the SuperNode still receives its heartbeats: its process has just stopped responding, or it cannot be reached from this machine`;
-      found.push(finding("node-unreachable", "warning", what, { examples: [answer], fix: [again] }));
+      const lookUp = shellCommand`getent hosts ${parseAddress(server.address).host}   # this machine cannot resolve the name: check its name server`;
+      const fix = [answer.includes("getaddrinfo") ? lookUp : again];
+      found.push(finding("node-unreachable", "warning", what, { examples: [answer], fix }));
     } else {
       const silence = alarmAbout(observations.status, number, "down", "suspect");
       const what = `${name} does not answer${silence === undefined ? "" : `: ${silence.words.join("; ")}`}`;
@@ -205,10 +207,20 @@ function replacement(map: ClusterMap, name: string): string {
   return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
 }
 
+/** Whether files seem unavailable while the leader hears DataNodes that the doctor cannot reach, as during a DNS outage. */
+function isOutageInDoubt(observations: Observations): boolean {
+  const { map, nodes } = observations;
+  const isOnlyHeard = ({ node }: NodeStatus): boolean =>
+    node.state === NodeState.UP && typeof nodes.get(node.number)?.answer === "string";
+  if (!ledStatus(observations)?.nodes.some(isOnlyHeard)) return false;
+  const { unreadable, unwritable } = outcomeOf(map, answering(observations));
+  return unreadable.length + unwritable.length > 0;
+}
+
 /** Commands that permanently remove these DataNodes. This needs a leader, and is refused while fewer than N others are up. */
 export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
   const { map } = observations;
-  if (restoreHint(observations) !== undefined) return [];
+  if (restoreHint(observations) !== undefined || isOutageInDoubt(observations)) return [];
   const canRebuild = isListed(map) && !hasSeveral(map) && canFollowNewSuperNode(observations);
   if (ledStatus(observations) === undefined && !canRebuild) return [];
   const dead = deadOf(map);

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { withStanding } from "../../src/cluster/leave.ts";
 import { diagnose } from "../../src/doctor/diagnose.ts";
+import { headline } from "../../src/doctor/headline.ts";
 import { dyingDiskHints } from "../../src/doctor/machines.ts";
 import { Standing } from "../../src/wire/messages.ts";
 import { mapOf, observationsOf, observedMembers } from "./fakes.ts";
@@ -82,4 +83,15 @@ test("other files on a full disk are named before a purge", () => {
   const purging = diagnose(observationsOf({ full: [1] })).filter(({ fix }) => fix.join().includes("qdfs purge"));
   expect(purging).not.toBeEmpty();
   for (const { fix } of purging) expect(fix.join()).toMatch(/other files.*qdfs purge/);
+});
+
+test("machines whose names do not resolve are not given up while the leader hears them", () => {
+  const observed = observationsOf({ nodes: 3 });
+  for (const number of [1, 2]) observed.nodes.get(number).answer = `getaddrinfo ENOTFOUND h${number}`;
+  const advice = diagnose({ ...observed, map: { ...observed.map, launch } })
+    .flatMap(({ fix }) => fix)
+    .join();
+  expect(advice).toContain("getent hosts h1");
+  expect(advice).not.toMatch(/--accept-loss|--dead|qdfs replace/);
+  expect(headline(observed.map, new Set([3]), observed.status).sentence).toContain("other clients may be unaffected");
 });
