@@ -3,6 +3,7 @@
  * partition is taken to have the average size. The catalogue cannot tell: it lacks old versions and the trash, and it counts a
  * large file in the partition of its name. Pure.
  */
+import { groupBy } from "../base/group-by.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import type { ClusterMap, NodeStatus } from "../wire/messages.ts";
 import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "./headroom.ts";
@@ -79,7 +80,7 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
 
 /** Groups the DataNodes that seem to share a file system: they report the same free space, and their data fits on one disk. */
 function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[])[] {
-  const alike = Map.groupBy(reports, ({ node, capacityBytes }) => `${node.hostId || node.number} ${capacityBytes}`);
+  const alike = groupBy(reports, ({ node, capacityBytes }) => `${node.hostId || node.number} ${capacityBytes}`);
   return [...alike.values()].flatMap((group) => {
     const free = group.map(({ freeBytes }) => freeBytes);
     const capacityBytes = group[0]?.capacityBytes ?? 0;
@@ -91,7 +92,7 @@ function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[]
 
 /** Returns a function that says how often a DataNode is in the list. */
 function counter(numbers: readonly NodeNumber[]): (report: DiskReport) => number {
-  const groups = Map.groupBy(numbers, (number) => number);
+  const groups = groupBy(numbers, (number) => number);
   return ({ node }) => groups.get(node.number)?.length ?? 0;
 }
 

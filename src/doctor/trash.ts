@@ -53,11 +53,11 @@ function rewriteFinding({ node, oldDatabase, freeBytes }: NodeStatus): readonly 
     `it has ${formatSize(reusableBytes)} of free pages`,
     `the rewrite needs about ${formatSize(needBytes)} of free space, and the disk has ${formatSize(freeBytes)}`,
   ];
-  const key = node.encrypted ? " --encrypt --key-file FILE" : "";
+  const compact = node.encrypted ? "qdfs compact DIR --encrypt --key-file FILE" : "qdfs compact DIR";
   const makeRoom = `df -h   # first free ${formatSize(Math.max(0, needBytes - freeBytes))}, or move the directory to a larger disk for the rewrite`;
   const fix = [
     ...(freeBytes < needBytes ? [makeRoom] : []),
-    `qdfs compact DIR${key}   # on the machine of ${name}, while its server is stopped; no file is deleted`,
+    `${compact}   # on the machine of ${name}, while its server is stopped; no file is deleted`,
   ];
   return [finding("database-needs-rewrite", "note", what, { count: 1, examples, fix })];
 }

@@ -32,7 +32,7 @@ const SHARDS = [0, 1, 2].map((place) => shardName(CHUNK, STRIPE, place));
 function mapOf({ number = 1, sets = [[1, 2]], holders = [4, 5, 6] } = {}) {
   return {
     policy: { chunkSizeBytes: 256 },
-    nodes: [1, 2, 3, 4, 5, 6, 7, 8].map((node) => ({ number: node, http: `${node}`, state: 0 })),
+    nodes: [1, 2, 3, 4, 5, 6, 7, 8].map((node) => ({ number: node, diskId: `disk-${node}`, http: `${node}`, state: 0 })),
     partitions: [{ number, sets: sets.map((nodes) => ({ nodes, w: 1, r: nodes.length })) }],
     storage: { k: 2, m: 1, dropCopiesAfterMs: 0, holders },
   };
@@ -100,6 +100,7 @@ class Cluster {
     const base = {
       ...{ store, files, maps, replica, bulk },
       runtime,
+      diskId: `disk-${self}`,
       buffers: new ChunkBuffers(runtime.clock),
       stripeTiming: stripeTiming(),
       workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),

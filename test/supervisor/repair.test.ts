@@ -42,7 +42,7 @@ test("a disk that was removed earlier does not hide that its machine was given u
   const machine = machineWith("a");
   machine.directories.push({ ...machineWith("removed").directories[0], path: "/other" });
   expect(() => refuseIfGivenUp(machine, saying(["a"]))).toThrow(
-    expect.objectContaining({ details: { hint: expect.stringContaining("empty /data. ") } }),
+    expect.objectContaining({ details: { hint: expect.stringMatching(/empty \/data$/) } }),
   );
 });
 

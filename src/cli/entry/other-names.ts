@@ -48,7 +48,7 @@ export const OTHER_NAMES: readonly OtherName[] = [
   { names: ["fsck", "verify", "cryptcheck"], use: "`qdfs scrub`" },
   { names: ["heal"], use: "`qdfs repair`", note: "copies are also repaired without it" },
   {
-    names: ["gc", "cleanup", "compact", "dedupe", "prune", "expunge"],
+    names: ["gc", "cleanup", "dedupe", "prune", "expunge"],
     use: "`qdfs purge`",
     note: "`qdfs du --reclaimable` shows what is kept",
   },
