@@ -1,4 +1,5 @@
 /** Which machines' clocks count for the cluster time, and when they agree (P59). Pure. */
+import { groupBy } from "../../base/group-by.ts";
 import { nodeName } from "../../base/ids.ts";
 import { CLOCK_AGREEMENT_MS, CLOCK_OFF_MS_MAX } from "../../limits.ts";
 import { type ClockReport, ClockState, type ClusterMap, type Node } from "../../wire/messages.ts";
@@ -21,7 +22,7 @@ export function machineOf({ number, hostId }: Pick<Node, "number" | "hostId">): 
 
 /** The DataNodes whose clocks count, by machine. */
 export function machinesOf({ nodes }: Pick<ClusterMap, "nodes">): Map<string, Node[]> {
-  return Map.groupBy(
+  return groupBy(
     nodes.filter((node) => !isGone(node)),
     machineOf,
   );
