@@ -11,7 +11,6 @@ import { SYNC_REPLACES } from "../local/local-failure.ts";
 import { type FileAttributes, uploadOptions } from "../local/local-source.ts";
 import { Kind, type ListEntry } from "../wire/messages.ts";
 import { collision, refuseBelowFile } from "./collisions.ts";
-import { isDirectory } from "./existence.ts";
 import type { Ignored } from "./ignored.ts";
 import { largeFile } from "./large-file.ts";
 import { OrderedLookups } from "./ordered-lookups.ts";
@@ -63,7 +62,8 @@ export class ClusterSide implements TreeSide {
   }
 
   async exists(): Promise<boolean> {
-    return await isDirectory(this.#client, this.#root);
+    // `isDirectory` accepts a stale listing, and so may find a directory that was just removed.
+    return this.#root === ROOT || (await this.#client.names(markerOf(this.#root), { limit: 1 })).entries.length > 0;
   }
 
   async *items(failed: OnFailure): AsyncIterable<TreeItem> {
