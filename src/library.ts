@@ -2,20 +2,21 @@
  * The npm package: what `import … from "qdfs"` gives (docs/guides/library.md). Only this API stays compatible. On Node.js,
  * xxhash.ts and tcp.ts replace the parts of Bun that the client uses.
  */
-import { QdfsError } from "./base/errors.ts";
-import { loadHashes } from "./base/xxhash.ts";
-import { UserAdministration } from "./buckets/users/administration.ts";
+
+import { realRuntime } from "./adapters/runtime/runtime.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./client/connect.ts";
 import { Client } from "./client/library-client.ts";
 import type { ConnectOptions } from "./client/types.ts";
 import type { AccessQuestion } from "./client/user-types.ts";
-import { realRuntime } from "./runtime/runtime.ts";
-import { explainAccess } from "./s3/gateway/explain.ts";
+import { QdfsError } from "./core/base/errors.ts";
+import { loadHashes } from "./core/base/xxhash.ts";
+import { UserAdministration } from "./frontends/iam/users/administration.ts";
+import { explainAccess } from "./frontends/s3/gateway/explain.ts";
 
-export { type ErrorCode, QdfsError } from "./base/errors.ts";
 export type * from "./client/admin-types.ts";
 export type * from "./client/types.ts";
 export type * from "./client/user-types.ts";
+export { type ErrorCode, QdfsError } from "./core/base/errors.ts";
 export { Client };
 
 /** Where `connect` looks if neither its options nor QDFS_SUPERNODE name an address. */

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { ALARM_KINDS } from "../src/cluster/alarm.ts";
-import { diaryIn } from "./diary.ts";
+import { ALARM_KINDS } from "../src/core/cluster/health/alarm.ts";
+import { diaryIn } from "./support/diary.ts";
 
 const ROOT = join(import.meta.dir, "..");
 const COLUMNS_MAX = 130;
@@ -119,7 +119,9 @@ test("the lines of comments fit on a screen", () => {
 });
 
 test("every command that people are told to type is run by a test", () => {
-  const typing = [...find("test/e2e/{documents,reverse-proxy}.test.ts"), ...find("test/install/*.test.ts")].map(read).join("\n");
+  const typing = [...find("test/e2e/**/{documents,reverse-proxy}.test.ts"), ...find("test/install/*.test.ts")]
+    .map(read)
+    .join("\n");
   const isTyped = (document: string) => typing.includes(`"${document}"`);
   const untyped = DOCUMENTS.filter((document) => /^```sh/m.test(read(document)) && !isTyped(document));
   expect(untyped).toEqual(["test/power/README.md"]); // these run tests

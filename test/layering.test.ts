@@ -47,156 +47,67 @@ const sources = find("src/**/*.{ts,tsx}")
   .map((file) => parse(file, readFileSync(join(ROOT, file), "utf8")));
 
 const ROLES = ["supernode", "datanode", "client"];
-/** Parts that test and measure qdfs. A running cluster does not use them. */
-const VERIFY = ["verify/bench", "verify/chaos", "verify/check", "verify/reports", "verify/s3", "verify/sim"];
-/** The parts of bench and chaos that start real processes. */
-const PROCESSES = ["verify/bench/processes", "verify/chaos/processes"];
-/** Parts that work with the files and processes of this machine. */
-const HOST = ["local", "sync", "minio", "supervisor"];
-const ADAPTERS = ["transport", "telemetry", "storage", "runtime"];
-const PORTS = ["ports.ts", "supernode-ports.ts", "datanode-ports.ts"];
-const PURE = ["base", "limits.ts", ...PORTS, "wire", "cluster", "routing", "register", "erasure", "access", "workers"];
 
-const BUCKETS = ["buckets", "buckets/settings"];
-
-/** What each part may import besides itself. */
+/** What the files of a folder may import besides each other. A file must obey the rule of every folder that it is in. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  base: ["limits.ts"],
-  "limits.ts": ["base"],
-  "ports.ts": ["base", "wire"],
-  "supernode-ports.ts": ["base", "wire"],
-  "datanode-ports.ts": ["base", "wire", "ports.ts"],
-  wire: ["base", "limits.ts"],
-  cluster: ["base", "limits.ts", ...PORTS, "wire"],
-  access: ["base", "limits.ts", "ports.ts", "wire", "cluster"],
-  erasure: ["base", "limits.ts", "ports.ts", "wire", "routing"],
-  workers: ["base", "ports.ts", "wire"],
-  routing: ["base", "limits.ts", "ports.ts"],
-  register: ["base", "limits.ts", ...PORTS, "wire", "cluster"],
-  doctor: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register"],
-  views: ["base", "limits.ts", "wire", "cluster", "doctor"],
-  "verify/check": ["base", "limits.ts"],
-  runtime: PURE,
-  storage: PURE,
-  telemetry: PURE,
-  transport: [...PURE, "telemetry"],
-  supernode: PURE,
-  datanode: [...PURE, "buckets/settings"],
-  // What DataNodes need of buckets is pure. The rest uses the client.
-  "buckets/settings": PURE,
-  buckets: [...PURE, "buckets/settings", "client"],
-  client: [...PURE, "doctor"],
-  // The entry point of the npm package adds user management to the client.
-  "library.ts": ["base", "client", "buckets", "iam", "s3", "runtime"],
-  mount: ["base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "client", ...BUCKETS],
-  "mount/fuse": ["base", "limits.ts", "ports.ts", "mount", "runtime"],
-  // Of s3, it uses only the protocol: requests, errors and XML. A test below checks that.
-  iam: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "access", "client", "s3"],
-  s3: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "access", "client", "iam"],
-  console: [...BUCKETS, "base", "limits.ts", "ports.ts", "wire", "cluster", "register", "doctor", "views", "client", "iam", "s3"],
-  // It runs in browsers.
-  "console/page": ["base", "limits.ts", "wire", "views", "console"],
-  "verify/s3": [...PURE, "s3", "verify/check"],
-  "verify/bench": [...PURE, "views", "s3", "verify/check", "verify/s3"],
-  "verify/reports": [...PURE, "client", "doctor", "s3", "console"],
-  "verify/chaos": [...PURE, "client", "verify/bench", "verify/check", "verify/reports", "verify/s3"],
-  "verify/sim": [...PURE, "verify/check", "verify/reports", "mount", "supernode", "datanode", "client", ...ADAPTERS],
-  "files-service": ["base", "limits.ts", "ports.ts", "wire", "client", "transport"],
-  local: ["base", "limits.ts", "client"],
-  sync: ["base", "limits.ts", "wire", "client", "local"],
-  minio: [...BUCKETS, "base", "limits.ts", "ports.ts", "cluster", "client", "iam", "s3", "local"],
-  supervisor: [...PURE, "client", "storage", "transport", "local"],
-  "verify/bench/processes": [...PURE, "client", "runtime", "local", "supervisor", "verify/bench", "verify/check", "verify/s3"],
-  "verify/chaos/processes": [
-    ...PURE,
-    "client",
-    "runtime",
-    "local",
-    "supervisor",
-    "s3",
-    "verify/chaos",
-    "verify/check",
-    "verify/s3",
-  ],
-  cli: [
-    ...HOST,
-    ...PROCESSES,
-    ...BUCKETS,
-    ...PURE,
-    "doctor",
-    "views",
-    "iam",
-    "s3",
-    "console",
-    "files-service",
-    "mount",
-    "mount/fuse",
-    ...VERIFY,
-    ...ROLES,
-    ...ADAPTERS,
-  ],
-  "main.ts": ["base", "cli"],
-  tools: [
-    "base",
-    "limits.ts",
-    "s3",
-    "buckets",
-    "cluster",
-    "views",
-    "cli",
-    "client",
-    "console",
-    "runtime",
-    "local",
-    "supervisor",
-    "transport",
-    "verify/s3",
-  ],
+  core: [],
+  adapters: ["core"],
+  supernode: ["core"],
+  datanode: ["core"],
+  client: ["core"],
+  frontends: ["core", "client"],
+  host: ["core", "adapters", "client", "frontends"],
+  verify: ["core", "adapters", ...ROLES, "frontends", "host"],
+  cli: ["core", "adapters", ...ROLES, "frontends", "host", "verify"],
+  tools: ["core", "adapters", "client", "frontends", "host", "verify", "cli"],
+  "main.ts": ["core", "cli"],
+  "library.ts": ["core", "adapters", "client", "frontends"],
+  // The checker must know nothing of the implementation that it judges.
+  "verify/check": ["core/base", "core/limits.ts"],
+  // This code runs in browsers.
+  "frontends/console/page": ["core/base", "core/limits.ts", "core/wire", "core/views", "frontends/console/models"],
 };
 
-/** Files that connect the logic of a role to real adapters. */
+/** These connect the logic of a role or a front end to the real world, so they may also import adapters. */
 const ASSEMBLIES = [
-  "client/connect",
-  "s3/serve",
-  "s3/respond",
-  "s3/request-socket",
-  "s3/connections",
-  "console/serve",
-  "console/http-server",
-  "files-service/serve",
-  "supernode/serve",
-  "supernode/secure-start",
-  "datanode/serve",
-  "datanode/secure-start",
-  "datanode/startup-gate",
-].map((file) => `src/${file}.ts`);
-/** Parts that may use the real clock, timers and randomness. ASSEMBLIES may, too. */
+  "client/connect.ts",
+  "frontends/s3/serve.ts",
+  "frontends/s3/respond.ts",
+  "frontends/s3/request-socket.ts",
+  "frontends/s3/connections.ts",
+  "frontends/console/serve.ts",
+  "frontends/console/http-server.ts",
+  "supernode/serve.ts",
+  "supernode/secure-start.ts",
+  "datanode/serve.ts",
+  "datanode/secure-start.ts",
+  "datanode/startup-gate.ts",
+  "frontends/files-service",
+  "frontends/mount/fuse",
+];
+/** These may use the real clock, timers and randomness. */
 const WORLDLY = [
-  ...HOST,
-  ...PROCESSES,
-  "runtime",
-  "transport",
-  "telemetry",
-  "storage",
-  "console/page",
-  "mount/fuse",
+  ...ASSEMBLIES,
+  "adapters",
+  "host",
   "cli",
-  "main.ts",
   "tools",
+  "main.ts",
+  "frontends/console/page",
+  "verify/bench/processes",
+  "verify/chaos/processes",
 ];
 
-function partOf(file: string): string {
-  const [, part = file, below] = file.split("/");
-  if (part === "buckets" && /^(settings|bucket-error|notification-rules|webhook-progress)\.ts$/.test(below ?? ""))
-    return "buckets/settings";
-  if (PROCESSES.includes(dirname(file).slice("src/".length))) return `${part}/${below}/processes`;
-  const inner = `${part}/${below}`;
-  return part === "verify" || inner === "console/page" || inner === "mount/fuse" ? inner : part;
+/** Whether a file is one of these paths below src, or is inside one. */
+function isIn(file: string, places: readonly string[]): boolean {
+  return places.some((place) => `${file}/`.startsWith(`src/${place}/`));
 }
 
-/** The folder of a file. A file directly in a part of src stands for itself. */
-function roomOf(file: string): string {
-  return file.split("/").length > 3 ? dirname(file) : file;
+/** The two entries of one folder that contain these two files. */
+function siblingsOf(file: string, other: string): string[] {
+  const [a, b] = [file.split("/"), other.split("/")];
+  const depth = a.findIndex((name, index) => name !== b[index]) + 1;
+  return [a, b].map((names) => names.slice(0, depth).join("/"));
 }
 
 /** Cycles in the graph of what needs what, each as a path. */
@@ -225,16 +136,16 @@ function offenders(broken: (source: SourceFile) => readonly string[]): string[] 
 describe("imports", () => {
   test("only point down, and roles never import each other", () => {
     const broken = offenders(({ file, imports }) => {
-      const part = partOf(file);
-      const allowed = [part, ...(MAY_IMPORT[part] ?? []), ...(ASSEMBLIES.includes(file) ? ADAPTERS : [])];
-      return imports.filter((imported) => imported.startsWith("src/") && !allowed.includes(partOf(imported)));
+      const rules = Object.entries(MAY_IMPORT).filter(([folder]) => isIn(file, [folder]));
+      const extra = isIn(file, ASSEMBLIES) ? ["adapters"] : [];
+      const isAllowed = (imported: string) => rules.every(([folder, others]) => isIn(imported, [folder, ...others, ...extra]));
+      return imports.filter((imported) => imported.startsWith("src/") && !isAllowed(imported));
     });
     expect(broken).toEqual([]);
   });
 
   test("every part of src has a rule", () => {
-    const parts = new Set(sources.map(({ file }) => partOf(file)));
-    expect([...parts].filter((part) => MAY_IMPORT[part] === undefined)).toEqual([]);
+    expect(sources.map(({ file }) => file).filter((file) => !isIn(file, Object.keys(MAY_IMPORT)))).toEqual([]);
   });
 
   test("make no cycles, not even with types or with files that are loaded later", () => {
@@ -253,24 +164,12 @@ describe("imports", () => {
     expect(importCycles([...files, parse("src/c.ts", text)])).toEqual(["src/a.ts → src/x/b.ts → src/c.ts → src/a.ts"]);
   });
 
-  test("make no cycles between folders, outside the command line, the tools and the simulator", () => {
+  test("make no cycles between folders at any depth, outside the command line", () => {
     const needs = new Map<string, Set<string>>();
-    for (const { file, imports } of sources.filter((source) => !["cli", "tools", "verify/sim"].includes(partOf(source.file)))) {
-      const room = roomOf(file);
-      const others = imports.map(roomOf).filter((other) => other !== room);
-      needs.set(room, new Set([...(needs.get(room) ?? []), ...others]));
-    }
+    for (const { file, imports } of sources.filter(({ file }) => !isIn(file, ["cli"])))
+      for (const [from, to] of imports.map((imported) => siblingsOf(file, imported)))
+        needs.set(from, (needs.get(from) ?? new Set()).add(to));
     expect(cyclesOf(needs)).toEqual([]);
-  });
-
-  test("make no cycle between the gateway and the webhooks", () => {
-    const webhooks = sources.filter(({ file }) => file.startsWith("src/s3/webhooks/"));
-    expect(webhooks.flatMap(({ imports }) => imports.filter((file) => file.startsWith("src/s3/gateway/")))).toEqual([]);
-  });
-
-  test("keep identity and authorization independent of the gateway and the other services of s3", () => {
-    const iam = sources.filter(({ file }) => partOf(file) === "iam");
-    expect(iam.flatMap(({ imports }) => imports.filter((file) => /^src\/s3\/.+\//.test(file)))).toEqual([]);
   });
 
   test("name files with their suffix", () => {
@@ -280,7 +179,7 @@ describe("imports", () => {
 
   test("one file owns the SQLite drivers", () => {
     const owners = sources.filter(({ packages }) => packages.some((name) => name.startsWith("better-sqlite3")));
-    expect(owners.map(({ file }) => file)).toEqual(["src/storage/sqlite/driver.ts"]);
+    expect(owners.map(({ file }) => file)).toEqual(["src/adapters/storage/sqlite/driver.ts"]);
   });
 
   test("no bun:sqlite: two SQLite builds in one process drop each other's locks", () => {
@@ -290,14 +189,18 @@ describe("imports", () => {
   test("commands load servers, storage and adapters only when they run, so that a client command starts fast", () => {
     const broken = offenders(({ file, loads }) => {
       // The code for `qdfs server` with a list is loaded as a whole, when that command runs.
-      const isOfMachines = (path: string) => /^src\/(cli|supervisor)\/machines\//.test(path);
-      if (!["cli", ...HOST].includes(partOf(file)) || file.endsWith("/bench.ts") || isOfMachines(file)) return [];
-      return loads.filter(
-        (loaded) =>
-          isOfMachines(loaded) ||
-          ["supernode", "datanode", "files-service", "verify/bench", ...ADAPTERS].includes(partOf(loaded)) ||
-          loaded.endsWith("client/connect.ts"),
-      );
+      const machines = ["cli/machines", "host/supervisor/machines"];
+      if (!isIn(file, ["cli", "host"]) || file.endsWith("/bench.ts") || isIn(file, machines)) return [];
+      const heavy = [
+        ...machines,
+        "supernode",
+        "datanode",
+        "adapters",
+        "client/connect.ts",
+        "frontends/files-service",
+        "verify/bench",
+      ];
+      return loads.filter((loaded) => isIn(loaded, heavy));
     });
     expect(broken).toEqual([]);
   });
@@ -311,17 +214,17 @@ describe("imports", () => {
     };
     load("src/main.ts");
     const few = [
-      "src/base/terminal.ts",
-      "src/base/version.ts",
+      "src/core/base/terminal.ts",
+      "src/core/base/version.ts",
       "src/cli/entry/layout.ts",
       "src/cli/entry/long-lived.ts",
       "src/cli/entry/overview.ts",
       "src/cli/entry/topics.ts",
       "src/cli/entry/verbs.ts",
       "src/main.ts",
-      "src/supervisor/own-program.ts",
+      "src/host/supervisor/own-program.ts",
     ];
-    expect([...loaded].filter((file) => file.endsWith(".ts")).sort()).toEqual(few);
+    expect([...loaded].filter((file) => file.endsWith(".ts")).sort()).toEqual(few.sort());
     expect(sources.filter(({ file }) => few.includes(file)).flatMap(({ packages }) => packages)).toEqual([]);
   });
 });
@@ -363,7 +266,7 @@ describe("clocks and the console", () => {
     const forbidden =
       /\b(Date\.now|performance\.now|Math\.random|setTimeout|setInterval|setImmediate|queueMicrotask|Bun\.sleep|crypto\.random\w*|randomBytes|console\.\w+)\s*\(|\bnew Date\(\)/g;
     const broken = offenders(({ file, code }) => {
-      if (WORLDLY.includes(partOf(file)) || ASSEMBLIES.includes(file)) return [];
+      if (isIn(file, WORLDLY)) return [];
       return [...code.matchAll(forbidden)].map((match) => match[0]);
     });
     expect(broken).toEqual([]);

@@ -1,9 +1,10 @@
 /** Lets a command that has an administrator's token act as an S3 key. */
-import { ignoreFailure } from "../base/errors.ts";
+
 import type { Client } from "../client/connect.ts";
-import { author } from "../local/author.ts";
-import type { Runtime } from "../ports.ts";
-import type { Administrator } from "../s3/provision.ts";
+import { ignoreFailure } from "../core/base/errors.ts";
+import type { Runtime } from "../core/ports.ts";
+import type { Administrator } from "../frontends/s3/provision.ts";
+import { author } from "../host/local/author.ts";
 import { newToken } from "./locations/new-token.ts";
 
 /** If the command is killed before it revokes its gateway token, the token expires after this time. */

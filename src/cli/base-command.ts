@@ -4,13 +4,13 @@
  */
 
 import { Command, Option } from "clipanion";
-import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
-import { quoted } from "../base/shell.ts";
-import { parseAddresses, parseSeconds } from "../base/units.ts";
 import type { Client, connect } from "../client/connect.ts";
 import type { ConnectOptions } from "../client/types.ts";
-import { RETRY_MAX_MS } from "../limits.ts";
-import { within } from "../supervisor/time-limit.ts";
+import { codeOf, type Exit, QdfsError } from "../core/base/errors.ts";
+import { quoted } from "../core/base/shell.ts";
+import { parseAddresses, parseSeconds } from "../core/base/units.ts";
+import { RETRY_MAX_MS } from "../core/limits.ts";
+import { within } from "../host/supervisor/time-limit.ts";
 import { supernodeOfVariable } from "./config/token-file.ts";
 import { adviceIfInterrupted } from "./entry/signals.ts";
 import type { CommandContext } from "./entry/verb.ts";
@@ -142,7 +142,7 @@ export abstract class ClientCommand extends QdfsCommand {
     const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
     if (this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE || this.#localToken || !this.#hasNoSavedCluster()) return false;
     try {
-      this.#localToken = await (await import("../supervisor/local-machine.ts")).findLocalToken();
+      this.#localToken = await (await import("../host/supervisor/local-machine.ts")).findLocalToken();
       this.#localRefusal = undefined;
       return this.#localToken !== undefined;
     } catch (error) {
@@ -199,7 +199,10 @@ export abstract class ClientCommand extends QdfsCommand {
       timeoutMs: this.timeoutMs(),
       absentMs: Math.max(ABSENT_MS, this.#waitMs()),
     };
-    const [{ connect }, { realRuntime }] = await Promise.all([import("../client/connect.ts"), import("../runtime/runtime.ts")]);
+    const [{ connect }, { realRuntime }] = await Promise.all([
+      import("../client/connect.ts"),
+      import("../adapters/runtime/runtime.ts"),
+    ]);
     if (own.runtime !== undefined) return await connect({ ...options, ...own });
     // Without --verbose, a command does not report an unreachable trace collector.
     const { tracer } = await withTracer(realRuntime(this.verbose ? "info" : "quiet"), "qdfs");

@@ -1,12 +1,13 @@
 /** `qdfs import --left-out`: fetches the objects that a move from MinIO's directory has left out. */
-import { type Exit, QdfsError } from "../base/errors.ts";
-import { RUN_AGAIN } from "../base/reporter.ts";
-import { formatCount, formatSize } from "../base/units.ts";
-import { asQdfsError } from "../buckets/bucket-error.ts";
-import { Buckets } from "../buckets/buckets.ts";
+
 import type { Client } from "../client/connect.ts";
-import { author } from "../local/author.ts";
-import { fetchLeftOut } from "../s3/import/left-out.ts";
+import { type Exit, QdfsError } from "../core/base/errors.ts";
+import { RUN_AGAIN } from "../core/base/reporter.ts";
+import { formatCount, formatSize } from "../core/base/units.ts";
+import { asQdfsError } from "../core/bucket-settings/bucket-error.ts";
+import { Buckets } from "../frontends/buckets/buckets.ts";
+import { fetchLeftOut } from "../frontends/s3/import/left-out.ts";
+import { author } from "../host/local/author.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import type { OpenedSource } from "./import-bucket.ts";
 import { BatchReport } from "./output/batch-report.ts";

@@ -1,11 +1,11 @@
 /** Commands that move data check first whether it fits (cluster/room.ts). */
 import { Option } from "clipanion";
-import { QdfsError } from "../base/errors.ts";
-import { nodeName } from "../base/ids.ts";
-import { formatSize } from "../base/units.ts";
 import type { Client } from "../client/client.ts";
-import { type Shortage, shortagesOf } from "../cluster/room.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import { nodeName } from "../core/base/ids.ts";
+import { formatSize } from "../core/base/units.ts";
+import { type Shortage, shortagesOf } from "../core/cluster/capacity/room.ts";
+import type { ClusterMap } from "../core/wire/messages.ts";
 import { newestMap } from "./newest-map.ts";
 import type { Output } from "./output/output.ts";
 

@@ -1,20 +1,20 @@
 /** The base class of `cp` and `mv`: a file or a directory from A to B, where B may be a directory. */
 
 import { Option } from "clipanion";
-import { codeOf, type Exit, QdfsError } from "../base/errors.ts";
-import type { Path } from "../base/ids.ts";
-import { ifFound } from "../base/if-found.ts";
-import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../base/path.ts";
-import { isMarker, markerOf, unmarked } from "../base/register-name.ts";
-import { shellCommand } from "../base/shell.ts";
-import { formatFiles } from "../base/units.ts";
 import type { Client } from "../client/connect.ts";
-import { author } from "../local/author.ts";
-import { ClusterSide } from "../sync/cluster-side.ts";
-import { looksLikeFile, refuseCollision } from "../sync/collisions.ts";
-import { type Pair, pairs } from "../sync/compare.ts";
-import { isDirectory } from "../sync/existence.ts";
-import type { OnFailure, TreeSide } from "../sync/side.ts";
+import { codeOf, type Exit, QdfsError } from "../core/base/errors.ts";
+import type { Path } from "../core/base/ids.ts";
+import { ifFound } from "../core/base/if-found.ts";
+import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../core/base/path.ts";
+import { isMarker, markerOf, unmarked } from "../core/base/register-name.ts";
+import { shellCommand } from "../core/base/shell.ts";
+import { formatFiles } from "../core/base/units.ts";
+import { author } from "../host/local/author.ts";
+import { ClusterSide } from "../host/sync/cluster-side.ts";
+import { looksLikeFile, refuseCollision } from "../host/sync/collisions.ts";
+import { type Pair, pairs } from "../host/sync/compare.ts";
+import { isDirectory } from "../host/sync/existence.ts";
+import type { OnFailure, TreeSide } from "../host/sync/side.ts";
 import { ClientCommand } from "./base-command.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import { expanded, typedItems } from "./locations/patterns.ts";

@@ -1,12 +1,13 @@
 /** Waits for a change of the cluster (client/admin/goals.ts), and reports the progress on stderr. */
-import { ignoreFailure } from "../base/errors.ts";
-import { typedName } from "../base/path.ts";
-import { shellCommand } from "../base/shell.ts";
-import { formatCount } from "../base/units.ts";
+
 import { type Goal, untilReached } from "../client/admin/goals.ts";
 import type { Client } from "../client/client.ts";
-import { DOCTOR_EXAMPLES_MAX } from "../doctor/finding.ts";
-import type { StatusReply } from "../wire/messages.ts";
+import { ignoreFailure } from "../core/base/errors.ts";
+import { typedName } from "../core/base/path.ts";
+import { shellCommand } from "../core/base/shell.ts";
+import { formatCount } from "../core/base/units.ts";
+import { DOCTOR_EXAMPLES_MAX } from "../core/doctor/finding.ts";
+import type { StatusReply } from "../core/wire/messages.ts";
 import { adviseIfInterrupted } from "./entry/signals.ts";
 import type { Output } from "./output/output.ts";
 
@@ -24,7 +25,7 @@ export interface Progress {
 
 /** Resolves with the status that proves the goal. @throws QdfsError as untilReached */
 export async function waitFor(client: WaitingClient, output: Output, goal: Goal, progress: Progress): Promise<StatusReply> {
-  const { realRuntime } = await import("../runtime/runtime.ts");
+  const { realRuntime } = await import("../adapters/runtime/runtime.ts");
   let said = "";
   const say = (text: string): void => {
     if (text !== "" && text !== said) output.notice(text);

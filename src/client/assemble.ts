@@ -1,5 +1,5 @@
-import type { BulkClient, ChunkCache, ControlDialer, LamportCounter, OpenSpill, Runtime, SessionDialer } from "../ports.ts";
-import { HeardCounter } from "../register/heard-counter.ts";
+import type { BulkClient, ChunkCache, ControlDialer, LamportCounter, OpenSpill, Runtime, SessionDialer } from "../core/ports.ts";
+import { HeardCounter } from "../core/register/heard-counter.ts";
 import { CallerCache } from "./chunks/chunk-cache.ts";
 import { ChunkStores } from "./chunks/chunk-stores.ts";
 import type { DownloadPorts } from "./chunks/download.ts";

@@ -1,9 +1,9 @@
 /** Checks options before anything is sent. A value that no message can carry is refused here, with the option's name. */
-import { textBytes } from "../base/bytes.ts";
-import { QdfsError } from "../base/errors.ts";
-import { DATE_MS_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../limits.ts";
-import { NS_PER_MS } from "../register/attributes.ts";
-import type { Version } from "../wire/messages.ts";
+import { textBytes } from "../core/base/bytes.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import { DATE_MS_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../core/limits.ts";
+import { NS_PER_MS } from "../core/register/attributes.ts";
+import type { Version } from "../core/wire/messages.ts";
 import type { AttributeChanges, GetOptions, OperationOptions, PutOptions, RemoveOptions } from "./types.ts";
 
 type AnyOptions = OperationOptions & Partial<PutOptions & GetOptions & RemoveOptions & Pick<Version, "fileId">>;

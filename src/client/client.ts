@@ -1,17 +1,17 @@
-import type { Anchors } from "../access/audit-chain.ts";
-import type { AuditEntry } from "../access/audit-entry.ts";
-import { NO_BYTES } from "../base/bytes.ts";
-import { QdfsError } from "../base/errors.ts";
-import type { NodeNumber } from "../base/ids.ts";
-import { ROOT } from "../base/path.ts";
-import { checkedDirectory, checkedName, markerOf } from "../base/register-name.ts";
-import type { Feature } from "../cluster/features.ts";
-import { requireMember } from "../cluster/leave.ts";
-import { validateStorage } from "../cluster/storage-plan.ts";
-import { requireMembersKnow } from "../cluster/store-level.ts";
-import type { KnownAccount, Observations } from "../doctor/observations.ts";
-import type { Grant } from "../ports.ts";
-import type { NamedChunk } from "../wire/extents.ts";
+import type { Anchors } from "../core/access/audit-chain.ts";
+import type { AuditEntry } from "../core/access/audit-entry.ts";
+import { NO_BYTES } from "../core/base/bytes.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import type { NodeNumber } from "../core/base/ids.ts";
+import { ROOT } from "../core/base/path.ts";
+import { checkedDirectory, checkedName, markerOf } from "../core/base/register-name.ts";
+import { validateStorage } from "../core/cluster/capacity/storage-plan.ts";
+import type { Feature } from "../core/cluster/levels/features.ts";
+import { requireMembersKnow } from "../core/cluster/levels/store-level.ts";
+import { requireMember } from "../core/cluster/membership/leave.ts";
+import type { KnownAccount, Observations } from "../core/doctor/observations.ts";
+import type { Grant } from "../core/ports.ts";
+import type { NamedChunk } from "../core/wire/extents.ts";
 import type {
   Account,
   Attributes,
@@ -36,7 +36,7 @@ import type {
   StatusRequest,
   VacateReply,
   VacateRequest,
-} from "../wire/messages.ts";
+} from "../core/wire/messages.ts";
 import {
   type BackupReply,
   type ClusterMap,
@@ -44,7 +44,7 @@ import {
   type UsageReply,
   type UsageRequest,
   type Version,
-} from "../wire/messages.ts";
+} from "../core/wire/messages.ts";
 import { accounts } from "./admin/accounts.ts";
 import { hasMajorityWithout, type IsEnough, untilAnswering } from "./admin/answering.ts";
 import { auditEntries, auditSender, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";

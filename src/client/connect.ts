@@ -1,18 +1,18 @@
 /** Connects the client's logic to the network, the disk and the real clock. */
 
-import { credentialsOf, onBehalfOf } from "../access/credentials.ts";
-import { keyFromSeed } from "../access/keys.ts";
-import { tokenIn } from "../access/token.ts";
-import { parseAddresses } from "../base/units.ts";
-import { VERSION } from "../base/version.ts";
-import type { Credentials, LocalChunkFiles, Runtime } from "../ports.ts";
-import { realRuntime } from "../runtime/runtime.ts";
-import { HttpBulkClient } from "../transport/http/bulk-client.ts";
-import { HttpControlDialer } from "../transport/http/control.ts";
-import { askCertificate } from "../transport/http/introduction.ts";
-import { type FindLocalFiles, LocalChunkConnections } from "../transport/http/local-chunks.ts";
-import { WebSocketSessionDialer } from "../transport/http/web-socket-session.ts";
-import { SecurityMode } from "../wire/messages.ts";
+import { realRuntime } from "../adapters/runtime/runtime.ts";
+import { HttpBulkClient } from "../adapters/transport/http/bulk-client.ts";
+import { HttpControlDialer } from "../adapters/transport/http/control.ts";
+import { askCertificate } from "../adapters/transport/http/introduction.ts";
+import { type FindLocalFiles, LocalChunkConnections } from "../adapters/transport/http/local-chunks.ts";
+import { WebSocketSessionDialer } from "../adapters/transport/http/web-socket-session.ts";
+import { credentialsOf, onBehalfOf } from "../core/access/credentials.ts";
+import { keyFromSeed } from "../core/access/keys.ts";
+import { tokenIn } from "../core/access/token.ts";
+import { parseAddresses } from "../core/base/units.ts";
+import { VERSION } from "../core/base/version.ts";
+import type { Credentials, LocalChunkFiles, Runtime } from "../core/ports.ts";
+import { SecurityMode } from "../core/wire/messages.ts";
 import { type Assembly, assemble, type Connections } from "./assemble.ts";
 import { HeapFriendlyBulkClient } from "./chunks/heap-friendly-bulk.ts";
 import type { Client } from "./client.ts";
@@ -21,7 +21,7 @@ import { noMapCache } from "./cluster/map-cache.ts";
 import { defaultCacheDir, FileMapCache } from "./cluster/map-cache-files.ts";
 import type { ConnectOptions } from "./types.ts";
 
-export type { Finding } from "../wire/messages.ts";
+export type { Finding } from "../core/wire/messages.ts";
 export type { NodeRepair, NodeScrub } from "./admin/maintenance.ts";
 export { Client } from "./client.ts";
 

@@ -1,5 +1,5 @@
 /** The client of the npm package. It keeps the shapes that releases have promised, so that client.ts is free to change. */
-import { QdfsError } from "../base/errors.ts";
+import { QdfsError } from "../core/base/errors.ts";
 import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
 import { explanationRow, withOldNames } from "./old-names.ts";

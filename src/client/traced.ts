@@ -1,7 +1,7 @@
 /** Records operations as steps of traces. An untraced operation only costs a check of two fields. */
-import { codeOf, isFault, withDetails } from "../base/errors.ts";
-import { checkedTraceparent, parseTraceContext } from "../base/trace-context.ts";
-import type { Runtime } from "../ports.ts";
+import { codeOf, isFault, withDetails } from "../core/base/errors.ts";
+import { checkedTraceparent, parseTraceContext } from "../core/base/trace-context.ts";
+import type { Runtime } from "../core/ports.ts";
 import type { ChunkStores } from "./chunks/chunk-stores.ts";
 import type { Peers } from "./cluster/peers.ts";
 

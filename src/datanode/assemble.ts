@@ -3,20 +3,20 @@
  * calls in the other direction.
  */
 
-import type { AuditLog } from "../access/audit-log.ts";
-import type { RecentCallers } from "../access/last-seen.ts";
-import type { CountKey } from "../access/signed-count.ts";
-import { type NodeNumber, nodeName } from "../base/ids.ts";
-import { orphanAgeMs } from "../cluster/retention.ts";
-import { ClusterTime } from "../cluster/time/cluster-time.ts";
-import { systemTimeMs, withClusterTime } from "../cluster/time/running-time.ts";
-import type { ChunkFiles, NodeStore, NodeWrites } from "../datanode-ports.ts";
-import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
-import type { BulkClient, DiskWitness, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
-import { BallotCounter } from "../register/counter.ts";
-import { LeapBudget } from "../register/leap-budget.ts";
-import type { ClusterMap, Hello, JoinRequest, Launch } from "../wire/messages.ts";
-import { Workers } from "../workers/workers.ts";
+import type { AuditLog } from "../core/access/audit-log.ts";
+import type { RecentCallers } from "../core/access/last-seen.ts";
+import type { CountKey } from "../core/access/signed-count.ts";
+import { type NodeNumber, nodeName } from "../core/base/ids.ts";
+import { orphanAgeMs } from "../core/cluster/retention/retention.ts";
+import { ClusterTime } from "../core/cluster/time/cluster-time.ts";
+import { systemTimeMs, withClusterTime } from "../core/cluster/time/running-time.ts";
+import type { ChunkFiles, NodeStore, NodeWrites } from "../core/datanode-ports.ts";
+import { QUIET_OPERATIONS_PER_SEC } from "../core/limits.ts";
+import type { BulkClient, DiskWitness, LamportCounter, Runtime, SessionDialer } from "../core/ports.ts";
+import { BallotCounter } from "../core/register/counter.ts";
+import { LeapBudget } from "../core/register/leap-budget.ts";
+import type { ClusterMap, Hello, JoinRequest, Launch } from "../core/wire/messages.ts";
+import { Workers } from "../core/workers/workers.ts";
 import { BlockReads } from "./chunks/block-reads.ts";
 import { ChunkBuffers } from "./chunks/chunk-buffers.ts";
 import { ChunkStore } from "./chunks/chunk-store.ts";

@@ -1,16 +1,16 @@
 /** Checks the requests of clients. Invalid ones are refused before anything is done. */
 
-import { changeIn, claimIn } from "../access/table.ts";
-import { textBytes } from "../base/bytes.ts";
-import { checksumOf } from "../base/checksum.ts";
-import { QdfsError } from "../base/errors.ts";
-import { nodeName, type Path } from "../base/ids.ts";
-import { checkedName, fileOf, isArchivedName, isInternalName, isMarker, isUpload } from "../base/register-name.ts";
-import { hasFeature, levelFor, type StoreFeature } from "../cluster/features.ts";
-import { GENERATION_MAX } from "../cluster/generation.ts";
-import { isReplica, partitionOf } from "../cluster/map.ts";
-import { olderServerError } from "../cluster/store-level.ts";
-import { authorFor, claimedAuthor } from "../cluster/user-authors.ts";
+import { changeIn, claimIn } from "../core/access/table.ts";
+import { textBytes } from "../core/base/bytes.ts";
+import { checksumOf } from "../core/base/checksum.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import { nodeName, type Path } from "../core/base/ids.ts";
+import { checkedName, fileOf, isArchivedName, isInternalName, isMarker, isUpload } from "../core/base/register-name.ts";
+import { hasFeature, levelFor, type StoreFeature } from "../core/cluster/levels/features.ts";
+import { olderServerError } from "../core/cluster/levels/store-level.ts";
+import { GENERATION_MAX } from "../core/cluster/map/generation.ts";
+import { isReplica, partitionOf } from "../core/cluster/map/map.ts";
+import { authorFor, claimedAuthor } from "../core/cluster/user-authors.ts";
 import {
   CHUNKS_MAX,
   DATE_MS_MAX,
@@ -21,11 +21,11 @@ import {
   METADATA_BYTES_MAX,
   SHARDS_ASKED_MAX,
   TAKE_CHUNKS_MAX,
-} from "../limits.ts";
-import type { Caller } from "../ports.ts";
-import { metadataBytesOf, NS_PER_MS } from "../register/attributes.ts";
-import { validateExtents } from "../wire/extents.ts";
-import { operationsNamed } from "../wire/head-summary.ts";
+} from "../core/limits.ts";
+import type { Caller } from "../core/ports.ts";
+import { metadataBytesOf, NS_PER_MS } from "../core/register/attributes.ts";
+import { validateExtents } from "../core/wire/extents.ts";
+import { operationsNamed } from "../core/wire/head-summary.ts";
 import {
   type Accept,
   type Claim,
@@ -45,8 +45,8 @@ import {
   type SetLease,
   type Take,
   type Version,
-} from "../wire/messages.ts";
-import { digestOfTicket, isShardName, isValidStripe } from "../wire/stripe.ts";
+} from "../core/wire/messages.ts";
+import { digestOfTicket, isShardName, isValidStripe } from "../core/wire/stripe.ts";
 
 /** The mark of a left-out object holds the ID and the time of a version. */
 const MARK_LENGTH_MAX = 128;

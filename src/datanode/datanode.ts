@@ -3,14 +3,14 @@
  * sockets and disks, the simulator passes in simulated ones.
  */
 
-import { assert, codeOf, QdfsError } from "../base/errors.ts";
-import { sleep } from "../base/sleep.ts";
-import { isReplica } from "../cluster/map.ts";
-import { isJoining } from "../cluster/moves.ts";
-import { CEILING_STEP, DRAIN_MS } from "../limits.ts";
-import type { BulkHandler, Caller, DiskWitness, Handlers, SessionHandler } from "../ports.ts";
-import type { BallotCounter } from "../register/counter.ts";
-import type { DataNodeCall } from "../wire/calls.ts";
+import { sleep } from "../core/base/concurrency/sleep.ts";
+import { assert, codeOf, QdfsError } from "../core/base/errors.ts";
+import { isReplica } from "../core/cluster/map/map.ts";
+import { isJoining } from "../core/cluster/map/moves.ts";
+import { CEILING_STEP, DRAIN_MS } from "../core/limits.ts";
+import type { BulkHandler, Caller, DiskWitness, Handlers, SessionHandler } from "../core/ports.ts";
+import type { BallotCounter } from "../core/register/counter.ts";
+import type { DataNodeCall } from "../core/wire/calls.ts";
 import type {
   Chosen,
   ClusterMap,
@@ -29,7 +29,7 @@ import type {
   Request,
   ScrubReport,
   ScrubRequest,
-} from "../wire/messages.ts";
+} from "../core/wire/messages.ts";
 import { type Assembled, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";

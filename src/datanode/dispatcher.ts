@@ -1,18 +1,18 @@
 /** Dispatches the requests of a DataNode: checks them, and passes each kind to the part that answers it. */
 
-import { changeIn, fieldOf, kindOf, type RequestField } from "../access/table.ts";
-import { AssertionFailed, assert, messageOf, QdfsError } from "../base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName, type Path } from "../base/ids.ts";
-import { checkedName, isWritableWhenFull } from "../base/register-name.ts";
-import { checkedTraceparent } from "../base/trace-context.ts";
-import { chunkPartitionOf } from "../cluster/map.ts";
-import { isBehind } from "../cluster/stale.ts";
-import type { ClusterTime } from "../cluster/time/cluster-time.ts";
-import { CEILING_STEP, OPERATION_BUDGET_MS } from "../limits.ts";
-import type { Caller, Clock, Runtime, Step, Tracer } from "../ports.ts";
-import type { BallotCounter } from "../register/counter.ts";
-import { failureAnswer } from "../wire/failure.ts";
-import { type Accept, type HeardDisk, type Prepare, type Request, type RequestBody, Want } from "../wire/messages.ts";
+import { changeIn, fieldOf, kindOf, type RequestField } from "../core/access/table.ts";
+import { AssertionFailed, assert, messageOf, QdfsError } from "../core/base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName, type Path } from "../core/base/ids.ts";
+import { checkedName, isWritableWhenFull } from "../core/base/register-name.ts";
+import { checkedTraceparent } from "../core/base/trace-context.ts";
+import { chunkPartitionOf } from "../core/cluster/map/map.ts";
+import { isBehind } from "../core/cluster/map/stale.ts";
+import type { ClusterTime } from "../core/cluster/time/cluster-time.ts";
+import { CEILING_STEP, OPERATION_BUDGET_MS } from "../core/limits.ts";
+import type { Caller, Clock, Runtime, Step, Tracer } from "../core/ports.ts";
+import type { BallotCounter } from "../core/register/counter.ts";
+import { failureAnswer } from "../core/wire/failure.ts";
+import { type Accept, type HeardDisk, type Prepare, type Request, type RequestBody, Want } from "../core/wire/messages.ts";
 import {
   authored,
   checkAccept,

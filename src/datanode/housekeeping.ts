@@ -1,15 +1,15 @@
 /** A DataNode's periodic checks: of its disk, of the connections to its peers, and of whether it may have missed writes. */
 
-import type { AuditLog } from "../access/audit-log.ts";
-import { codeOf } from "../base/errors.ts";
-import type { NodeNumber } from "../base/ids.ts";
-import { FREE_INODES_MIN } from "../base/inodes.ts";
-import { ADAPTIVE } from "../cluster/quorum-spec.ts";
-import type { ChunkFiles, NodeStore } from "../datanode-ports.ts";
-import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
-import type { Runtime, SessionState } from "../ports.ts";
-import type { Worker } from "../workers/worker.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { AuditLog } from "../core/access/audit-log.ts";
+import { codeOf } from "../core/base/errors.ts";
+import type { NodeNumber } from "../core/base/ids.ts";
+import { FREE_INODES_MIN } from "../core/base/inodes.ts";
+import { ADAPTIVE } from "../core/cluster/quorum/quorum-spec.ts";
+import type { ChunkFiles, NodeStore } from "../core/datanode-ports.ts";
+import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC } from "../core/limits.ts";
+import type { Runtime, SessionState } from "../core/ports.ts";
+import type { Worker } from "../core/workers/worker.ts";
+import type { Workers } from "../core/workers/workers.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";

@@ -1,12 +1,12 @@
 /** The maintenance requests of operators to one DataNode (proto/qdfs/v1/maintenance.proto): scrub, and repair of single files. */
 
-import { QdfsError } from "../base/errors.ts";
-import type { Path } from "../base/ids.ts";
-import { checkedName } from "../base/register-name.ts";
-import { sleep } from "../base/sleep.ts";
-import { REPAIR_PATHS_MAX } from "../limits.ts";
-import type { Handlers, Runtime } from "../ports.ts";
-import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../wire/messages.ts";
+import { sleep } from "../core/base/concurrency/sleep.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import type { Path } from "../core/base/ids.ts";
+import { checkedName } from "../core/base/register-name.ts";
+import { REPAIR_PATHS_MAX } from "../core/limits.ts";
+import type { Handlers, Runtime } from "../core/ports.ts";
+import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../core/wire/messages.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
 import type { Repairs } from "./repair/repairs.ts";

@@ -1,13 +1,13 @@
 /** The reports of a DataNode: to the SuperNode with every heartbeat, and at /metrics. */
 
-import type { AuditLog } from "../access/audit-log.ts";
-import type { RecentCallers } from "../access/last-seen.ts";
-import { amounts, durations, metric } from "../base/exposition.ts";
-import type { NodeNumber } from "../base/ids.ts";
-import type { ClusterTime } from "../cluster/time/cluster-time.ts";
-import type { NodeStore } from "../datanode-ports.ts";
-import { QUIET_OPERATIONS_PER_SEC } from "../limits.ts";
-import { type Workers, workerMetrics } from "../workers/workers.ts";
+import type { AuditLog } from "../core/access/audit-log.ts";
+import type { RecentCallers } from "../core/access/last-seen.ts";
+import type { NodeNumber } from "../core/base/ids.ts";
+import { amounts, durations, metric } from "../core/base/metrics/exposition.ts";
+import type { ClusterTime } from "../core/cluster/time/cluster-time.ts";
+import type { NodeStore } from "../core/datanode-ports.ts";
+import { QUIET_OPERATIONS_PER_SEC } from "../core/limits.ts";
+import { type Workers, workerMetrics } from "../core/workers/workers.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { GarbageCollector } from "./garbage/garbage-collector.ts";

@@ -1,21 +1,21 @@
 /** What a DataNode of a secure cluster needs before it listens: its keys, and a stored map that nobody has forged. */
 
-import type { AuditLog } from "../access/audit-log.ts";
-import { credentialsOf, serverCredentials } from "../access/credentials.ts";
-import { Gatekeeper } from "../access/gatekeeper.ts";
-import { keyFromSeed, keyIdOf, publicPartOf, type ServerKeys } from "../access/keys.ts";
-import type { Token } from "../access/token.ts";
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
-import { isOpen } from "../cluster/accounts.ts";
-import { validateLineage } from "../cluster/lineage.ts";
-import { isNewerMap } from "../cluster/map.ts";
-import { START_AS_NEW } from "../cluster/new-directory.ts";
-import type { Runtime } from "../ports.ts";
-import type { DataDir } from "../storage/data-dir.ts";
-import { readServerKeys, writeServerKeys } from "../storage/files/server-keys.ts";
-import { HttpControlDialer } from "../transport/http/control.ts";
-import { askCertificate } from "../transport/http/introduction.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { DataDir } from "../adapters/storage/data-dir.ts";
+import { readServerKeys, writeServerKeys } from "../adapters/storage/files/server-keys.ts";
+import { HttpControlDialer } from "../adapters/transport/http/control.ts";
+import { askCertificate } from "../adapters/transport/http/introduction.ts";
+import type { AuditLog } from "../core/access/audit-log.ts";
+import { credentialsOf, serverCredentials } from "../core/access/credentials.ts";
+import { Gatekeeper } from "../core/access/gatekeeper.ts";
+import { keyFromSeed, keyIdOf, publicPartOf, type ServerKeys } from "../core/access/keys.ts";
+import type { Token } from "../core/access/token.ts";
+import { codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
+import { isOpen } from "../core/cluster/accounts.ts";
+import { validateLineage } from "../core/cluster/map/lineage.ts";
+import { isNewerMap } from "../core/cluster/map/map.ts";
+import { START_AS_NEW } from "../core/cluster/new-directory.ts";
+import type { Runtime } from "../core/ports.ts";
+import type { ClusterMap } from "../core/wire/messages.ts";
 import { followedIncarnation } from "./membership/adopted-map.ts";
 import { enroll } from "./membership/enrollment.ts";
 import { retryUntilAnswered, SuperNodes } from "./membership/supernodes.ts";

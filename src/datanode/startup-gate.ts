@@ -3,18 +3,18 @@
  * Until then, calls are refused.
  */
 
-import { withAuditEvent } from "../access/audit-events.ts";
-import { type AuditLog, pageOf } from "../access/audit-log.ts";
-import { audited } from "../access/control-calls.ts";
-import { validatePathAccess } from "../access/table.ts";
-import { QdfsError } from "../base/errors.ts";
-import { HeapCollector } from "../base/heap-collector.ts";
-import type { BulkHandler, Caller, DiskWitness, Handlers, LamportCounter, Runtime, SessionHandler } from "../ports.ts";
-import { endProcess } from "../runtime/runtime.ts";
-import type { HttpServerOptions } from "../transport/http/server.ts";
-import { SessionBudget } from "../transport/session/budget.ts";
-import { type AnswerOf, DATANODE_CALLS, forEachCall, type RequestOf } from "../wire/calls.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../wire/messages.ts";
+import { endProcess } from "../adapters/runtime/runtime.ts";
+import type { HttpServerOptions } from "../adapters/transport/http/server.ts";
+import { SessionBudget } from "../adapters/transport/session/budget.ts";
+import { withAuditEvent } from "../core/access/audit-events.ts";
+import { type AuditLog, pageOf } from "../core/access/audit-log.ts";
+import { audited } from "../core/access/control-calls.ts";
+import { validatePathAccess } from "../core/access/table.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import { HeapCollector } from "../core/base/memory/heap-collector.ts";
+import type { BulkHandler, Caller, DiskWitness, Handlers, LamportCounter, Runtime, SessionHandler } from "../core/ports.ts";
+import { type AnswerOf, DATANODE_CALLS, forEachCall, type RequestOf } from "../core/wire/calls.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../core/wire/messages.ts";
 import type { DataNode } from "./datanode.ts";
 
 /** The calls that are passed to the DataNode. Audit calls are answered here, because the log exists before the node does. */

@@ -3,14 +3,14 @@
  * refusal is recorded on the disk, so that the next start is refused, too, unless the cluster has been restored (P39).
  */
 
-import { QdfsError } from "../base/errors.ts";
-import type { NodeNumber } from "../base/ids.ts";
-import { sleep } from "../base/sleep.ts";
-import { nodeOf } from "../cluster/map.ts";
-import type { NodeStore } from "../datanode-ports.ts";
-import { PROBE_MS } from "../limits.ts";
-import type { Runtime } from "../ports.ts";
-import type { JoinRequest } from "../wire/messages.ts";
+import { sleep } from "../core/base/concurrency/sleep.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import type { NodeNumber } from "../core/base/ids.ts";
+import { nodeOf } from "../core/cluster/map/map.ts";
+import type { NodeStore } from "../core/datanode-ports.ts";
+import { PROBE_MS } from "../core/limits.ts";
+import type { Runtime } from "../core/ports.ts";
+import type { JoinRequest } from "../core/wire/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { ClockCheck } from "./health/clock-check.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";

@@ -3,10 +3,10 @@
  * that it was copied completely. So the DataNode serves, but until an operator confirms it, only a low disk makes it
  * delete anything in the background (P60).
  */
-import { formatSnapshotTime } from "../cluster/snapshot.ts";
-import type { NodeStore } from "../datanode-ports.ts";
-import { headCodec } from "../wire/codec.ts";
-import type { ConfirmRestoreReply } from "../wire/messages.ts";
+import { formatSnapshotTime } from "../core/cluster/map/snapshot.ts";
+import type { NodeStore } from "../core/datanode-ports.ts";
+import { headCodec } from "../core/wire/codec.ts";
+import type { ConfirmRestoreReply } from "../core/wire/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { Replica } from "./replica/replica.ts";
 

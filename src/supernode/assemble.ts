@@ -6,15 +6,15 @@
  * * If the disk fails or another SuperNode has replaced this one, `onFatal` stops all parts.
  */
 
-import { codeOf } from "../base/errors.ts";
-import type { NodeNumber } from "../base/ids.ts";
-import type { Retention } from "../cluster/retention.ts";
-import type { ReportedTime } from "../cluster/time/reported-time.ts";
-import { PROBE_MS } from "../limits.ts";
-import type { ControlDialer, Credentials, LamportCounter, Runtime, SessionDialer } from "../ports.ts";
-import type { CatalogueStore, MapStore } from "../supernode-ports.ts";
-import type { ClusterMap, HeartbeatRequest } from "../wire/messages.ts";
-import { Workers } from "../workers/workers.ts";
+import { codeOf } from "../core/base/errors.ts";
+import type { NodeNumber } from "../core/base/ids.ts";
+import type { Retention } from "../core/cluster/retention/retention.ts";
+import type { ReportedTime } from "../core/cluster/time/reported-time.ts";
+import { PROBE_MS } from "../core/limits.ts";
+import type { ControlDialer, Credentials, LamportCounter, Runtime, SessionDialer } from "../core/ports.ts";
+import type { CatalogueStore, MapStore } from "../core/supernode-ports.ts";
+import type { ClusterMap, HeartbeatRequest } from "../core/wire/messages.ts";
+import { Workers } from "../core/workers/workers.ts";
 import { assembleCatalogue } from "./catalogue/assemble.ts";
 import type { ClusterKeyHolder } from "./membership/accounts.ts";
 import { KnownMap } from "./membership/known-map.ts";

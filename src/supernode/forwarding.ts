@@ -2,12 +2,12 @@
  * Forwards a call from a standby SuperNode to the leader, with the ID of the key that the caller authenticated with. The leader
  * looks that key up in its own map, and answers and audits the call as if the caller had connected directly.
  */
-import { callRefusalOf, isForLeader } from "../access/control-calls.ts";
-import type { Gatekeeper } from "../access/gatekeeper.ts";
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
-import type { Caller } from "../ports.ts";
-import { type AnswerOf, type CallName, codecsOf, methodOf, type RequestOf } from "../wire/calls.ts";
-import type { ForwardReply, ForwardRequest } from "../wire/messages.ts";
+import { callRefusalOf, isForLeader } from "../core/access/control-calls.ts";
+import type { Gatekeeper } from "../core/access/gatekeeper.ts";
+import { codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
+import type { Caller } from "../core/ports.ts";
+import { type AnswerOf, type CallName, codecsOf, methodOf, type RequestOf } from "../core/wire/calls.ts";
+import type { ForwardReply, ForwardRequest } from "../core/wire/messages.ts";
 
 export type ForwardGate = Pick<Gatekeeper, "authenticateCaller">;
 

@@ -4,15 +4,15 @@
  * and the leader calls a SuperNode back that wants to join. While it stands by, calls for the leader go there (forwarding.ts).
  */
 
-import { type AuditLog, pageOf } from "../access/audit-log.ts";
-import { audited, CONTROL_CALLS, isForLeader } from "../access/control-calls.ts";
-import { pathsToGrantedDirectories, requireListAccess, requirePrefixListAccess } from "../access/visible.ts";
-import type { DetailsOf } from "../base/error-details.ts";
-import { codeOf, QdfsError } from "../base/errors.ts";
-import type { Path } from "../base/ids.ts";
-import type { Caller, Handlers, Log } from "../ports.ts";
-import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../wire/calls.ts";
-import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../wire/messages.ts";
+import { type AuditLog, pageOf } from "../core/access/audit-log.ts";
+import { audited, CONTROL_CALLS, isForLeader } from "../core/access/control-calls.ts";
+import { pathsToGrantedDirectories, requireListAccess, requirePrefixListAccess } from "../core/access/visible.ts";
+import type { DetailsOf } from "../core/base/error-details.ts";
+import { codeOf, QdfsError } from "../core/base/errors.ts";
+import type { Path } from "../core/base/ids.ts";
+import type { Caller, Handlers, Log } from "../core/ports.ts";
+import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../core/wire/calls.ts";
+import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../core/wire/messages.ts";
 import { answerForwarded, type ForwardGate, forwarded } from "./forwarding.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
 import type { GatewayPorts } from "./monitoring/gateway-ports.ts";

@@ -3,13 +3,13 @@
  * term, so a failover loses the same in-memory state as a restart.
  */
 
-import { codeOf, type QdfsError } from "../base/errors.ts";
-import type { NodeNumber } from "../base/ids.ts";
-import { isUntouched } from "../cluster/snapshot.ts";
-import { upIn } from "../cluster/up-nodes.ts";
-import type { Caller } from "../ports.ts";
-import type { ClusterMap, HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../wire/messages.ts";
-import { Workers } from "../workers/workers.ts";
+import { codeOf, type QdfsError } from "../core/base/errors.ts";
+import type { NodeNumber } from "../core/base/ids.ts";
+import { isUntouched } from "../core/cluster/map/snapshot.ts";
+import { upIn } from "../core/cluster/map/up-nodes.ts";
+import type { Caller } from "../core/ports.ts";
+import type { ClusterMap, HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../core/wire/messages.ts";
+import { Workers } from "../core/workers/workers.ts";
 import type { Assembled, SuperNodeParts } from "./assemble.ts";
 import { Accounts, enrolledAs } from "./membership/accounts.ts";
 import { Admission } from "./membership/admission.ts";

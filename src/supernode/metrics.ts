@@ -1,13 +1,13 @@
 /** The SuperNode's /metrics, in the Prometheus exposition format. */
 
-import { metric } from "../base/exposition.ts";
-import { nodeName } from "../base/ids.ts";
-import { asReported } from "../cluster/health.ts";
-import { tombstoneGraceMs } from "../cluster/retention.ts";
-import { isLeaderless, superNodeName } from "../cluster/supernodes.ts";
-import { failuresTolerated, PARTITION_STATES, partitionStates } from "../register/redundancy.ts";
-import type { AdaptiveStatus, NodeStatus, StatusReply } from "../wire/messages.ts";
-import { type ClusterMap, NodeState } from "../wire/messages.ts";
+import { nodeName } from "../core/base/ids.ts";
+import { metric } from "../core/base/metrics/exposition.ts";
+import { asReported } from "../core/cluster/health/health.ts";
+import { isLeaderless, superNodeName } from "../core/cluster/map/supernodes.ts";
+import { tombstoneGraceMs } from "../core/cluster/retention/retention.ts";
+import { failuresTolerated, PARTITION_STATES, partitionStates } from "../core/register/redundancy.ts";
+import type { AdaptiveStatus, NodeStatus, StatusReply } from "../core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../core/wire/messages.ts";
 import { storageGauges } from "./monitoring/storage-metrics.ts";
 
 /**

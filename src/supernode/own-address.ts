@@ -1,11 +1,11 @@
 /** Whether the address of a SuperNode suits its cluster. */
 
-import { QdfsError } from "../base/errors.ts";
-import { isLoopback, parseAddress } from "../base/units.ts";
-import { candidatesFor, hostOf, isWildcard } from "../cluster/hosts.ts";
-import { NO_ADDRESS } from "../cluster/map.ts";
-import type { OwnHosts, Runtime } from "../ports.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import { QdfsError } from "../core/base/errors.ts";
+import { isLoopback, parseAddress } from "../core/base/units.ts";
+import { candidatesFor, hostOf, isWildcard } from "../core/cluster/map/hosts.ts";
+import { NO_ADDRESS } from "../core/cluster/map/map.ts";
+import type { OwnHosts, Runtime } from "../core/ports.ts";
+import type { ClusterMap } from "../core/wire/messages.ts";
 
 const NETWORK_POLL_MS = 500;
 

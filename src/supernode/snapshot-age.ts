@@ -1,11 +1,11 @@
 /** Logs how old the data is after a snapshot was restored (cluster/snapshot.ts). */
 
-import { type NodeNumber, nodeName } from "../base/ids.ts";
-import { shellCommand } from "../base/shell.ts";
-import { andList } from "../base/text.ts";
-import { formatSnapshotTime, isUntouched } from "../cluster/snapshot.ts";
-import type { Log } from "../ports.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import { type NodeNumber, nodeName } from "../core/base/ids.ts";
+import { shellCommand } from "../core/base/shell.ts";
+import { andList } from "../core/base/text.ts";
+import { formatSnapshotTime, isUntouched } from "../core/cluster/map/snapshot.ts";
+import type { Log } from "../core/ports.ts";
+import type { ClusterMap } from "../core/wire/messages.ts";
 
 export class SnapshotAge {
   readonly #log: Log;

@@ -1,24 +1,32 @@
 /** `qdfs status`: all that the SuperNode knows of the cluster, in one answer. Pure. */
 
-import { type NodeNumber, nodeName } from "../base/ids.ts";
-import { formatDuration, formatPhi, formatSize } from "../base/units.ts";
-import { VERSION } from "../base/version.ts";
-import { formatInsecure } from "../cluster/accounts.ts";
-import { type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
-import { hasFeature } from "../cluster/features.ts";
-import { asReported, lacksShards, type ObservedMap, withHealth } from "../cluster/health.ts";
-import { hostOf, isLocalOnly } from "../cluster/hosts.ts";
-import { replicasOf } from "../cluster/map.ts";
-import { FULL_RANK, mapRank, writeRank } from "../cluster/map-rank.ts";
-import { quorumShares } from "../cluster/quorum-in-force.ts";
-import { hasLittleSpace } from "../cluster/space-warning.ts";
-import { thinStripes } from "../cluster/storage.ts";
-import { storeLevelOf } from "../cluster/store-level.ts";
-import { upIn } from "../cluster/up-nodes.ts";
-import { partitionStates } from "../register/redundancy.ts";
-import type { CatalogueTotals } from "../supernode-ports.ts";
-import type { AdaptiveStatus, Alarm, Insecure, NodeStatus, Rebalance, StatusReply, StatusRequest } from "../wire/messages.ts";
-import { type Node, NodeState, type WorkerReport } from "../wire/messages.ts";
+import { type NodeNumber, nodeName } from "../core/base/ids.ts";
+import { formatDuration, formatPhi, formatSize } from "../core/base/units.ts";
+import { VERSION } from "../core/base/version.ts";
+import { formatInsecure } from "../core/cluster/accounts.ts";
+import { hasLittleSpace } from "../core/cluster/capacity/space-warning.ts";
+import { thinStripes } from "../core/cluster/capacity/storage.ts";
+import { type AlarmKind, formatAlarm } from "../core/cluster/health/alarm.ts";
+import { asReported, lacksShards, type ObservedMap, withHealth } from "../core/cluster/health/health.ts";
+import { hasFeature } from "../core/cluster/levels/features.ts";
+import { storeLevelOf } from "../core/cluster/levels/store-level.ts";
+import { hostOf, isLocalOnly } from "../core/cluster/map/hosts.ts";
+import { replicasOf } from "../core/cluster/map/map.ts";
+import { FULL_RANK, mapRank, writeRank } from "../core/cluster/map/map-rank.ts";
+import { upIn } from "../core/cluster/map/up-nodes.ts";
+import { quorumShares } from "../core/cluster/quorum/quorum-in-force.ts";
+import { partitionStates } from "../core/register/redundancy.ts";
+import type { CatalogueTotals } from "../core/supernode-ports.ts";
+import type {
+  AdaptiveStatus,
+  Alarm,
+  Insecure,
+  NodeStatus,
+  Rebalance,
+  StatusReply,
+  StatusRequest,
+} from "../core/wire/messages.ts";
+import { type Node, NodeState, type WorkerReport } from "../core/wire/messages.ts";
 import type { Contact, Unreached } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";

@@ -4,16 +4,16 @@
  * listed later. A SuperNode uses the outside world only through ports.
  */
 
-import { codeOf, messageOf, QdfsError } from "../base/errors.ts";
-import { VERSION } from "../base/version.ts";
-import { isOpen } from "../cluster/accounts.ts";
-import { withEncryption } from "../cluster/encryption.ts";
-import { withRetention } from "../cluster/retention.ts";
-import { withStoreLevel } from "../cluster/store-level.ts";
-import { isMajority, memberWith, superNodeName, withMembers } from "../cluster/supernodes.ts";
-import { ReportedTime } from "../cluster/time/reported-time.ts";
-import { systemTimeMs, withClusterTime } from "../cluster/time/running-time.ts";
-import type { Caller } from "../ports.ts";
+import { codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
+import { VERSION } from "../core/base/version.ts";
+import { isOpen } from "../core/cluster/accounts.ts";
+import { withEncryption } from "../core/cluster/levels/encryption.ts";
+import { withStoreLevel } from "../core/cluster/levels/store-level.ts";
+import { isMajority, memberWith, superNodeName, withMembers } from "../core/cluster/map/supernodes.ts";
+import { withRetention } from "../core/cluster/retention/retention.ts";
+import { ReportedTime } from "../core/cluster/time/reported-time.ts";
+import { systemTimeMs, withClusterTime } from "../core/cluster/time/running-time.ts";
+import type { Caller } from "../core/ports.ts";
 import type {
   AccountReply,
   AddAccountRequest,
@@ -69,8 +69,8 @@ import type {
   WatchReply,
   WatchRequest,
   WorkerReport,
-} from "../wire/messages.ts";
-import { workerMetrics } from "../workers/workers.ts";
+} from "../core/wire/messages.ts";
+import { workerMetrics } from "../core/workers/workers.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
 import type { SuperNodeCalls } from "./front.ts";
 import { Leader } from "./leader.ts";

@@ -1,8 +1,9 @@
 /** Idempotency keys (tickets): a command is executed once, however often it is retried (P46). */
-import { BoundedCache } from "../base/bounded-cache.ts";
-import { QdfsError } from "../base/errors.ts";
-import { isTicketOf } from "../cluster/ticket.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+
+import { QdfsError } from "../core/base/errors.ts";
+import { BoundedCache } from "../core/base/memory/bounded-cache.ts";
+import { isTicketOf } from "../core/cluster/ticket.ts";
+import type { ClusterMap } from "../core/wire/messages.ts";
 
 /** The size of the ticket cache. At least the last 10,000 tickets are kept. */
 const TICKETS_MAX = 20_000;

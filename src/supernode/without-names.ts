@@ -2,11 +2,11 @@
  * What the SuperNode says about the cluster can contain names of files and chunks. Callers who may only see some directories get
  * the same answers without these names.
  */
-import { covers } from "../access/table.ts";
-import { nodeName } from "../base/ids.ts";
-import { type AlarmKind, formatAlarm } from "../cluster/alarm.ts";
-import type { Grant } from "../ports.ts";
-import type { StatusReply, WorkerReport } from "../wire/messages.ts";
+import { covers } from "../core/access/table.ts";
+import { nodeName } from "../core/base/ids.ts";
+import { type AlarmKind, formatAlarm } from "../core/cluster/health/alarm.ts";
+import type { Grant } from "../core/ports.ts";
+import type { StatusReply, WorkerReport } from "../core/wire/messages.ts";
 
 /** The kinds of alarm whose text describes only the DataNode, and never names a file or chunk. */
 const NAMELESS: readonly string[] = [

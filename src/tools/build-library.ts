@@ -6,7 +6,7 @@
 
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../base/errors.ts";
+import { assert } from "../core/base/errors.ts";
 import { formatLicenses } from "./licenses.ts";
 import { DIST, ROOT } from "./repository.ts";
 import { run } from "./run-command.ts";
@@ -15,7 +15,7 @@ const SOURCES = join(ROOT, "src");
 const TARGET = join(DIST, "library");
 const ENTRY = "library";
 /** The entry point, and the sources of its types. */
-const TYPED = [ENTRY, "client/library-client", "client/types", "client/admin-types", "client/user-types", "base/errors"];
+const TYPED = [ENTRY, "client/library-client", "client/types", "client/admin-types", "client/user-types", "core/base/errors"];
 /** Common built-in functions that Bun has and Node.js 20 lacks. Most tests run on Bun, and would not notice them. */
 const AFTER_NODE_20 = [
   /\b(Map\.groupBy|Object\.groupBy|Array\.fromAsync|Promise\.withResolvers|Promise\.try|RegExp\.escape)\(/,

@@ -27,9 +27,9 @@ const DEFAULTS: Readonly<Record<string, string>> = { string: '""', bytes: "NO_BY
 /** The text of each generated file, by its path in the repository. */
 export function generate(protos: protobuf.Root): Readonly<Record<string, string>> {
   return {
-    "src/wire/messages.ts": NOTICE + typeSource(protos),
-    "src/wire/generated/codecs.ts": NOTICE + codecSource(messageTypes(protos)),
-    "src/wire/generated/rpcs.ts": NOTICE + rpcSource(protos),
+    "src/core/wire/messages.ts": NOTICE + typeSource(protos),
+    "src/core/wire/generated/codecs.ts": NOTICE + codecSource(messageTypes(protos)),
+    "src/core/wire/generated/rpcs.ts": NOTICE + rpcSource(protos),
   };
 }
 

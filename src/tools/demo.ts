@@ -3,8 +3,8 @@
  */
 import { cpSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../base/errors.ts";
-import { formatCount, formatSize } from "../base/units.ts";
+import { Exit } from "../core/base/errors.ts";
+import { formatCount, formatSize } from "../core/base/units.ts";
 import type { KindRates } from "./bench-rates.ts";
 import { checksumOfFile, treeOf, writeRandomFile } from "./file-trees.ts";
 import type { LocalCluster } from "./local-cluster.ts";

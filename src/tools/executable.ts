@@ -2,16 +2,16 @@
 
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundlePage } from "../console/bundle.ts";
-import { PUBLIC_PATH } from "../console/page-files.ts";
+import { bundlePage } from "../frontends/console/bundle.ts";
+import { PUBLIC_PATH } from "../frontends/console/page-files.ts";
 import { DIST, ROOT } from "./repository.ts";
 import { run } from "./run-command.ts";
 
 export const ENTRY_POINTS: readonly string[] = [
   "src/main.ts",
-  "src/s3/hash-worker.ts",
-  "src/mount/fuse/wake-worker.ts",
-  "src/mount/fuse/notice-worker.ts",
+  "src/frontends/s3-protocol/hash-worker.ts",
+  "src/frontends/mount/fuse/wake-worker.ts",
+  "src/frontends/mount/fuse/notice-worker.ts",
 ];
 /** Machine code instead of JavaScript: commands start in half the time, and servers need no time to warm up. */
 export const MACHINE_CODE: readonly string[] = ["--aot"];
@@ -59,7 +59,7 @@ export async function compile(outfile: string, flags: readonly string[]): Promis
     const command = [
       ...[process.execPath, "build", "--compile", ...flags, "--no-compile-autoload-dotenv", "--no-compile-autoload-bunfig"],
       `--define=QDFS_COMMIT=${JSON.stringify(currentCommit())}`,
-      // The root decides the paths of the workers in the executable (s3/hash-thread.ts, mount/fuse/threads.ts).
+      // The root decides the paths of the workers in the executable (s3-protocol/hash-thread.ts, mount/fuse/threads.ts).
       ...["--root=src", ...ENTRY_POINTS],
       ...["--loader=.gz:file", ...(await writePage(page))],
       ...["--outfile", outfile],

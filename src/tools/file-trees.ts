@@ -1,8 +1,8 @@
 /** Creates local files to store, and compares them with what comes back. */
 import { lstatSync, readdirSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { streamingChecksum } from "../base/checksum.ts";
-import { seededRandom } from "../runtime/seeded-random.ts";
+import { seededRandom } from "../adapters/runtime/seeded-random.ts";
+import { streamingChecksum } from "../core/base/checksum.ts";
 
 const BLOCK_BYTES = 2 ** 20;
 

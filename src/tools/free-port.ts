@@ -1,7 +1,7 @@
 /** Ports for servers that tests and benchmarks start later, or start again. */
 import { createSocket, type Socket } from "node:dgram";
 import { createServer } from "node:net";
-import { assert } from "../base/errors.ts";
+import { assert } from "../core/base/errors.ts";
 
 /** The system gives no outgoing connection a port below 32,768. So a port that is free here stays free until a server uses it. */
 const FIRST = 10_000;

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { devDependencies } from "../../package.json" with { type: "json" };
-import { assert } from "../base/errors.ts";
-import { PAGE_INPUT } from "../console/bundle.ts";
+import { assert } from "../core/base/errors.ts";
+import { PAGE_INPUT } from "../frontends/console/bundle.ts";
 import { ENTRY_POINTS } from "./executable.ts";
 import { ROOT } from "./repository.ts";
 

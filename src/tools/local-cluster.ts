@@ -5,12 +5,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { messageOf } from "../base/errors.ts";
+import { realRuntime } from "../adapters/runtime/runtime.ts";
 import { defaultCacheDir } from "../client/cluster/map-cache-files.ts";
 import { type Client, connect } from "../client/connect.ts";
-import { realRuntime } from "../runtime/runtime.ts";
-import { nodeRow, quorumRow } from "../views/cluster.ts";
-import { type SuperNodeRow, superNodeRows } from "../views/supernodes.ts";
+import { messageOf } from "../core/base/errors.ts";
+import { nodeRow, quorumRow } from "../core/views/cluster.ts";
+import { type SuperNodeRow, superNodeRows } from "../core/views/supernodes.ts";
 import { freePort } from "./free-port.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "./run-command.ts";
 import { ServerProcess } from "./server-process.ts";

@@ -260,7 +260,7 @@ const STRIPES: ModelRuns = {
 };
 
 export const MODELS: readonly ModelRuns[] = [
-  { name: "the register", file: "src/register/model/scenarios.qnt", sound: SOUND_RUNS, weak: WEAK_RUNS },
+  { name: "the register", file: "src/core/register/model/scenarios.qnt", sound: SOUND_RUNS, weak: WEAK_RUNS },
   SUPERNODES,
   STRIPES,
 ];

@@ -3,7 +3,7 @@
  * the same runs. Exits with 1 if a rule does not hold, or a weakened rule is not caught.
  */
 import { parseArgs } from "node:util";
-import { formatCount } from "../base/units.ts";
+import { formatCount } from "../core/base/units.ts";
 import { Model, type Verdict } from "./model-check.ts";
 import { MODELS, type SoundRun, type WeakRun } from "./model-runs.ts";
 

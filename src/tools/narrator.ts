@@ -1,5 +1,5 @@
 /** The output of a demo: numbered steps, the commands, their results, and a check mark for each expectation. */
-import { formatDuration } from "../base/units.ts";
+import { formatDuration } from "../core/base/units.ts";
 
 export class Narrator {
   readonly #beganMs = performance.now();

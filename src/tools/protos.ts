@@ -17,7 +17,7 @@ import filesText from "../../proto/qdfs/v1/files.proto" with { type: "text" };
 import headText from "../../proto/qdfs/v1/head.proto" with { type: "text" };
 import maintenanceText from "../../proto/qdfs/v1/maintenance.proto" with { type: "text" };
 import sessionText from "../../proto/qdfs/v1/session.proto" with { type: "text" };
-import { assert } from "../base/errors.ts";
+import { assert } from "../core/base/errors.ts";
 
 export const TAG = /(?<=^|\s)@([A-Za-z]\S*)\s*/g;
 const KNOWN_TAG = /^(optional|required|assumed|open|[A-Z]\w*(\|"")?)$/;

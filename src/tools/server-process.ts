@@ -1,8 +1,8 @@
 /** A server of the executable as a real process: started, signalled and restarted. It is always ended by its process id. */
 
 import { readFileSync, writeFileSync } from "node:fs";
-import { Child } from "../supervisor/child.ts";
-import type { Ready } from "../supervisor/child-protocol.ts";
+import { Child } from "../host/supervisor/child.ts";
+import type { Ready } from "../host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "./children.ts";
 import { freePort } from "./free-port.ts";
 

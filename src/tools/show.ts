@@ -2,7 +2,7 @@
  * Plays a demo: runs scenes on a cluster of real processes. It exits with 1 at the first expectation that does not hold, on a
  * signal, or if it takes too long. All processes and files are removed in any case.
  */
-import { messageOf } from "../base/errors.ts";
+import { messageOf } from "../core/base/errors.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import type { Narrator } from "./narrator.ts";
 import { BINARY } from "./repository.ts";

@@ -6,8 +6,8 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
-import { sha256 } from "../base/checksum.ts";
-import { Exit } from "../base/errors.ts";
+import { sha256 } from "../core/base/checksum.ts";
+import { Exit } from "../core/base/errors.ts";
 import { ROOT } from "./repository.ts";
 
 const PIECE = 2_000;

@@ -5,10 +5,9 @@
  * The last line counts what passed, what failed and what could not run here. The exit code is 0 only if everything ran and
  * passed.
  */
-import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { assert } from "../base/errors.ts";
+import { assert } from "../core/base/errors.ts";
 import { BINARY, ROOT } from "./repository.ts";
 
 const MINUTE_MS = 60_000;
@@ -28,8 +27,8 @@ const PARTS: readonly Part[] = [
   // The parts that a change is most likely to break come first.
   { name: "simulator", minutes: 13, tests: ["verify"] },
   { name: "clusters", minutes: 30, tests: ["e2e"] },
-  { name: "s3", minutes: 8, tests: ["s3"] },
-  { name: "mount", minutes: 2, tests: ["mount"] },
+  { name: "s3", minutes: 8, tests: ["frontends/s3", "frontends/s3-protocol"] },
+  { name: "mount", minutes: 2, tests: ["frontends/mount"] },
   // This part's duration varies most, from five to nine minutes.
   { name: "power", minutes: 6, tests: ["power"] },
   // This part compiles qdfs five times, downloads a Debian system, and waits for Kubernetes.
@@ -40,7 +39,9 @@ const PARTS: readonly Part[] = [
 const OTHERS: Part = {
   name: "others",
   minutes: 8,
-  tests: readdirSync(join(ROOT, "test")).filter((name) => !PARTS.some(({ tests }) => tests.includes(name))),
+  tests: [...new Bun.Glob("**/*.test.ts").scanSync(join(ROOT, "test"))].filter(
+    (file) => !PARTS.some(({ tests }) => tests.some((folder) => file.startsWith(`${folder}/`))),
+  ),
 };
 
 interface Counts {

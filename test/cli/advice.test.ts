@@ -1,12 +1,12 @@
 /** Errors name their real cause, and give advice that works. */
 import { expect, test } from "bun:test";
-import { keyRefusalOf } from "../../src/access/proof.ts";
-import { formatToken, otherCluster } from "../../src/access/token.ts";
-import { QdfsError } from "../../src/base/errors.ts";
 import { withOrigins } from "../../src/cli/config/configure.ts";
 import { supernodeIn } from "../../src/cli/config/token-file.ts";
 import { withBareHost } from "../../src/cli/entry/slips.ts";
-import { formatDiskRefusal, lineageErrorIn } from "../../src/cluster/lineage.ts";
+import { keyRefusalOf } from "../../src/core/access/proof.ts";
+import { formatToken, otherCluster } from "../../src/core/access/token.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { formatDiskRefusal, lineageErrorIn } from "../../src/core/cluster/map/lineage.ts";
 import { withOperatorAdvice } from "../../src/datanode/membership/enrollment.ts";
 
 const TOKEN = formatToken({ fingerprint: Buffer.alloc(16, 1), seed: Buffer.alloc(16, 2), addresses: ["[::1]:7000", "db:7000"] });

@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../../src/base/errors.ts";
+import { Exit } from "../../src/core/base/errors.ts";
 import type { RecordedListing, RecordedOperation } from "../../src/verify/check/history.ts";
 import { historyLine } from "../../src/verify/check/history-file.ts";
-import { LONG } from "../long.ts";
-import { temporaryDirs } from "../temporary-dirs.ts";
+import { LONG } from "../support/long.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { get, ls, put, rm } from "../verify/check/write.ts";
 import { runCli } from "./run-cli.ts";
 

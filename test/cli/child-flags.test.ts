@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { Cli } from "clipanion";
-import { DataNodeCommand } from "../../src/cli/commands/datanode.ts";
-import { MinioServerCommand } from "../../src/cli/commands/server.ts";
-import { SuperNodeCommand } from "../../src/cli/commands/supernode.ts";
+import { DataNodeCommand } from "../../src/cli/commands/servers/datanode.ts";
+import { MinioServerCommand } from "../../src/cli/commands/servers/server.ts";
+import { SuperNodeCommand } from "../../src/cli/commands/servers/supernode.ts";
 import { asArguments, configure } from "../../src/cli/config/configure.ts";
 import { settingsOf } from "../../src/cli/config/settings.ts";
 import { flagsFor } from "../../src/cli/entry/arguments.ts";

@@ -4,12 +4,12 @@ import { afterAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseAddresses } from "../../src/base/units.ts";
 import { asArguments, configure } from "../../src/cli/config/configure.ts";
 import { SERVERS, settingsOf } from "../../src/cli/config/settings.ts";
 import { findVerb } from "../../src/cli/entry/verbs.ts";
 import { requireWritable, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
-import { readSecretFile, secretOfVariable } from "../../src/local/small-file.ts";
+import { parseAddresses } from "../../src/core/base/units.ts";
+import { readSecretFile, secretOfVariable } from "../../src/host/local/small-file.ts";
 import { runCli } from "./run-cli.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "qdfs-configure-"));

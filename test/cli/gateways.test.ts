@@ -1,11 +1,11 @@
-/** The parts of `--gateways` that need no processes. test/e2e/gateways.test.ts has the rest. */
+/** The parts of `--gateways` that need no processes. test/e2e/s3/gateways.test.ts has the rest. */
 import { expect, test } from "bun:test";
 import { createServer } from "node:http";
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { defaultGatewayCount, gatewayCountOf } from "../../src/cli/flags/gateways-flag.ts";
 import { GatewayLink, SILENT_PINGS_MAX, UNANSWERED_MAX } from "../../src/cli/serve/gateway-link.ts";
-import { realRuntime } from "../../src/runtime/runtime.ts";
-import { listenOn } from "../../src/s3/listen-on.ts";
-import { cgroupLimits } from "../../src/supervisor/machine-limits.ts";
+import { listenOn } from "../../src/frontends/s3/listen-on.ts";
+import { cgroupLimits } from "../../src/host/supervisor/machine-limits.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 
 const GIB = 2 ** 30;

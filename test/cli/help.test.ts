@@ -1,6 +1,5 @@
 /** The layout and the defaults of `qdfs help`. */
 import { expect, test } from "bun:test";
-import { parseDuration } from "../../src/base/units.ts";
 import { helpOf } from "../../src/cli/entry/help.ts";
 import { commandLines } from "../../src/cli/entry/layout.ts";
 import { overview } from "../../src/cli/entry/overview.ts";
@@ -8,6 +7,7 @@ import { runnablesOf, select } from "../../src/cli/entry/subcommands.ts";
 import { TOPICS } from "../../src/cli/entry/topics.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { typedDuration } from "../../src/cli/flags/typed-values.ts";
+import { parseDuration } from "../../src/core/base/units.ts";
 
 const pages = new Map<string, string>([["", overview()]]);
 for (const { name, load } of TOPICS) pages.set(name, await load());

@@ -1,14 +1,14 @@
 /** What `drain`, `remove --dead`, `quorum set` and `storage set` wait for. */
 import { expect, spyOn, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { formatShardsLacking, leaveProgress } from "../../src/cli/leave.ts";
 import { Output } from "../../src/cli/output/output.ts";
 import { waitFor } from "../../src/cli/wait.ts";
 import { drained, quorumInForce, replaced, stored, untilReached } from "../../src/client/admin/goals.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import type { StatusReply } from "../../src/wire/messages.ts";
-import { Standing } from "../../src/wire/messages.ts";
-import { observationsOf } from "../doctor/fakes.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import type { StatusReply } from "../../src/core/wire/messages.ts";
+import { Standing } from "../../src/core/wire/messages.ts";
+import { observationsOf } from "../core/doctor/fakes.ts";
 
 /** dn-4 is being drained. */
 function draining(partitions: number): StatusReply {

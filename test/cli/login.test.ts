@@ -1,7 +1,7 @@
 /** How logins are remembered. */
 import { expect, test } from "bun:test";
-import { formatToken, type Token } from "../../src/access/token.ts";
-import { nameFor } from "../../src/cli/commands/login.ts";
+import { nameFor } from "../../src/cli/commands/access/login.ts";
+import { formatToken, type Token } from "../../src/core/access/token.ts";
 
 function tokenOf(cluster: number, person = 1): Token {
   return { fingerprint: Buffer.alloc(16, cluster), seed: Buffer.alloc(16, person), addresses: ["10.0.0.9:7000"] };

@@ -3,13 +3,13 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { ERRORS, Exit } from "../../src/base/errors.ts";
-import { VERSION } from "../../src/base/version.ts";
 import { TOPICS } from "../../src/cli/entry/topics.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
+import { ERRORS, Exit } from "../../src/core/base/errors.ts";
+import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { BINARY } from "../e2e/harness.ts";
-import { temporaryDirs } from "../temporary-dirs.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { type Run, runCli } from "./run-cli.ts";
 
 /** Processes are slow on a busy machine. Bun resets this after each file, and bunfig.toml has no such setting. */

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "bun:test";
-import { AssertionFailed, QdfsError } from "../../src/base/errors.ts";
-import { asFailure, worseOf } from "../../src/base/failure.ts";
-import { inParallel } from "../../src/base/parallel.ts";
-import { segmentsBelow } from "../../src/base/relative-path.ts";
-import { isoTime } from "../../src/base/units.ts";
 import { parseRange } from "../../src/cli/flags/options.ts";
 import { parseTarget } from "../../src/cli/locations/targets.ts";
 import { forEachItem } from "../../src/cli/output/batch-report.ts";
 import { Output, table } from "../../src/cli/output/output.ts";
-import { isLocalName } from "../../src/local/local-tree.ts";
+import { inParallel } from "../../src/core/base/concurrency/parallel.ts";
+import { AssertionFailed, QdfsError } from "../../src/core/base/errors.ts";
+import { asFailure, worseOf } from "../../src/core/base/failure.ts";
+import { segmentsBelow } from "../../src/core/base/relative-path.ts";
+import { isoTime } from "../../src/core/base/units.ts";
+import { isLocalName } from "../../src/host/local/local-tree.ts";
 
 async function* numbers(count: number): AsyncIterable<number> {
   for (let index = 0; index < count; index++) yield index;

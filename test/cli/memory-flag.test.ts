@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { shareOf } from "../../src/base/memory-budget.ts";
 import { gatewayCountOf } from "../../src/cli/flags/gateways-flag.ts";
 import { budgetOf } from "../../src/cli/flags/memory-flag.ts";
-import { MIB } from "../../src/limits.ts";
+import { shareOf } from "../../src/core/base/memory/memory-budget.ts";
+import { MIB } from "../../src/core/limits.ts";
 
 const SERVER = { gateway: 1, datanode: 1, supernode: 1 };
 const container = (mib: number) => ({ sizeBytes: mib * MIB, isLimit: true });

@@ -7,7 +7,7 @@ import { parseBucket } from "../../src/cli/flags/bucket-flag.ts";
 import { isDirectoryList, minioSettingsOf, parseListenAddress } from "../../src/cli/serve/minio-settings.ts";
 import { minioKey } from "../../src/cli/serve/s3-access.ts";
 import { frontOf } from "../../src/cli/serve/up-front.ts";
-import { parseRequest } from "../../src/s3/request.ts";
+import { parseRequest } from "../../src/frontends/s3-protocol/request.ts";
 
 test.each([
   "MINIO_KMS_KES_ENDPOINT",

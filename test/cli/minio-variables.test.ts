@@ -1,18 +1,18 @@
-/** The rules for MINIO_NOTIFY_WEBHOOK_* and MINIO_KMS_SECRET_KEY. test/minio/variables.test.ts runs them beside MinIO. */
+/** The rules for MINIO_NOTIFY_WEBHOOK_* and MINIO_KMS_SECRET_KEY. test/host/minio/variables.test.ts runs them beside MinIO. */
 
 import { expect, test } from "bun:test";
 import { hkdfSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
+import { openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { distinctWebhooks } from "../../src/cli/flags/webhook-flag.ts";
 import { encryptionOfDirectory, encryptionOfDisks, minioKmsOf } from "../../src/cli/serve/minio-encryption.ts";
 import { minioSettingsOf } from "../../src/cli/serve/minio-settings.ts";
-import { keptEncryption, keptRules } from "../../src/minio/bucket-services.ts";
-import { realRuntime } from "../../src/runtime/runtime.ts";
-import { parseXml } from "../../src/s3/parse-xml.ts";
-import { openDataDir } from "../../src/storage/data-dir.ts";
-import { inspectDirectory } from "../../src/supervisor/machines/directories.ts";
-import { temporaryDirs } from "../temporary-dirs.ts";
+import { parseXml } from "../../src/frontends/s3-protocol/parse-xml.ts";
+import { keptEncryption, keptRules } from "../../src/host/minio/bucket-services.ts";
+import { inspectDirectory } from "../../src/host/supervisor/machines/directories.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 const newDir = temporaryDirs();
 const ENDPOINT = "http://127.0.0.1/hook";

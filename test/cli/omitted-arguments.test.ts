@@ -5,7 +5,7 @@ import { join, relative, resolve } from "node:path";
 import { quorumFor } from "../../src/cli/flags/quorum-flag.ts";
 import { defaultTarget, refuseExpandedPattern } from "../../src/cli/locations/put-target.ts";
 import { type ServerStart, trialDirectory } from "../../src/cli/serve/trial-directory.ts";
-import { temporaryDirs } from "../temporary-dirs.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 const temporaryDir = temporaryDirs();
 const TRIAL: ServerStart = {

@@ -1,10 +1,10 @@
 /** What people type who know other programs, and the answer that they get. */
 
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
 import { OTHER_NAMES, unknownCommand } from "../../src/cli/entry/other-names.ts";
 import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
 import { withAdvice } from "../../src/cli/locations/advice.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
 
 test.each([
   ["copy", "qdfs has no command `copy`: use `qdfs cp`"],

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { failureFormat } from "../../src/cli/output/failure.ts";
-import { temporaryDirs } from "../temporary-dirs.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 const temporaryDir = temporaryDirs();
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { worseFor } from "../../src/cli/commands/repair.ts";
-import { mapOf } from "../doctor/fakes.ts";
+import { worseFor } from "../../src/cli/commands/maintenance/repair.ts";
+import { mapOf } from "../core/doctor/fakes.ts";
 
 test("a repair that a full disk prevents says so, although no copy is damaged", () => {
   const messageAt = (node) => worseFor(undefined, { node, findings: [], unrepaired: ["/a"] }, mapOf({ full: [2] })).message;

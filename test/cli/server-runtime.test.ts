@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { EventEmitter } from "node:events";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { withShiftedWall } from "../../src/adapters/runtime/shifted-wall.ts";
 import { shiftHeard } from "../../src/cli/serve/server-runtime.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { withShiftedWall } from "../../src/runtime/shifted-wall.ts";
 
 test("a line from the parent shifts the wall clock only, and other lines are ignored", () => {
   const real = new FakeRuntime();

@@ -1,11 +1,11 @@
 /** Where put, cp and mv write, which depends on whether the target is a directory. */
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
 import { parseTarget, resolveTarget } from "../../src/cli/locations/targets.ts";
 import { onFile } from "../../src/cli/locations/typed-files.ts";
 import { Output } from "../../src/cli/output/output.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
 import { type TestCluster, testCluster } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 
 const output = new Output({ json: false, quiet: true, verbose: false });
 

@@ -1,6 +1,6 @@
 /** What a command says when its --timeout is over. */
 import { expect, test } from "bun:test";
-import { RemoveCommand } from "../../src/cli/commands/remove.ts";
+import { RemoveCommand } from "../../src/cli/commands/maintenance/remove.ts";
 
 test("a change of the cluster that takes too long points to its status, and not to a file", async () => {
   const command = Object.assign(new RemoveCommand(), {

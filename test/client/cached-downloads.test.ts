@@ -1,11 +1,11 @@
 /** Downloads of chunks that are in this machine's page cache. */
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { checksumOf } from "../../src/base/checksum.ts";
 import { download } from "../../src/client/chunks/download.ts";
 import { TransferLimits } from "../../src/client/chunks/transfer-limits.ts";
-import { MIB } from "../../src/limits.ts";
-import { chunkId, extentsOf, partsOfId } from "../../src/wire/extents.ts";
+import { checksumOf } from "../../src/core/base/checksum.ts";
+import { MIB } from "../../src/core/limits.ts";
+import { chunkId, extentsOf, partsOfId } from "../../src/core/wire/extents.ts";
 import { testCluster } from "./fakes.ts";
 
 const PARTS = [0, 1, 2].map(() => randomBytes(MIB));

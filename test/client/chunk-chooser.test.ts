@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import { checksumOf } from "../../src/base/checksum.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { ChunkChooser } from "../../src/client/chunks/chunk-chooser.ts";
 import { newVersion } from "../../src/client/files/new-version.ts";
-import { EXTENTS_MAX } from "../../src/limits.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
-import { chunkId, extentsOf, type NamedChunk } from "../../src/wire/extents.ts";
+import { checksumOf } from "../../src/core/base/checksum.ts";
+import { EXTENTS_MAX } from "../../src/core/limits.ts";
+import { chunkId, extentsOf, type NamedChunk } from "../../src/core/wire/extents.ts";
 
 const SIZE = 4;
 const [OLD, NEW] = [new Uint8Array(SIZE), new Uint8Array(SIZE).fill(1)];

@@ -1,11 +1,11 @@
 /** Versions that are written chunk by chunk, in the cluster in memory. */
 import { expect, test } from "bun:test";
-import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
-import { CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, MIB, UPLOAD_BYTES_MAX, UPLOAD_KEPT_MS } from "../../src/limits.ts";
-import { etagOf } from "../../src/s3/attributes.ts";
-import { chunkId, chunksOf, plainExtents } from "../../src/wire/extents.ts";
+import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, MIB, UPLOAD_BYTES_MAX, UPLOAD_KEPT_MS } from "../../src/core/limits.ts";
+import { chunkId, chunksOf, plainExtents } from "../../src/core/wire/extents.ts";
+import { etagOf } from "../../src/frontends/s3-protocol/attributes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { collect, someBytes } from "./fakes.ts";
 
 const CHUNK_BYTES = 4096;

@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
 import type { Client } from "../../src/client/client.ts";
-import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
-import { PATH_BYTES_MAX, RETRY_BASE_MS } from "../../src/limits.ts";
-import { ABSENT } from "../../src/register/ballot.ts";
-import { NodeState } from "../../src/wire/messages.ts";
-import { codeFrom } from "../refusal.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { PATH_BYTES_MAX, RETRY_BASE_MS } from "../../src/core/limits.ts";
+import { ABSENT } from "../../src/core/register/ballot.ts";
+import { NodeState } from "../../src/core/wire/messages.ts";
+import { codeFrom } from "../support/refusal.ts";
 import {
   HELD_ABSENT,
   held,

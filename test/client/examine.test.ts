@@ -2,11 +2,11 @@
  * What `qdfs doctor` learns about a simulated cluster: who answers, whose clock is wrong, which files have fewer than N copies.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
 import { DOCTOR_LOOK_AGAIN_MS } from "../../src/client/admin/file-health.ts";
 import type { Client } from "../../src/client/client.ts";
-import { diagnose, isHealthy } from "../../src/doctor/diagnose.ts";
-import { answering } from "../../src/doctor/observations.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { diagnose, isHealthy } from "../../src/core/doctor/diagnose.ts";
+import { answering } from "../../src/core/doctor/observations.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { someBytes } from "./fakes.ts";
 

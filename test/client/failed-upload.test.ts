@@ -1,8 +1,8 @@
 /** With automatic purging, an upload that fails and cannot be resumed gives its space back at once (P60). */
 import { beforeAll, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { sleep } from "../../src/base/sleep.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));

@@ -1,14 +1,14 @@
 /** A scripted cluster for the client's tests. Every node answers as its script says, in virtual time. */
 
-import { NO_BYTES } from "../../src/base/bytes.ts";
-import { checksumOf, sha256 } from "../../src/base/checksum.ts";
-import { QdfsError } from "../../src/base/errors.ts";
-import type { ChunkId, NodeNumber, Path } from "../../src/base/ids.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { assemble } from "../../src/client/assemble.ts";
 import type { Client } from "../../src/client/client.ts";
 import { type MapCache, noMapCache } from "../../src/client/cluster/map-cache.ts";
-import type { MapDisk } from "../../src/datanode/membership/adopted-map.ts";
-import { PARTITIONS } from "../../src/limits.ts";
+import { NO_BYTES } from "../../src/core/base/bytes.ts";
+import { checksumOf, sha256 } from "../../src/core/base/checksum.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import type { ChunkId, NodeNumber, Path } from "../../src/core/base/ids.ts";
+import { PARTITIONS } from "../../src/core/limits.ts";
 import type {
   BulkClient,
   Caller,
@@ -20,10 +20,9 @@ import type {
   Session,
   SessionDialer,
   SessionState,
-} from "../../src/ports.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { CALL_NAMES, forEachCall } from "../../src/wire/calls.ts";
-import { headCodec } from "../../src/wire/codec.ts";
+} from "../../src/core/ports.ts";
+import { CALL_NAMES, forEachCall } from "../../src/core/wire/calls.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
 import type {
   AnswerBody,
   Ballot,
@@ -36,7 +35,8 @@ import type {
   RequestBody,
   Stripe,
   Version,
-} from "../../src/wire/messages.ts";
+} from "../../src/core/wire/messages.ts";
+import type { MapDisk } from "../../src/datanode/membership/adopted-map.ts";
 
 export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
   const grpc = `n${number}:1`;

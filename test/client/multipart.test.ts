@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
+import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 test("only a part without an ETag gets a checksum of its own, and both kinds make up a file", async () => {

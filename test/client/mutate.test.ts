@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
 import { BUSY_HEDGE_MS } from "../../src/client/files/mutate.ts";
-import { HEDGE_MS, UNAVAILABLE_TIMEOUT_MS } from "../../src/limits.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { HEDGE_MS, UNAVAILABLE_TIMEOUT_MS } from "../../src/core/limits.ts";
 import { mutated, refused, silence, testCluster, testMap } from "./fakes.ts";
 
 const bytes = new TextEncoder().encode("hello");

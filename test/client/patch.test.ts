@@ -1,14 +1,14 @@
 /** `patch` and `readChunkAt`, in the cluster in memory. */
 import { expect, test } from "bun:test";
-import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { memorySpace } from "../../src/client/files/draft-space.ts";
-import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX } from "../../src/limits.ts";
-import { fileIdOf } from "../../src/register/file-id.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
-import { chunksOf } from "../../src/wire/extents.ts";
+import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX } from "../../src/core/limits.ts";
+import { fileIdOf } from "../../src/core/register/file-id.ts";
+import { chunksOf } from "../../src/core/wire/extents.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { someBytes } from "./fakes.ts";
 
 const CHUNK_BYTES = 4096;

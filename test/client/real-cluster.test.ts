@@ -4,13 +4,13 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { type Client, connect } from "../../src/client/connect.ts";
+import { SCRUB_PERIOD_MS } from "../../src/core/limits.ts";
 import { type ServedDataNode, serveDataNode } from "../../src/datanode/serve.ts";
-import { SCRUB_PERIOD_MS } from "../../src/limits.ts";
-import { realRuntime } from "../../src/runtime/runtime.ts";
 import { type ServedSuperNode, serveSuperNode } from "../../src/supernode/serve.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { collect, inPieces, someBytes } from "./fakes.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

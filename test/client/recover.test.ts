@@ -1,7 +1,7 @@
 /** What `qdfs recover` gives up, and when it refuses. e2e/replacement.test.ts runs it on real machines. */
 import { expect, test } from "bun:test";
 import { planRecovery } from "../../src/client/admin/recover.ts";
-import { observedMembers } from "../doctor/fakes.ts";
+import { observedMembers } from "../core/doctor/fakes.ts";
 
 const plan = (world) => planRecovery(observedMembers({ nodes: 3, hosts: [..."abc"], leader: 0, ...world }));
 

@@ -1,11 +1,11 @@
 /** A replacement of DataNodes whose SuperNode is slow. */
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { nodesFor } from "../../src/cli/flags/node-flag.ts";
 import { replaceNodes } from "../../src/client/admin/replace.ts";
-import { NO_ADDRESS } from "../../src/cluster/map.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { Standing } from "../../src/wire/messages.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { NO_ADDRESS } from "../../src/core/cluster/map/map.ts";
+import { Standing } from "../../src/core/wire/messages.ts";
 
 const REPLACED = [1, 2].map((number) => ({ number, grpc: NO_ADDRESS, vacated: `node${number}:7101` }));
 

@@ -1,11 +1,11 @@
 /** A client with `retryTimeoutMs` outlasts the loss of a quorum, in the cluster in memory. */
 import { expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { RECONNECT_MAX_MS, RETRY_MAX_MS } from "../../src/limits.ts";
-import { chunksOf } from "../../src/wire/extents.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { RECONNECT_MAX_MS, RETRY_MAX_MS } from "../../src/core/limits.ts";
+import { chunksOf } from "../../src/core/wire/extents.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { someBytes } from "./fakes.ts";
 
 const RETRY_TIMEOUT_MS = 30_000;

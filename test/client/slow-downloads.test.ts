@@ -2,16 +2,16 @@
 
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { checksumOf } from "../../src/base/checksum.ts";
-import { QdfsError } from "../../src/base/errors.ts";
 import { download } from "../../src/client/chunks/download.ts";
 import { DownloadMemory } from "../../src/client/chunks/download-memory.ts";
 import { TransferLimits } from "../../src/client/chunks/transfer-limits.ts";
 import { WholeChunks } from "../../src/client/chunks/whole-chunks.ts";
+import { checksumOf } from "../../src/core/base/checksum.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { DOWNLOAD_PIECE_BYTES, MIB } from "../../src/core/limits.ts";
+import { BLOCK_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../src/core/wire/blocks.ts";
+import { extentsOf } from "../../src/core/wire/extents.ts";
 import { BlockReads } from "../../src/datanode/chunks/block-reads.ts";
-import { DOWNLOAD_PIECE_BYTES, MIB } from "../../src/limits.ts";
-import { BLOCK_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../src/wire/blocks.ts";
-import { extentsOf } from "../../src/wire/extents.ts";
 import { ANYONE, testCluster } from "./fakes.ts";
 
 const BYTES = randomBytes(17 * MIB + 123);

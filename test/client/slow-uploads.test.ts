@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
-import { checksumOf } from "../../src/base/checksum.ts";
-import { Semaphore } from "../../src/base/semaphore.ts";
 import { ChunkFiller } from "../../src/client/chunks/chunk-filler.ts";
 import { ContentReader } from "../../src/client/chunks/content-reader.ts";
 import { MemorySpill } from "../../src/client/chunks/memory-spill.ts";
 import { UploadMemory } from "../../src/client/chunks/upload-memory.ts";
-import { CHUNK_BYTES_DEFAULT as CHUNK, CHUNK_BYTES_MAX, MIB, UPLOAD_BYTES_MAX } from "../../src/limits.ts";
+import { checksumOf } from "../../src/core/base/checksum.ts";
+import { Semaphore } from "../../src/core/base/concurrency/semaphore.ts";
+import { CHUNK_BYTES_DEFAULT as CHUNK, CHUNK_BYTES_MAX, MIB, UPLOAD_BYTES_MAX } from "../../src/core/limits.ts";
 import { HELD_ABSENT, mutated, someBytes, testCluster, testMap } from "./fakes.ts";
 
 const BYTES = someBytes(2 * CHUNK + 5);

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import { sleep } from "../../src/base/sleep.ts";
 import { LEADERLESS_MS, REACH_SUPERNODE_MS } from "../../src/client/cluster/super-node.ts";
-import { WATCH_WAIT_MS } from "../../src/limits.ts";
-import { SUPERNODE_HEDGE_MS } from "../../src/routing/inquiry.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { WATCH_WAIT_MS } from "../../src/core/limits.ts";
+import { SUPERNODE_HEDGE_MS } from "../../src/core/routing/inquiry.ts";
 import { testCluster, testMap } from "./fakes.ts";
 
 const ALL = ["a:1", "b:1", "c:1"];

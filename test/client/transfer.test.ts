@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
-import { checksumOf } from "../../src/base/checksum.ts";
-import { QdfsError } from "../../src/base/errors.ts";
 import { chunkSizeFor } from "../../src/client/chunks/upload.ts";
 import { hintOfPart } from "../../src/client/files/multipart.ts";
-import { partitionOf } from "../../src/cluster/map.ts";
-import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
-import { CHUNK_BYTES_DEFAULT, CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, PARTS_MAX } from "../../src/limits.ts";
-import type { ClusterMap, Version } from "../../src/wire/messages.ts";
-import { shardName } from "../../src/wire/stripe.ts";
+import { checksumOf } from "../../src/core/base/checksum.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { partitionOf } from "../../src/core/cluster/map/map.ts";
+import { encodeStripe } from "../../src/core/erasure/encode-stripe.ts";
+import { CHUNK_BYTES_DEFAULT, CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, PARTS_MAX } from "../../src/core/limits.ts";
+import type { ClusterMap, Version } from "../../src/core/wire/messages.ts";
+import { shardName } from "../../src/core/wire/stripe.ts";
 import {
   collect,
   HELD_ABSENT,

@@ -1,6 +1,6 @@
 /** New methods of the library go onto a new interface, and new fields of `FileClient`'s results are optional. */
 import { expect, test } from "bun:test";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { compileAgainst, releasedTypes } from "./released-types.ts";
 
 test.each(releasedTypes())("a program that implements or calls the FileClient of %s compiles", (released) => {

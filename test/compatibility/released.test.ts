@@ -2,7 +2,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { BINARY, PATIENCE_MS } from "../e2e/harness.ts";
-import { canMount } from "../mount/harness.ts";
+import { canMount } from "../frontends/mount/harness.ts";
 import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";
 

@@ -205,7 +205,7 @@ async function surveyServers(surface: Surface, cluster: LocalCluster, calls: rea
     await probe(surface, "datanode", `http://${cluster.node(1).ready.http}`, route.replace("ID", chunk), route);
 }
 
-/** S3 itself is Amazon's surface, which test/s3 covers. */
+/** S3 itself is Amazon's surface, which test/frontends/s3 covers. */
 async function surveyGateway(surface: Surface, cluster: LocalCluster, tour: Tour): Promise<void> {
   using webhook = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
   await using gateway = await S3Gateway.start(cluster, {}, ["--webhook", `index=${webhook.url}`]);

@@ -4,11 +4,11 @@
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../../src/base/errors.ts";
+import { Exit } from "../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { bytesOf, readLines, until } from "../e2e/harness.ts";
-import { canMount, MountPoint } from "../mount/harness.ts";
+import { canMount, MountPoint } from "../frontends/mount/harness.ts";
 import { fieldsOf, type Surface } from "./surface.ts";
 
 /** Gives repairs something to find: dn-2 loses its copies. */

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { formatAlarm } from "../../src/cluster/alarm.ts";
+import { formatAlarm } from "../../src/core/cluster/health/alarm.ts";
 import { ALARMS_MAX, Alarms } from "../../src/datanode/health/alarms.ts";
 
 function watched(): { alarms: Alarms; lines: string[] } {

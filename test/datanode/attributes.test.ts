@@ -1,12 +1,12 @@
 /** `head`, `setAttributes`, and what a DataNode accepts of the fields for file systems. */
 import { expect, test } from "bun:test";
-import { bucketName } from "../../src/base/register-name.ts";
-import { LOCK } from "../../src/cluster/locks.ts";
+import { bucketName } from "../../src/core/base/register-name.ts";
+import { LOCK } from "../../src/core/cluster/retention/locks.ts";
+import { METADATA_BYTES_MAX } from "../../src/core/limits.ts";
+import { absentHead } from "../../src/core/register/head.ts";
+import { Kind } from "../../src/core/wire/messages.ts";
 import { checkMutate } from "../../src/datanode/check-request.ts";
-import { METADATA_BYTES_MAX } from "../../src/limits.ts";
-import { absentHead } from "../../src/register/head.ts";
-import { Kind } from "../../src/wire/messages.ts";
-import { refusalOf } from "../refusal.ts";
+import { refusalOf } from "../support/refusal.ts";
 import { ending, movingCluster } from "./movers.ts";
 
 const { cluster, client, other, until, put } = await movingCluster(3);

@@ -1,11 +1,11 @@
 /** Messages from strangers must neither stop a DataNode nor leave unreadable data behind. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../src/cluster/map.ts";
-import { CEILING_STEP, CHUNKS_MAX, DATE_MS_MAX } from "../../src/limits.ts";
-import type { Grant } from "../../src/ports.ts";
-import { batchCodec, headCodec } from "../../src/wire/codec.ts";
-import type { AnswerBody, RequestBody } from "../../src/wire/messages.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
+import { CEILING_STEP, CHUNKS_MAX, DATE_MS_MAX } from "../../src/core/limits.ts";
+import type { Grant } from "../../src/core/ports.ts";
+import { batchCodec, headCodec } from "../../src/core/wire/codec.ts";
+import type { AnswerBody, RequestBody } from "../../src/core/wire/messages.ts";
 import { ANYONE, testVersion } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { encodeStripe } from "../../src/core/erasure/encode-stripe.ts";
+import { MIB } from "../../src/core/limits.ts";
 import { ChunkBuffers } from "../../src/datanode/chunks/chunk-buffers.ts";
-import { encodeStripe } from "../../src/erasure/encode-stripe.ts";
-import { MIB } from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 
 function use(buffers, count, sizeBytes) {
   return buffers.lend(async (allocate) => Array.from({ length: count }, () => allocate(sizeBytes).buffer));

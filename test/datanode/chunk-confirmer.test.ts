@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { QdfsError } from "../../src/base/errors.ts";
-import { sleep } from "../../src/base/sleep.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { QUORUM_TIMEOUT_MS } from "../../src/core/limits.ts";
 import { ChunkConfirmer } from "../../src/datanode/coordinator/chunk-confirmer.ts";
-import { QUORUM_TIMEOUT_MS } from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { testMap } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 test("a coordinator waits for the copy of a chunk no longer than for a quorum, because other operations wait with it", async () => {

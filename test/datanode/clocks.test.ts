@@ -1,20 +1,20 @@
 /** Wrong clocks in a simulated cluster without random faults (P59). */
 
 import { expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { bucketName } from "../../src/base/register-name.ts";
-import { Buckets } from "../../src/buckets/buckets.ts";
-import { shareLink } from "../../src/buckets/share-link.ts";
-import { addUser } from "../../src/buckets/users/changes.ts";
-import { UserRegister } from "../../src/buckets/users/register.ts";
-import { idOf, NULL, storedId, storedVersions } from "../../src/buckets/versions.ts";
-import { DAY_MS } from "../../src/cluster/lifecycle.ts";
-import { LOCK } from "../../src/cluster/locks.ts";
-import { withClusterTime } from "../../src/cluster/time/running-time.ts";
-import { clockFindings } from "../../src/doctor/clocks.ts";
-import { CLOCK_CHECK_MS } from "../../src/limits.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { bucketName } from "../../src/core/base/register-name.ts";
+import { DAY_MS } from "../../src/core/cluster/retention/lifecycle.ts";
+import { LOCK } from "../../src/core/cluster/retention/locks.ts";
+import { withClusterTime } from "../../src/core/cluster/time/running-time.ts";
+import { clockFindings } from "../../src/core/doctor/clocks.ts";
+import { CLOCK_CHECK_MS } from "../../src/core/limits.ts";
+import { Buckets } from "../../src/frontends/buckets/buckets.ts";
+import { idOf, NULL, storedId, storedVersions } from "../../src/frontends/buckets/versions.ts";
+import { shareLink } from "../../src/frontends/iam/keys/share-link.ts";
+import { addUser } from "../../src/frontends/iam/users/changes.ts";
+import { UserRegister } from "../../src/frontends/iam/users/register.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const YEAR_MS = 365 * DAY_MS;

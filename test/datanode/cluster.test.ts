@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { codeOf } from "../../src/base/errors.ts";
 import type { Client } from "../../src/client/client.ts";
-import { partitionOf } from "../../src/cluster/map.ts";
-import { HEDGE_MS } from "../../src/limits.ts";
-import { WINDOW_OPERATIONS } from "../../src/register/head.ts";
-import { headCodec } from "../../src/wire/codec.ts";
-import type { AnswerBody } from "../../src/wire/messages.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { codeOf } from "../../src/core/base/errors.ts";
+import { partitionOf } from "../../src/core/cluster/map/map.ts";
+import { HEDGE_MS } from "../../src/core/limits.ts";
+import { WINDOW_OPERATIONS } from "../../src/core/register/head.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
+import type { AnswerBody } from "../../src/core/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

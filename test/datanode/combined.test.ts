@@ -1,11 +1,11 @@
 /** Changes of one file that are proposed together (P38) do not get into each other's way. */
 import { beforeAll, expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
+import { WINDOW_OPERATIONS } from "../../src/core/register/head.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
+import type { AnswerBody, Mutate, OperationId } from "../../src/core/wire/messages.ts";
 import { HOUSEKEEPING_MS } from "../../src/datanode/housekeeping.ts";
-import { WINDOW_OPERATIONS } from "../../src/register/head.ts";
-import { headCodec } from "../../src/wire/codec.ts";
-import type { AnswerBody, Mutate, OperationId } from "../../src/wire/messages.ts";
 import { ANYONE, testVersion } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

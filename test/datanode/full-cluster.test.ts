@@ -1,7 +1,7 @@
 /** Every kind of write to a full cluster fails in the same way, and names the DataNodes that are full. */
 import { beforeAll, expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { S3Keys } from "../../src/buckets/s3-keys.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { S3Keys } from "../../src/frontends/iam/keys/s3-keys.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));

@@ -1,19 +1,20 @@
 /** A simulated cluster without random faults. Tests say which nodes crash and which links are cut. */
+
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import type { MemoryChunkFiles } from "../../src/adapters/storage/memory/memory-chunk-files.ts";
+import type { MemoryNodeStore } from "../../src/adapters/storage/memory/memory-node-store.ts";
+import type { MemoryNetwork } from "../../src/adapters/transport/memory/network.ts";
 import type { Client } from "../../src/client/client.ts";
+import { CLOCK_CHECK_MS, HEARTBEAT_MS, PROBE_MS } from "../../src/core/limits.ts";
+import type { ChunkCache } from "../../src/core/ports.ts";
+import type { Accept, ClusterMap } from "../../src/core/wire/messages.ts";
 import type { DataNode } from "../../src/datanode/datanode.ts";
-import { CLOCK_CHECK_MS, HEARTBEAT_MS, PROBE_MS } from "../../src/limits.ts";
-import type { ChunkCache } from "../../src/ports.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import type { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
-import type { MemoryNodeStore } from "../../src/storage/memory/memory-node-store.ts";
 import type { SuperNode } from "../../src/supernode/supernode.ts";
-import type { MemoryNetwork } from "../../src/transport/memory/network.ts";
 import { type DataHost, SimCluster } from "../../src/verify/sim/cluster.ts";
 import type { Disk } from "../../src/verify/sim/disk.ts";
 import type { ClusterShape } from "../../src/verify/sim/first-map.ts";
 import type { SimProcess } from "../../src/verify/sim/process.ts";
 import { Trace } from "../../src/verify/sim/trace.ts";
-import type { Accept, ClusterMap } from "../../src/wire/messages.ts";
 
 export interface Member {
   readonly number: number;

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../src/core/limits.ts";
+import { Workers } from "../../src/core/workers/workers.ts";
 import { MIGRATION_SHARE_MIN, MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
-import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { Workers } from "../../src/workers/workers.ts";
 
 /** Copies files one after another. Each settle takes `calmMs()`. Returns how many files were copied in `spanMs`. */
 async function copy(runtime: FakeRuntime, throttle: MigrationThrottle, spanMs: number, calmMs: () => number): Promise<number> {

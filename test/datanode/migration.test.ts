@@ -1,11 +1,11 @@
 /** Partitions change hands, although requests are lost and the data is not as the scan has found it. */
 import { afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { partitionsOf } from "../../src/cluster/leave.ts";
-import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../src/cluster/map.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
+import { partitionsOf } from "../../src/core/cluster/membership/leave.ts";
+import { LEFT_PARTITION_MS } from "../../src/core/limits.ts";
+import { LeaveStep } from "../../src/core/wire/messages.ts";
 import { Backfill } from "../../src/datanode/migration/backfill.ts";
-import { LEFT_PARTITION_MS } from "../../src/limits.ts";
-import { LeaveStep } from "../../src/wire/messages.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));

@@ -1,8 +1,8 @@
 /** Clusters for tests of moves, and movers that stop or fail at a chosen step. */
 import { afterEach, type Mock, spyOn } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { codeOf, QdfsError } from "../../src/base/errors.ts";
 import { MoveSteps } from "../../src/client/files/move-steps.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { codeOf, QdfsError } from "../../src/core/base/errors.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 export async function movingCluster(keepVersions = 0) {

@@ -1,13 +1,13 @@
 /** What S3 needs of versions: headers, conditional copies with other facts, and amendments. */
 import { expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
-import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
+import type { AnswerBody } from "../../src/core/wire/messages.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../src/datanode/garbage/scheduling.ts";
-import type { AnswerBody } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const SMALL = new Uint8Array(3).fill(1);

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import { type ErrorCode, QdfsError } from "../../src/base/errors.ts";
-import { quantileOf, totalOf } from "../../src/base/histogram.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { type ErrorCode, QdfsError } from "../../src/core/base/errors.ts";
+import { quantileOf, totalOf } from "../../src/core/base/metrics/histogram.ts";
+import { failureAnswer } from "../../src/core/wire/failure.ts";
+import { type RequestBody, Want } from "../../src/core/wire/messages.ts";
 import { OperationMeter } from "../../src/datanode/health/operation-meter.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { failureAnswer } from "../../src/wire/failure.ts";
-import { type RequestBody, Want } from "../../src/wire/messages.ts";
 
 const caller = { address: "10.0.0.5", node: 0 };
 

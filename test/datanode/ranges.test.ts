@@ -1,17 +1,17 @@
 /** Ranged reads in a simulated cluster without random faults (I10). Its chunks have 4,096 bytes, and so its blocks have 256. */
 import { afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
-import { once } from "../../src/base/bytes.ts";
-import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
-import { QdfsError } from "../../src/base/errors.ts";
+import { openChunkCache } from "../../src/adapters/storage/cache/chunk-cache.ts";
+import { MemoryChunkFiles } from "../../src/adapters/storage/memory/memory-chunk-files.ts";
 import { ChunkStores } from "../../src/client/chunks/chunk-stores.ts";
 import type { Client } from "../../src/client/client.ts";
 import { Router } from "../../src/client/cluster/router.ts";
+import { once } from "../../src/core/base/bytes.ts";
+import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { RANGE_BYTES_MAX } from "../../src/core/wire/blocks.ts";
+import { failureAnswer } from "../../src/core/wire/failure.ts";
+import { isShardName } from "../../src/core/wire/stripe.ts";
 import { BlockReads } from "../../src/datanode/chunks/block-reads.ts";
-import { openChunkCache } from "../../src/storage/cache/chunk-cache.ts";
-import { MemoryChunkFiles } from "../../src/storage/memory/memory-chunk-files.ts";
-import { RANGE_BYTES_MAX } from "../../src/wire/blocks.ts";
-import { failureAnswer } from "../../src/wire/failure.ts";
-import { isShardName } from "../../src/wire/stripe.ts";
 import { ANYONE, collect, someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -1,15 +1,15 @@
 import { describe, expect, test } from "bun:test";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { MemoryNodeStore, type MemoryNodeStoreOptions } from "../../src/adapters/storage/memory/memory-node-store.ts";
+import { ABSENT, sameBallot } from "../../src/core/register/ballot.ts";
+import { BallotCounter } from "../../src/core/register/counter.ts";
+import { absentHead, decide } from "../../src/core/register/head.ts";
+import { LeapBudget } from "../../src/core/register/leap-budget.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
+import { type AnswerBody, type Ballot, type RequestBody, Want } from "../../src/core/wire/messages.ts";
 import { REPLICA_QUEUE_BYTES_MAX } from "../../src/datanode/replica/commit-queue.ts";
 import { Replica } from "../../src/datanode/replica/replica.ts";
-import { ABSENT, sameBallot } from "../../src/register/ballot.ts";
-import { BallotCounter } from "../../src/register/counter.ts";
-import { absentHead, decide } from "../../src/register/head.ts";
-import { LeapBudget } from "../../src/register/leap-budget.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { MemoryNodeStore, type MemoryNodeStoreOptions } from "../../src/storage/memory/memory-node-store.ts";
-import { headCodec } from "../../src/wire/codec.ts";
-import { type AnswerBody, type Ballot, type RequestBody, Want } from "../../src/wire/messages.ts";
-import { NODE_MAP } from "../conformance/node-writes.ts";
+import { NODE_MAP } from "../adapters/conformance/node-writes.ts";
 
 const COMMIT_MS = 5;
 const ballot = (counter: number, node = 1): Ballot => ({ configuration: 1, counter, node });

@@ -1,16 +1,16 @@
 /** Files that share chunks: copies, new versions that differ in part, and uploads that go on (P21, P22). */
 
 import { expect, test } from "bun:test";
-import { checksumOf, warmUpChecksums } from "../../src/base/checksum.ts";
-import type { ChunkId } from "../../src/base/ids.ts";
 import type { Client } from "../../src/client/client.ts";
-import { configurationOf, partitionOf } from "../../src/cluster/map.ts";
+import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
+import type { ChunkId } from "../../src/core/base/ids.ts";
+import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
+import { extentsOf } from "../../src/core/wire/extents.ts";
+import type { AnswerBody, Version } from "../../src/core/wire/messages.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../src/datanode/garbage/scheduling.ts";
-import { extentsOf } from "../../src/wire/extents.ts";
-import type { AnswerBody, Version } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const CHUNK_BYTES = 4096;

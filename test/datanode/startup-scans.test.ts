@@ -1,11 +1,11 @@
 /** The background scans that would read all files of a DataNode after each start. */
 import { expect, test } from "bun:test";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { CATCH_UP_BATCH, LEFT_PARTITION_MS } from "../../src/core/limits.ts";
+import { Workers } from "../../src/core/workers/workers.ts";
 import { TombstoneCollector } from "../../src/datanode/garbage/tombstone-collector.ts";
 import { UnownedDataSweep } from "../../src/datanode/migration/unowned-data-sweep.ts";
-import { CATCH_UP_BATCH, LEFT_PARTITION_MS } from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { Workers } from "../../src/workers/workers.ts";
-import { NODE_MAP } from "../conformance/node-writes.ts";
+import { NODE_MAP } from "../adapters/conformance/node-writes.ts";
 
 function partsOf(hasClients: boolean) {
   const runtime = new FakeRuntime();

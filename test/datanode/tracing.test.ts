@@ -1,7 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { batchCodec } from "../../src/core/wire/codec.ts";
 import { messageTypes } from "../../src/tools/protos.ts";
-import { batchCodec } from "../../src/wire/codec.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const batches = messageTypes().find(({ name }) => name === "Batch");

@@ -1,14 +1,14 @@
 /** Buckets with versioning: every version is kept until somebody discards it. */
 import { expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { archivedName, bucketName } from "../../src/base/register-name.ts";
 import type { Client } from "../../src/client/client.ts";
-import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
-import { LOCK } from "../../src/cluster/locks.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../src/cluster/map.ts";
-import { HEAD_BYTES_MAX, METADATA_BYTES_MAX, SETTINGS_KNOWN_MS } from "../../src/limits.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { archivedName, bucketName } from "../../src/core/base/register-name.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
+import { LOCK } from "../../src/core/cluster/retention/locks.ts";
+import { HEAD_BYTES_MAX, METADATA_BYTES_MAX, SETTINGS_KNOWN_MS } from "../../src/core/limits.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 /** Old versions that these clusters keep without versioning. */

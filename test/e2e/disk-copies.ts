@@ -4,8 +4,8 @@
  */
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../../src/base/errors.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import { Exit } from "../../src/core/base/errors.ts";
 import type { ClusterStatus, LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import { between, pick } from "../../src/verify/sim/plan.ts";

@@ -1,11 +1,11 @@
 /** `qdfs doctor` on real processes: a node that is killed, one that hangs, one that flaps, and a disk that fills up. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import { Exit } from "../../src/base/errors.ts";
-import { FLAP_HOLD_MS } from "../../src/limits.ts";
+import { Exit } from "../../src/core/base/errors.ts";
+import { FLAP_HOLD_MS } from "../../src/core/limits.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
-import { LONG } from "../long.ts";
-import { onSmallDisk } from "../small-disk.ts";
+import { LONG } from "../support/long.ts";
+import { onSmallDisk } from "../support/small-disk.ts";
 import { bytesOf, putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -3,12 +3,12 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { LONG } from "../long.ts";
-import { MinioWriter } from "../minio/writer.ts";
-import { canMount } from "../mount/harness.ts";
-import { installClients } from "../s3/clients/install.ts";
-import { Receiver } from "../s3/receiver.ts";
-import { Collector } from "../telemetry/collector.ts";
+import { Collector } from "../adapters/telemetry/collector.ts";
+import { canMount } from "../frontends/mount/harness.ts";
+import { installClients } from "../frontends/s3/clients/install.ts";
+import { Receiver } from "../frontends/s3/receiver.ts";
+import { MinioWriter } from "../host/minio/writer.ts";
+import { LONG } from "../support/long.ts";
 import { BINARY, scratch, startCluster, until } from "./harness.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
 import { S3Gateway } from "./s3-gateway.ts";
@@ -230,7 +230,7 @@ test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on 
 });
 
 test.if(LONG)("docs/guides/grpc.md works with grpcurl and in Python", async () => {
-  await installClients(resolve(import.meta.dir, "../files-service/clients"));
+  await installClients(resolve(import.meta.dir, "../frontends/files-service/clients"));
   await using guide = await TypedDocument.open("docs/guides/grpc.md");
   await guide.serve("qdfs up --temp --no-s3");
   expect(await guide.type("grpcurl")).toMatch(/"coordinator": "dn-\d".*"content": "aGVsbG8K".*"path": "\/hello.txt"/s);
@@ -241,7 +241,7 @@ test.if(LONG)("docs/guides/grpc.md works with grpcurl and in Python", async () =
 });
 
 test.if(LONG)("docs/guides/grpc.md works in a secure cluster", async () => {
-  await installClients(resolve(import.meta.dir, "../files-service/clients"));
+  await installClients(resolve(import.meta.dir, "../frontends/files-service/clients"));
   await using guide = await TypedDocument.open("docs/guides/grpc.md");
   await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");

@@ -2,13 +2,13 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import type { Exit } from "../../src/base/errors.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import type { Exit } from "../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster.ts";
 import type { CommandOptions, CommandResult } from "../../src/tools/run-command.ts";
-import { LONG } from "../long.ts";
-import { removeTree } from "../temporary-dirs.ts";
+import { LONG } from "../support/long.ts";
+import { removeTree } from "../support/temporary-dirs.ts";
 
 /** For hooks. Real processes are slow on a busy machine. */
 export const PATIENCE_MS = 600_000;

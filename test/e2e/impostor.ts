@@ -1,19 +1,20 @@
 /** A compromised DataNode. It has its keys and its place, and answers everybody with a map of its own making. */
-import { Gatekeeper } from "../../src/access/gatekeeper.ts";
-import { QdfsError } from "../../src/base/errors.ts";
-import { parseAddress } from "../../src/base/units.ts";
+
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
+import { readServerKeys } from "../../src/adapters/storage/files/server-keys.ts";
+import { GrpcServer } from "../../src/adapters/transport/grpc/server.ts";
+import { startHttpServer } from "../../src/adapters/transport/http/server.ts";
+import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
+import { Gatekeeper } from "../../src/core/access/gatekeeper.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { parseAddress } from "../../src/core/base/units.ts";
+import type { SessionHandler } from "../../src/core/ports.ts";
+import { HeardCounter } from "../../src/core/register/heard-counter.ts";
+import { mapCodec } from "../../src/core/wire/codec.ts";
+import { failureAnswer } from "../../src/core/wire/failure.ts";
+import type { ClusterMap } from "../../src/core/wire/messages.ts";
+import { type Account, SecurityMode } from "../../src/core/wire/messages.ts";
 import type { ServedDataNode } from "../../src/datanode/serve.ts";
-import type { SessionHandler } from "../../src/ports.ts";
-import { HeardCounter } from "../../src/register/heard-counter.ts";
-import { realRuntime } from "../../src/runtime/runtime.ts";
-import { readServerKeys } from "../../src/storage/files/server-keys.ts";
-import { GrpcServer } from "../../src/transport/grpc/server.ts";
-import { startHttpServer } from "../../src/transport/http/server.ts";
-import { SessionBudget } from "../../src/transport/session/budget.ts";
-import { mapCodec } from "../../src/wire/codec.ts";
-import { failureAnswer } from "../../src/wire/failure.ts";
-import type { ClusterMap } from "../../src/wire/messages.ts";
-import { type Account, SecurityMode } from "../../src/wire/messages.ts";
 
 const runtime = realRuntime("quiet");
 const REFUSAL = new QdfsError("NOT_ALLOWED", "the impostor does not do this");

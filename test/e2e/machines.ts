@@ -9,11 +9,11 @@ import { randomUUID } from "node:crypto";
 import { appendFileSync, chmodSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
-import { formatClusterSecret, SECRET_BYTES } from "../../src/access/cluster-secret.ts";
+import { formatClusterSecret, SECRET_BYTES } from "../../src/core/access/cluster-secret.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "../../src/tools/run-command.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../src/verify/chaos/processes/own-namespaces.ts";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { BINARY, readLines, scratch, until } from "./harness.ts";
 
 const { PATH = "" } = withAdminPath({ PATH: process.env.PATH });

@@ -7,7 +7,7 @@ import { measureMemory } from "../../src/tools/bench/memory-load.ts";
 import { eventually } from "../../src/tools/bench/store.ts";
 import { startOneServer } from "../../src/tools/bench/stores/qdfs.ts";
 import { BINARY } from "../../src/tools/repository.ts";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 
 test.if(LONG && process.platform === "linux")(
   "slow clients keep a server within its budget, and leave nothing reserved",

@@ -1,10 +1,10 @@
 /** `qdfs events`, `history` and `top` on real processes, of which some are killed. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { Exit } from "../../src/base/errors.ts";
-import type { EventRow } from "../../src/views/events.ts";
-import type { HistoryRow } from "../../src/views/history.ts";
-import type { Top } from "../../src/views/top.ts";
-import { LONG } from "../long.ts";
+import { Exit } from "../../src/core/base/errors.ts";
+import type { EventRow } from "../../src/core/views/events.ts";
+import type { HistoryRow } from "../../src/core/views/history.ts";
+import type { Top } from "../../src/core/views/top.ts";
+import { LONG } from "../support/long.ts";
 import { BINARY, fails, follow, putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -3,8 +3,9 @@
  * answers are easy to check. A strong read shows at least the highest version that any client knew before the read began. A write
  * creates a higher version. A version has one content.
  */
-import { codeOf } from "../../src/base/errors.ts";
+
 import { type Client, connect } from "../../src/client/connect.ts";
+import { codeOf } from "../../src/core/base/errors.ts";
 
 const OPERATION_MS = 8_000;
 /** Pause between a client's operations, which leaves processor time for the servers. */

@@ -1,6 +1,6 @@
 /** Runs `qdfs server` on one directory, with a bucket and an S3 client that never retries. */
 import { S3 } from "@aws-sdk/client-s3";
-import { launch } from "../minio/server.ts";
+import { launch } from "../host/minio/server.ts";
 import { BINARY } from "./harness.ts";
 
 export const BUCKET = "objects";

@@ -1,9 +1,9 @@
 /** Traces and logs of real processes, from the client to the disks. */
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { Exit } from "../../src/base/errors.ts";
-import { LONG } from "../long.ts";
-import { type CollectedSpan, Collector, factOf } from "../telemetry/collector.ts";
+import { Exit } from "../../src/core/base/errors.ts";
+import { type CollectedSpan, Collector, factOf } from "../adapters/telemetry/collector.ts";
+import { LONG } from "../support/long.ts";
 import { bytesOf, fails, putText, startCluster, until } from "./harness.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 

@@ -6,7 +6,7 @@
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { S3Access } from "../../src/cli/serve/serving.ts";
-import type { Ready } from "../../src/supervisor/child-protocol.ts";
+import type { Ready } from "../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { BINARY, readLines, scratch, until } from "./harness.ts";

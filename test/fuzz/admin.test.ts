@@ -1,11 +1,11 @@
 /** The bodies and parameters of MinIO's admin API. */
 import { expect } from "bun:test";
 import fc from "fast-check";
-import { decodeUsers, encodeUsers } from "../../src/buckets/users/encoding.ts";
-import { adminRefusal } from "../../src/s3/admin/admin-error.ts";
-import { ROUTES } from "../../src/s3/admin/routes.ts";
-import { openBody } from "../../src/s3/admin/sealed-body.ts";
-import { random, UsersInMemory } from "../s3/admin/fixtures.ts";
+import { decodeUsers, encodeUsers } from "../../src/frontends/iam/users/encoding.ts";
+import { adminRefusal } from "../../src/frontends/s3/admin/admin-error.ts";
+import { ROUTES } from "../../src/frontends/s3/admin/routes.ts";
+import { openBody } from "../../src/frontends/s3/admin/sealed-body.ts";
+import { random, UsersInMemory } from "../frontends/s3/admin/fixtures.ts";
 import { fuzzing } from "./fuzz.ts";
 import { anyText, changed } from "./texts.ts";
 

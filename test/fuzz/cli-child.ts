@@ -11,15 +11,15 @@ const OUTSIDE = [
   "client/connect.ts",
   "supernode/serve.ts",
   "datanode/serve.ts",
-  "transport/http/health-check.ts",
-  "console/serve.ts",
+  "adapters/transport/http/health-check.ts",
+  "frontends/console/serve.ts",
   "cli/mount/run-mount.ts",
   "cli/mount/background.ts",
 ];
 /** Classes that start processes or listen. */
 const STARTERS: Readonly<Record<string, string>> = {
-  "supervisor/up-cluster.ts": "UpCluster",
-  "supervisor/machines/machine.ts": "Machine",
+  "host/supervisor/up-cluster.ts": "UpCluster",
+  "host/supervisor/machines/machine.ts": "Machine",
   "cli/machines/machine-front.ts": "MachineFront",
   "verify/chaos/processes/chaos-run.ts": "ChaosRun",
 };
@@ -40,7 +40,7 @@ export interface CommandEnd {
 function unreachable(names: readonly string[]): string {
   const throwing = `throw new QdfsError("CLUSTER_UNREACHABLE", "there is no network here");`;
   const functions = names.map((name) => `export function ${name}() { ${throwing} }`);
-  return [`import { QdfsError } from ${JSON.stringify(`${SOURCES}/base/errors.ts`)};`, ...functions].join("\n");
+  return [`import { QdfsError } from ${JSON.stringify(`${SOURCES}/core/base/errors.ts`)};`, ...functions].join("\n");
 }
 
 /** Matches this source file. If it has moved, it must not be loaded unnoticed. */

@@ -3,18 +3,18 @@
 import { describe, expect } from "bun:test";
 import fc from "fast-check";
 import protobuf from "protobufjs";
-import { isErrorCode, QdfsError } from "../../src/base/errors.ts";
-import { checkedMap } from "../../src/cluster/check-map.ts";
-import { configurationOf, nodeOf, replicasOf } from "../../src/cluster/map.ts";
-import { distinctSets } from "../../src/cluster/replica-sets.ts";
-import { decide } from "../../src/register/head.ts";
+import { answerSizeBytes, requestSizeBytes } from "../../src/adapters/transport/session/batch-size.ts";
+import { isErrorCode, QdfsError } from "../../src/core/base/errors.ts";
+import { checkedMap } from "../../src/core/cluster/levels/check-map.ts";
+import { configurationOf, nodeOf, replicasOf } from "../../src/core/cluster/map/map.ts";
+import { distinctSets } from "../../src/core/cluster/map/replica-sets.ts";
+import { decide } from "../../src/core/register/head.ts";
+import { codecOf, headCodec, mapCodec } from "../../src/core/wire/codec.ts";
+import { errorOf, failureOf } from "../../src/core/wire/failure.ts";
+import { operationsNamed, summarizeHead } from "../../src/core/wire/head-summary.ts";
+import { type ClusterMap, type Head, Kind } from "../../src/core/wire/messages.ts";
+import { withHeader } from "../../src/core/wire/object-labels.ts";
 import { root } from "../../src/tools/protos.ts";
-import { answerSizeBytes, requestSizeBytes } from "../../src/transport/session/batch-size.ts";
-import { codecOf, headCodec, mapCodec } from "../../src/wire/codec.ts";
-import { errorOf, failureOf } from "../../src/wire/failure.ts";
-import { operationsNamed, summarizeHead } from "../../src/wire/head-summary.ts";
-import { type ClusterMap, type Head, Kind } from "../../src/wire/messages.ts";
-import { withHeader } from "../../src/wire/object-labels.ts";
 import { fuzzing, outcomeOf, valueOr } from "./fuzz.ts";
 import {
   anyFields,

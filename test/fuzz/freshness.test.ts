@@ -4,10 +4,10 @@
  */
 import { beforeAll, describe, expect } from "bun:test";
 import fc from "fast-check";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
+import { type AnswerBody, type Held, Want } from "../../src/core/wire/messages.ts";
 import { CATCH_UP_EVERY_MS } from "../../src/datanode/housekeeping.ts";
-import { headCodec } from "../../src/wire/codec.ts";
-import { type AnswerBody, type Held, Want } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { fuzzing, outcomeOfPromise } from "./fuzz.ts";

@@ -6,8 +6,8 @@
 import { expect, test } from "bun:test";
 import { relative, resolve } from "node:path";
 import fc from "fast-check";
-import { codeOf, type ErrorCode } from "../../src/base/errors.ts";
-import { LONG } from "../long.ts";
+import { codeOf, type ErrorCode } from "../../src/core/base/errors.ts";
+import { LONG } from "../support/long.ts";
 
 const SECONDS = numberIn(process.env.QDFS_FUZZ_SECONDS) ?? (LONG ? 10 : undefined);
 /** Processor time of a single case. An input that takes more could be used for an attack. */

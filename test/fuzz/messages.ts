@@ -6,10 +6,10 @@ import filesText from "../../proto/qdfs/v1/files.proto" with { type: "text" };
 import headText from "../../proto/qdfs/v1/head.proto" with { type: "text" };
 import maintenanceText from "../../proto/qdfs/v1/maintenance.proto" with { type: "text" };
 import sessionText from "../../proto/qdfs/v1/session.proto" with { type: "text" };
-import { checksumOf } from "../../src/base/checksum.ts";
-import { PARTITIONS } from "../../src/limits.ts";
-import { headCodec } from "../../src/wire/codec.ts";
-import type { Ballot, ClusterMap, Head, Version } from "../../src/wire/messages.ts";
+import { checksumOf } from "../../src/core/base/checksum.ts";
+import { PARTITIONS } from "../../src/core/limits.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
+import type { Ballot, ClusterMap, Head, Version } from "../../src/core/wire/messages.ts";
 import { anyText, filePath } from "./texts.ts";
 
 /** The .proto files as anyone would load them: nothing is required, and nothing is checked. */

@@ -2,13 +2,13 @@
 import { expect } from "bun:test";
 import { encode } from "@msgpack/msgpack";
 import fc from "fast-check";
-import { parseBucketRecord } from "../../src/minio/bucket-record.ts";
-import { inlineContent } from "../../src/minio/content.ts";
-import { checkServerConfig } from "../../src/minio/server-config.ts";
-import { requireStorable } from "../../src/minio/stored-object.ts";
-import { reasonOf } from "../../src/minio/unreadable.ts";
-import { parseXlMeta } from "../../src/minio/xl-meta.ts";
-import { bucketRecord, encodeObject, policyOf, sealed, statement, uuid, VERSIONED } from "../minio/writer.ts";
+import { parseBucketRecord } from "../../src/host/minio/bucket-record.ts";
+import { inlineContent } from "../../src/host/minio/content.ts";
+import { checkServerConfig } from "../../src/host/minio/server-config.ts";
+import { requireStorable } from "../../src/host/minio/stored-object.ts";
+import { reasonOf } from "../../src/host/minio/unreadable.ts";
+import { parseXlMeta } from "../../src/host/minio/xl-meta.ts";
+import { bucketRecord, encodeObject, policyOf, sealed, statement, uuid, VERSIONED } from "../host/minio/writer.ts";
 import { fuzzing } from "./fuzz.ts";
 
 const fuzz = fuzzing(import.meta.path);

@@ -1,5 +1,5 @@
 /** The ports of the servers of a cluster that is becoming secure, for whoever reaches them. */
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { testServerPorts } from "./server-ports.ts";
 
 // server-ports.test.ts tries the same ports of a secure cluster.

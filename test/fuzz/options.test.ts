@@ -4,9 +4,9 @@
  */
 import { describe, expect } from "bun:test";
 import fc from "fast-check";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
 import type { PutOptions, ReadOptions, ReadResult } from "../../src/client/types.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { collect } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { fuzzing, outcomeOfPromise } from "./fuzz.ts";

@@ -4,22 +4,22 @@
  * `qdfs` does. The parent gets a `Endpoints` over IPC.
  */
 import { join } from "node:path";
-import { credentialsOf } from "../../src/access/credentials.ts";
-import { keyFromSeed } from "../../src/access/keys.ts";
-import { tokenIn } from "../../src/access/token.ts";
-import type { AccessRole } from "../../src/base/ids.ts";
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
+import { askCertificate } from "../../src/adapters/transport/http/introduction.ts";
+import { startHttpServer } from "../../src/adapters/transport/http/server.ts";
+import { findLink } from "../../src/adapters/transport/links.ts";
 import { newToken } from "../../src/cli/locations/new-token.ts";
 import { serveUpS3 } from "../../src/cli/serve/up-s3.ts";
 import { connect } from "../../src/client/connect.ts";
-import { openPageServer, serveConsole } from "../../src/console/serve.ts";
+import { credentialsOf } from "../../src/core/access/credentials.ts";
+import { keyFromSeed } from "../../src/core/access/keys.ts";
+import { tokenIn } from "../../src/core/access/token.ts";
+import type { AccessRole } from "../../src/core/base/ids.ts";
+import { SCRUB_PERIOD_MS } from "../../src/core/limits.ts";
+import { SecurityMode } from "../../src/core/wire/messages.ts";
 import { serveDataNode } from "../../src/datanode/serve.ts";
-import { SCRUB_PERIOD_MS } from "../../src/limits.ts";
-import { realRuntime } from "../../src/runtime/runtime.ts";
+import { openPageServer, serveConsole } from "../../src/frontends/console/serve.ts";
 import { serveSuperNode } from "../../src/supernode/serve.ts";
-import { askCertificate } from "../../src/transport/http/introduction.ts";
-import { startHttpServer } from "../../src/transport/http/server.ts";
-import { findLink } from "../../src/transport/links.ts";
-import { SecurityMode } from "../../src/wire/messages.ts";
 
 /** A server, and what members of the cluster say to it. */
 export interface ServerEndpoint {

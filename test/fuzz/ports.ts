@@ -5,7 +5,7 @@ import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
-import { parseAddress } from "../../src/base/units.ts";
+import { parseAddress } from "../../src/core/base/units.ts";
 import type { Endpoints } from "./ports-child.ts";
 
 /** Requests at a time. */

@@ -1,13 +1,13 @@
 /** What S3 clients send: each part is read, or refused with an S3 error, and quickly. */
 import { describe } from "bun:test";
 import fc from "fast-check";
-import { parseXml } from "../../src/s3/parse-xml.ts";
-import { payloadOf } from "../../src/s3/payload.ts";
-import { parsePostForm } from "../../src/s3/post-form.ts";
-import { parseRequest, type S3Request } from "../../src/s3/request.ts";
-import { S3Error } from "../../src/s3/s3-error.ts";
-import { verifySignature } from "../../src/s3/signature.ts";
-import { cut, textOf } from "../s3/streams.ts";
+import { parseXml } from "../../src/frontends/s3-protocol/parse-xml.ts";
+import { payloadOf } from "../../src/frontends/s3-protocol/payload.ts";
+import { parsePostForm } from "../../src/frontends/s3-protocol/post-form.ts";
+import { parseRequest, type S3Request } from "../../src/frontends/s3-protocol/request.ts";
+import { S3Error } from "../../src/frontends/s3-protocol/s3-error.ts";
+import { verifySignature } from "../../src/frontends/s3-protocol/signature.ts";
+import { cut, textOf } from "../frontends/s3/streams.ts";
 import { fuzzing } from "./fuzz.ts";
 import { latin1, onOneLine } from "./raw-requests.ts";
 import { anyText, changed } from "./texts.ts";

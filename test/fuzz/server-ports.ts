@@ -7,7 +7,7 @@ import { describe, expect } from "bun:test";
 import { generateKeyPairSync } from "node:crypto";
 import { type ClientHttp2Session, connect as connectHttp2, type OutgoingHttpHeaders } from "node:http2";
 import fc from "fast-check";
-import { keyIdOf } from "../../src/access/keys.ts";
+import { keyIdOf } from "../../src/core/access/keys.ts";
 import { fuzzing } from "./fuzz.ts";
 import { anyMessage, changedBytes, MESSAGES, SENSIBLE } from "./messages.ts";
 import { AT_ONCE, expectNoBug, parsed, plain, secure, startFuzzCluster } from "./ports.ts";

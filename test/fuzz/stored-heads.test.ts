@@ -3,10 +3,10 @@
  */
 import { describe, expect } from "bun:test";
 import fc from "fast-check";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
 import type { Client } from "../../src/client/client.ts";
-import { headCodec } from "../../src/wire/codec.ts";
-import { writes } from "../conformance/node-writes.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
+import { writes } from "../adapters/conformance/node-writes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { fuzzing, outcomeOfPromise } from "./fuzz.ts";
 import { anyMessage, changedBytes, headBytes, SENSIBLE } from "./messages.ts";

@@ -2,7 +2,7 @@
 import { describe, expect } from "bun:test";
 import { sign } from "aws4";
 import fc from "fast-check";
-import { CALLS } from "../../src/console/calls.ts";
+import { CALLS } from "../../src/frontends/console/calls.ts";
 import { fuzzing } from "./fuzz.ts";
 import { AT_ONCE, expectNoBug, parsed, plain, startFuzzCluster } from "./ports.ts";
 import { ascii, brokenRequest, exchange, latin1, methods, onOneLine, wholeRequest } from "./raw-requests.ts";

@@ -2,7 +2,10 @@
 import { describe, expect } from "bun:test";
 import { relative } from "node:path";
 import fc from "fast-check";
-import { parseNodeName } from "../../src/base/ids.ts";
+import { parseConsistency, parseRange } from "../../src/cli/flags/options.ts";
+import { parseVersionCondition } from "../../src/cli/flags/version-condition.ts";
+import { parseTarget } from "../../src/cli/locations/targets.ts";
+import { parseNodeName } from "../../src/core/base/ids.ts";
 import {
   baseName,
   joinPath,
@@ -12,9 +15,9 @@ import {
   parseVersionedPath,
   ROOT,
   typedName,
-} from "../../src/base/path.ts";
-import { isRegisterName } from "../../src/base/register-name.ts";
-import { nameBelow, segmentsBelow } from "../../src/base/relative-path.ts";
+} from "../../src/core/base/path.ts";
+import { isRegisterName } from "../../src/core/base/register-name.ts";
+import { nameBelow, segmentsBelow } from "../../src/core/base/relative-path.ts";
 import {
   formatAddress,
   formatCount,
@@ -25,14 +28,11 @@ import {
   parseCount,
   parseDuration,
   parseSize,
-} from "../../src/base/units.ts";
-import { compareUtf8 } from "../../src/base/utf8-order.ts";
-import { parseConsistency, parseRange } from "../../src/cli/flags/options.ts";
-import { parseVersionCondition } from "../../src/cli/flags/version-condition.ts";
-import { parseTarget } from "../../src/cli/locations/targets.ts";
-import { parseQuorumSpec, QUORUM_DEFAULT } from "../../src/cluster/quorum-spec.ts";
-import { PATH_BYTES_MAX, REPLICAS_MAX } from "../../src/limits.ts";
-import { locationBelow } from "../../src/local/local-tree.ts";
+} from "../../src/core/base/units.ts";
+import { compareUtf8 } from "../../src/core/base/utf8-order.ts";
+import { parseQuorumSpec, QUORUM_DEFAULT } from "../../src/core/cluster/quorum/quorum-spec.ts";
+import { PATH_BYTES_MAX, REPLICAS_MAX } from "../../src/core/limits.ts";
+import { locationBelow } from "../../src/host/local/local-tree.ts";
 import { planOf } from "../../src/verify/bench/plan.ts";
 import { fuzzing, outcomeOf, valueOr } from "./fuzz.ts";
 import { anyText, changed, filePath } from "./texts.ts";

@@ -2,16 +2,16 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { S3Keys } from "../../src/buckets/s3-keys.ts";
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { newToken } from "../../src/cli/locations/new-token.ts";
 import { connect } from "../../src/client/connect.ts";
-import { realRuntime } from "../../src/runtime/runtime.ts";
-import { type S3Server, serveS3 } from "../../src/s3/serve.ts";
+import { S3Keys } from "../../src/frontends/iam/keys/s3-keys.ts";
+import { type S3Server, serveS3 } from "../../src/frontends/s3/serve.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { BINARY, PATIENCE_MS, scratch, until } from "../e2e/harness.ts";
-import { LONG } from "../long.ts";
-import { ServedS3 } from "../s3/served.ts";
+import { ServedS3 } from "../frontends/s3/served.ts";
+import { LONG } from "../support/long.ts";
 
 const runtime = realRuntime("quiet");
 const WRITER = { role: "writer", prefixes: ["/"], untilMs: 0 } as const;

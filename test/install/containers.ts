@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { VERSION } from "../../src/base/version.ts";
+import { VERSION } from "../../src/core/base/version.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { bash, Running } from "./shell.ts";
 

@@ -8,8 +8,8 @@ import { DIST, ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { BINARY } from "../e2e/harness.ts";
 import { FIFTH_RELEASE, FOURTH_RELEASE } from "../e2e/old-release.ts";
-import { LONG } from "../long.ts";
-import { temporaryDirs } from "../temporary-dirs.ts";
+import { LONG } from "../support/long.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 const canRun = LONG && process.getuid?.() === 0 && Bun.which("dpkg") !== null;
 if (LONG && !canRun) process.stderr.write("\n*** SKIPPED: upgrading the Debian package needs root and dpkg\n");

@@ -20,13 +20,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { Exit } from "../../src/base/errors.ts";
-import { VERSION } from "../../src/base/version.ts";
+import { Exit } from "../../src/core/base/errors.ts";
+import { VERSION } from "../../src/core/base/version.ts";
 import { bootstrapDebian, ImageStore } from "../../src/tools/release/image.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { LONG } from "../long.ts";
-import { MinioWriter } from "../minio/writer.ts";
+import { MinioWriter } from "../host/minio/writer.ts";
+import { LONG } from "../support/long.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { DockerEngine } from "./docker.ts";
 import { bash, block, eventually, get, getObjects, put, putObjects, Running } from "./shell.ts";

@@ -4,7 +4,7 @@
  */
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../../src/base/errors.ts";
+import { Exit } from "../../src/core/base/errors.ts";
 import { Container, type Network } from "./containers.ts";
 import { API, type ControlPlane } from "./control-plane.ts";
 

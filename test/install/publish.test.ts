@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { VERSION } from "../../src/base/version.ts";
+import { VERSION } from "../../src/core/base/version.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { LINUX_PLATFORMS } from "../../src/tools/release/executables.ts";
 import { BUILT_FILES, imageFile } from "../../src/tools/release/files.ts";
@@ -11,7 +11,7 @@ import { ImageStore } from "../../src/tools/release/image.ts";
 import { releaseNotes } from "../../src/tools/release/notes.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { MockGitHub, REPOSITORY, TOKEN } from "./mock-github.ts";
 import { bash, eventually, Running } from "./shell.ts";
 

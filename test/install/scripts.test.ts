@@ -7,8 +7,8 @@ import { manPage } from "../../src/tools/release/man-page.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run, runCommand } from "../../src/tools/run-command.ts";
 import { scratch } from "../e2e/harness.ts";
-import { LONG } from "../long.ts";
-import { MinioWriter } from "../minio/writer.ts";
+import { MinioWriter } from "../host/minio/writer.ts";
+import { LONG } from "../support/long.ts";
 
 const isLinux = process.platform === "linux";
 

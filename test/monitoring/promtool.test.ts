@@ -2,16 +2,16 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { certificateMetrics } from "../../src/s3/certificate-metrics.ts";
-import { mirrorMetrics } from "../../src/s3/mirror/metrics.ts";
-import { webhookMetrics } from "../../src/s3/webhooks/metrics.ts";
-import { Webhook } from "../../src/s3/webhooks/webhook.ts";
-import { EventLoopWatch, processMetrics } from "../../src/telemetry/process-metrics.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { EventLoopWatch, processMetrics } from "../../src/adapters/telemetry/process-metrics.ts";
+import { certificateMetrics } from "../../src/frontends/s3/certificate-metrics.ts";
+import { mirrorMetrics } from "../../src/frontends/s3/mirror/metrics.ts";
+import { webhookMetrics } from "../../src/frontends/s3/webhooks/metrics.ts";
+import { Webhook } from "../../src/frontends/s3/webhooks/webhook.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
-import { LONG } from "../long.ts";
-import { ServedS3 } from "../s3/served.ts";
+import { ServedS3 } from "../frontends/s3/served.ts";
 import { ScriptedCluster } from "../supernode/scripted-cluster.ts";
+import { LONG } from "../support/long.ts";
 import { promtool } from "./promtool.ts";
 
 setDefaultTimeout(600_000); // the first run fetches promtool

@@ -6,10 +6,10 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf } from "../../src/base/errors.ts";
+import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { type Client, connect } from "../../src/client/connect.ts";
-import { realRuntime } from "../../src/runtime/runtime.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
+import { messageOf } from "../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import { drive } from "../../src/verify/bench/drive.ts";
@@ -19,7 +19,7 @@ import { Judge } from "../../src/verify/chaos/judge.ts";
 import { Recoding, STRIPES_SPEED } from "../../src/verify/chaos/recoding.ts";
 import { Workload } from "../../src/verify/chaos/workload.ts";
 import { bytesOf, scratch, startCluster, until } from "../e2e/harness.ts";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

@@ -3,7 +3,7 @@
  * equal. An fsync or fdatasync of a file saves its bytes and size, and an fsync of a directory saves the names in it. POSIX
  * promises no more; real file systems often keep more.
  */
-import type { Random } from "../../src/ports.ts";
+import type { Random } from "../../src/core/ports.ts";
 
 export const PAGE_BYTES = 4096;
 /** A disk writes a whole sector or nothing of it. Of a page it may write only some sectors. */

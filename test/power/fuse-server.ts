@@ -5,8 +5,8 @@
  */
 import { readSync, writeSync } from "node:fs";
 import { constants } from "node:os";
-import { Op, Valid } from "../../src/mount/fuse/requests.ts";
-import { systemCode } from "../../src/storage/files/file-failure.ts";
+import { systemCode } from "../../src/adapters/storage/files/file-failure.ts";
+import { Op, Valid } from "../../src/frontends/mount/fuse/requests.ts";
 import { Directory, type Entry, PAGE_BYTES, StoredFile } from "./disk-tree.ts";
 
 const { EDQUOT, ENOENT, EEXIST, EIO, EINVAL, ENOTEMPTY, ENOSYS } = constants.errno;

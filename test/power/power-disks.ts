@@ -3,8 +3,8 @@
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { messageOf } from "../../src/base/errors.ts";
-import { MUST_NOT_SKIP } from "../long.ts";
+import { messageOf } from "../../src/core/base/errors.ts";
+import { MUST_NOT_SKIP } from "../support/long.ts";
 import type { FlushBehaviour, Order } from "./orders.ts";
 
 /**

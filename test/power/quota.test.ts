@@ -2,10 +2,10 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import { Exit } from "../../src/base/errors.ts";
-import { diskSpace } from "../../src/storage/files/disk-space.ts";
+import { diskSpace } from "../../src/adapters/storage/files/disk-space.ts";
+import { Exit } from "../../src/core/base/errors.ts";
 import { bytesOf, fails, putText, startCluster, textOf } from "../e2e/harness.ts";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

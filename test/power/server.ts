@@ -2,8 +2,9 @@
  * The process behind the disks of power-disks.ts. It serves the file system whose device is descriptor 3. Each directory in the
  * root is a disk. Write an order in JSON to the file `control`, and then read the answer from it.
  */
-import type { Random } from "../../src/ports.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
+
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import type { Random } from "../../src/core/ports.ts";
 import { Directory, type Entry, StoredFile } from "./disk-tree.ts";
 import { FuseServer } from "./fuse-server.ts";
 import type { FlushBehaviour, Order } from "./orders.ts";

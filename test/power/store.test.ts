@@ -2,22 +2,22 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checksumOf } from "../../src/base/checksum.ts";
-import { messageOf } from "../../src/base/errors.ts";
-import type { ChunkRow } from "../../src/datanode-ports.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
-import { type DataDir, openDataDir } from "../../src/storage/data-dir.ts";
-import { DiskChunkFiles } from "../../src/storage/datanode/chunk-files.ts";
-import { SqliteNodeStore } from "../../src/storage/datanode/node-store.ts";
-import type { KeyFiles } from "../../src/storage/files/key-file.ts";
-import { KEY_BYTES } from "../../src/storage/files/sealing-key.ts";
-import { SqliteCatalogueStore } from "../../src/storage/supernode/catalogue-store.ts";
-import { SqliteMapStore } from "../../src/storage/supernode/map-store.ts";
-import { acceptOf, ballotOf, writes } from "../conformance/node-writes.ts";
-import { MAP } from "../conformance/sample-map.ts";
-import { fileOf, queryOf } from "../conformance/super-store.ts";
-import { LONG } from "../long.ts";
-import { temporaryDirs } from "../temporary-dirs.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import { type DataDir, openDataDir } from "../../src/adapters/storage/data-dir.ts";
+import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
+import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
+import type { KeyFiles } from "../../src/adapters/storage/files/key-file.ts";
+import { KEY_BYTES } from "../../src/adapters/storage/files/sealing-key.ts";
+import { SqliteCatalogueStore } from "../../src/adapters/storage/supernode/catalogue-store.ts";
+import { SqliteMapStore } from "../../src/adapters/storage/supernode/map-store.ts";
+import { checksumOf } from "../../src/core/base/checksum.ts";
+import { messageOf } from "../../src/core/base/errors.ts";
+import type { ChunkRow } from "../../src/core/datanode-ports.ts";
+import { acceptOf, ballotOf, writes } from "../adapters/conformance/node-writes.ts";
+import { MAP } from "../adapters/conformance/sample-map.ts";
+import { fileOf, queryOf } from "../adapters/conformance/super-store.ts";
+import { LONG } from "../support/long.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file

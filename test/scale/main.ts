@@ -1,6 +1,6 @@
 /** `npm run scale`: measures the figures in "How large a cluster can be" of docs/reference/capacity.md. It needs Linux. */
 import { parseArgs } from "node:util";
-import { parseCount } from "../../src/base/units.ts";
+import { parseCount } from "../../src/core/base/units.ts";
 import { markdownTable } from "../../src/tools/markdown.ts";
 import { measureFiles } from "./many-files.ts";
 import { measureNodes } from "./many-nodes.ts";

@@ -2,22 +2,23 @@
  * What many DataNodes cost. Three real SuperNodes run in memory and in virtual time, with DataNodes that only send heartbeats and
  * answer as if they were empty. Processor time is that of all of them together, with messages encoded but without sockets.
  */
-import { NO_BYTES } from "../../src/base/bytes.ts";
-import { sleep } from "../../src/base/sleep.ts";
-import { formatSize } from "../../src/base/units.ts";
-import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
-import { replicasOf } from "../../src/cluster/map.ts";
-import { firstAssignment } from "../../src/cluster/placement.ts";
-import { STORE_LEVEL } from "../../src/cluster/store-level.ts";
-import { HEARTBEAT_MS } from "../../src/limits.ts";
-import { HeardCounter } from "../../src/register/heard-counter.ts";
+
+import { MemoryControlDialer } from "../../src/adapters/transport/memory/control.ts";
+import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
+import { NO_BYTES } from "../../src/core/base/bytes.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { formatSize } from "../../src/core/base/units.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
+import { replicasOf } from "../../src/core/cluster/map/map.ts";
+import { firstAssignment } from "../../src/core/cluster/map/placement.ts";
+import { HEARTBEAT_MS } from "../../src/core/limits.ts";
+import { HeardCounter } from "../../src/core/register/heard-counter.ts";
+import { codecsOf } from "../../src/core/wire/calls.ts";
+import { mapCodec } from "../../src/core/wire/codec.ts";
+import { ListKind, NodeState } from "../../src/core/wire/messages.ts";
 import { median } from "../../src/tools/bench/load.ts";
-import { MemoryControlDialer } from "../../src/transport/memory/control.ts";
-import { SessionBudget } from "../../src/transport/session/budget.ts";
 import { firstMap } from "../../src/verify/sim/first-map.ts";
-import { codecsOf } from "../../src/wire/calls.ts";
-import { mapCodec } from "../../src/wire/codec.ts";
-import { ListKind, NodeState } from "../../src/wire/messages.ts";
 import { MembersCluster } from "../supernode/members-cluster.ts";
 import { heartbeat } from "../supernode/scripted-cluster.ts";
 

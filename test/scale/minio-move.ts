@@ -6,11 +6,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { formatCount, formatSize, parseCount, parseSize } from "../../src/base/units.ts";
+import { formatCount, formatSize, parseCount, parseSize } from "../../src/core/base/units.ts";
 import { markdownTable } from "../../src/tools/markdown.ts";
 import { BINARY, bytesOf } from "../e2e/harness.ts";
-import { launch } from "../minio/server.ts";
-import { MinioWriter } from "../minio/writer.ts";
+import { launch } from "../host/minio/server.ts";
+import { MinioWriter } from "../host/minio/writer.ts";
 
 const { values } = parseArgs({
   options: {

@@ -2,18 +2,18 @@
 
 import { expect, test } from "bun:test";
 import { generateKeyPairSync } from "node:crypto";
-import { keyFromSeed, newTlsKey, publicPartOf } from "../../src/access/keys.ts";
-import { S3Secrets } from "../../src/access/s3-keys.ts";
-import { accountsIn } from "../../src/cluster/accounts.ts";
-import { withStanding } from "../../src/cluster/leave.ts";
-import { ACCOUNTS_MAX } from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { MemoryMapStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { keyFromSeed, newTlsKey, publicPartOf } from "../../src/core/access/keys.ts";
+import { S3Secrets } from "../../src/core/access/s3-keys.ts";
+import { accountsIn } from "../../src/core/cluster/accounts.ts";
+import { withStanding } from "../../src/core/cluster/membership/leave.ts";
+import { ACCOUNTS_MAX } from "../../src/core/limits.ts";
+import { type Account, type ClusterMap, SecurityMode, Standing } from "../../src/core/wire/messages.ts";
 import { Accounts } from "../../src/supernode/membership/accounts.ts";
 import { MapInForce } from "../../src/supernode/membership/map-in-force.ts";
-import { type Account, type ClusterMap, SecurityMode, Standing } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { newcomer } from "./newcomer.ts";
 
 const account = (name: string, role: Account["role"]): Account => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "bun:test";
-import { ADAPTIVE_CALM_MS } from "../../src/cluster/adaptive-quorum.ts";
-import { parseQuorumSpec } from "../../src/cluster/quorum-spec.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
-import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import { MemoryMapStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { ADAPTIVE_CALM_MS } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
+import { parseQuorumSpec } from "../../src/core/cluster/quorum/quorum-spec.ts";
 import { firstMap, otherQuorum } from "../../src/supernode/membership/first-map.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
 describe("a cluster with an adaptive quorum", () => {

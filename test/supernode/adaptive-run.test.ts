@@ -8,15 +8,15 @@
  */
 
 import { beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import type { QuorumSize } from "../../src/cluster/adaptive-quorum.ts";
-import { ADAPTIVE_CALM_MS } from "../../src/cluster/adaptive-quorum.ts";
-import { ADAPTIVE, formatQuorum } from "../../src/cluster/quorum-spec.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import type { QuorumSize } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
+import { ADAPTIVE_CALM_MS } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
+import { ADAPTIVE, formatQuorum } from "../../src/core/cluster/quorum/quorum-spec.ts";
+import type { HeartbeatRequest } from "../../src/core/wire/messages.ts";
+import { Workers } from "../../src/core/workers/workers.ts";
 import { QuorumController } from "../../src/supernode/rebalancing/quorum-controller.ts";
-import type { HeartbeatRequest } from "../../src/wire/messages.ts";
-import { Workers } from "../../src/workers/workers.ts";
-import { LONG } from "../long.ts";
-import { SlowedCluster } from "../routing/slowed-cluster.ts";
+import { SlowedCluster } from "../core/routing/slowed-cluster.ts";
+import { LONG } from "../support/long.ts";
 
 setDefaultTimeout(1_800_000);
 beforeAll(async () => warmUpChecksums(64));

@@ -1,16 +1,16 @@
 /** The catalogues of several SuperNodes over scripted DataNodes. Each has the map that the test gives it. */
 
 import { describe, expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import { parsePosition } from "../../src/cluster/position.ts";
-import { CATALOGUE_BEHIND_MS, ERASED_KEPT_MAX } from "../../src/limits.ts";
-import { MemoryCatalogueStore } from "../../src/storage/memory/memory-super-store.ts";
+import { MemoryCatalogueStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { parsePosition } from "../../src/core/cluster/map/position.ts";
+import { CATALOGUE_BEHIND_MS, ERASED_KEPT_MAX } from "../../src/core/limits.ts";
+import { mapCodec } from "../../src/core/wire/codec.ts";
+import { Workers } from "../../src/core/workers/workers.ts";
 import { assembleCatalogue } from "../../src/supernode/catalogue/assemble.ts";
 import { ABSENT_MEMBER_MS, BOOKMARK_MS } from "../../src/supernode/catalogue/bookmarks.ts";
 import { DialedNodes } from "../../src/supernode/membership/nodes.ts";
-import { mapCodec } from "../../src/wire/codec.ts";
-import { Workers } from "../../src/workers/workers.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { ballot, EVERYTHING, head, names, ScriptedCluster } from "./scripted-cluster.ts";
 
 const ADDRESSES = ["a:1", "b:1", "c:1"];

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { ChangeAges } from "../../src/supernode/rebalancing/change-ages.ts";
-import { mapOf, single } from "../doctor/fakes.ts";
+import { mapOf, single } from "../core/doctor/fakes.ts";
 
 const joint = (number: number) => ({ number, sets: [...single([1, 2, 3], 2, 2).sets, ...single([2, 3, 4], 2, 2).sets] });
 const map = (...configurations: ReturnType<typeof joint>[]) => mapOf({ partitions: configurations });

@@ -1,6 +1,6 @@
 /** Whose promises a take-over needs (P26). The other members are scripted. */
 import { expect, test } from "bun:test";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { Election } from "../../src/supernode/voting/election.ts";
 
 const members = [1, 2, 3, 4, 5].map((number) => ({ number, address: `sn-${number}:1`, diskId: `disk-${number}` }));

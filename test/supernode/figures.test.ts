@@ -1,12 +1,12 @@
 /** What reports say while a cluster changes, compared with what its disks hold. */
 import { beforeAll, expect, spyOn, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { sleep } from "../../src/base/sleep.ts";
-import { formatSize } from "../../src/base/units.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { formatSize } from "../../src/core/base/units.ts";
+import { diagnose } from "../../src/core/doctor/diagnose.ts";
+import { formatRebalance, nodeColumns, nodeRow } from "../../src/core/views/cluster.ts";
+import { LeaveStep } from "../../src/core/wire/messages.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
-import { diagnose } from "../../src/doctor/diagnose.ts";
-import { formatRebalance, nodeColumns, nodeRow } from "../../src/views/cluster.ts";
-import { LeaveStep } from "../../src/wire/messages.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 

@@ -1,6 +1,6 @@
 /** The SuperNode raises the format level when every member can write the next one. */
 import { expect, test } from "bun:test";
-import { FORMAT_LEVEL, levelOf } from "../../src/cluster/format-level.ts";
+import { FORMAT_LEVEL, levelOf } from "../../src/core/cluster/levels/format-level.ts";
 import { refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 const BEATS_MS = 2_000;

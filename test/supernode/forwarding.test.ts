@@ -1,16 +1,16 @@
 /** Who the caller is for a SuperNode whose accounts may be old, and for the leader to which it passes a call on. */
 
 import { expect, test } from "bun:test";
-import { Gatekeeper } from "../../src/access/gatekeeper.ts";
-import { keyFromSeed, publicPartOf } from "../../src/access/keys.ts";
-import { Prover } from "../../src/access/proof.ts";
-import { QdfsError } from "../../src/base/errors.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { Gatekeeper } from "../../src/core/access/gatekeeper.ts";
+import { keyFromSeed, publicPartOf } from "../../src/core/access/keys.ts";
+import { Prover } from "../../src/core/access/proof.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { SecurityMode } from "../../src/core/wire/messages.ts";
 import { answerForwarded, forwarded } from "../../src/supernode/forwarding.ts";
 import { SERVED_CALLS } from "../../src/supernode/front.ts";
 import { newSuperNodeKeys } from "../../src/supernode/secure-start.ts";
 import { LeaderLine } from "../../src/supernode/voting/leader-line.ts";
-import { SecurityMode } from "../../src/wire/messages.ts";
 import { EVERYTHING, refusal } from "./scripted-cluster.ts";
 
 const runtime = new FakeRuntime();

@@ -1,10 +1,10 @@
 /** A SuperNode that has been replaced (P17), and how a rebuilt SuperNode treats DataNodes that it does not know. */
 import { expect, test } from "bun:test";
+import type { ClusterMap, JoinRequest } from "../../src/core/wire/messages.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { GenerationGuard, refuseIfServed } from "../../src/supernode/recovery/generation-guard.ts";
-import type { ClusterMap, JoinRequest } from "../../src/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { EVERYTHING, heartbeat, joinRequest, ScriptedCluster, ScriptedNode } from "./scripted-cluster.ts";
 
 /** From now on the members report this map. */

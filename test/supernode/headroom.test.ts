@@ -1,13 +1,13 @@
 /** The leader's replacements and moves leave room for clients, and do not double the copies of an absent machine. */
 import { expect, test } from "bun:test";
 import { checkRoom } from "../../src/cli/room-check.ts";
-import { withHolders } from "../../src/cluster/holders.ts";
-import { partitionsOf, withStanding } from "../../src/cluster/leave.ts";
-import { begun, movesOf, redirectsOf } from "../../src/cluster/moves.ts";
-import { shortagesOf } from "../../src/cluster/room.ts";
-import { FREE_BYTES_MIN, MIB } from "../../src/limits.ts";
+import { withHolders } from "../../src/core/cluster/capacity/holders.ts";
+import { shortagesOf } from "../../src/core/cluster/capacity/room.ts";
+import { begun, movesOf, redirectsOf } from "../../src/core/cluster/map/moves.ts";
+import { partitionsOf, withStanding } from "../../src/core/cluster/membership/leave.ts";
+import { FREE_BYTES_MIN, MIB } from "../../src/core/limits.ts";
+import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
 import { gauges } from "../../src/supernode/metrics.ts";
-import { LeaveStep, Standing } from "../../src/wire/messages.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
 const PARTITION_BYTES = 1024 * MIB;

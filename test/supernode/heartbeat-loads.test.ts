@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { heartbeat, ScriptedCluster } from "./scripted-cluster.ts";
 
 test.if(LONG)("in a large cluster, a heartbeat is answered with the loads of the busiest DataNodes only", async () => {

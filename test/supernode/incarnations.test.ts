@@ -1,11 +1,11 @@
 /** A SuperNode that starts with a directory that may be a copy (P36). */
 import { expect, test } from "bun:test";
-import { openSnapshot } from "../../src/cluster/snapshot.ts";
-import type { ControlConnection } from "../../src/ports.ts";
+import { openSnapshot } from "../../src/core/cluster/map/snapshot.ts";
+import type { ControlConnection } from "../../src/core/ports.ts";
+import type { ClusterMap, StatusReply } from "../../src/core/wire/messages.ts";
 import { CLAIM_TIMEOUT_MS, replacedBy, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
-import type { ClusterMap, StatusReply } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { members } from "./members.ts";
 
 const MAP = testMap({ version: 7, nextNode: 4, supernodes: ["original:1"], lives: [{ id: "first", from: 0 }] });

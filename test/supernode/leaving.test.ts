@@ -1,13 +1,13 @@
 /** DataNodes that leave: what the map says of them, which requests are refused, and which nodes are replaced. */
 
 import { describe, expect, test } from "bun:test";
-import { partitionsOf } from "../../src/cluster/leave.ts";
-import { DOWN_AFTER_MS_MAX } from "../../src/cluster/phi-detector.ts";
-import { standingOf } from "../../src/cluster/standing.ts";
-import { REPLACE_AFTER_MS } from "../../src/limits.ts";
+import { DOWN_AFTER_MS_MAX } from "../../src/core/cluster/health/phi-detector.ts";
+import { standingOf } from "../../src/core/cluster/map/standing.ts";
+import { partitionsOf } from "../../src/core/cluster/membership/leave.ts";
+import { REPLACE_AFTER_MS } from "../../src/core/limits.ts";
+import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
-import { LeaveStep, Standing } from "../../src/wire/messages.ts";
-import { LONG } from "../long.ts";
+import { LONG } from "../support/long.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 const MOVED_MS = 300_000;

@@ -1,15 +1,15 @@
 /** A compromised DataNode wants to keep the cluster without a SuperNode. Nobody could remove it then. */
 
 import { describe, expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import { GENERATION_LEAP_MAX } from "../../src/limits.ts";
-import type { ControlConnection } from "../../src/ports.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { GENERATION_LEAP_MAX } from "../../src/core/limits.ts";
+import type { ControlConnection } from "../../src/core/ports.ts";
+import type { ClusterMap } from "../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../src/core/wire/messages.ts";
 import { CLAIM_TIMEOUT_MS, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import { GenerationGuard } from "../../src/supernode/recovery/generation-guard.ts";
-import type { ClusterMap } from "../../src/wire/messages.ts";
-import { SecurityMode } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { type Members, members } from "./members.ts";
 
 const MAP = testMap({

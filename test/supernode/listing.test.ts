@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
-import { codeOf } from "../../src/base/errors.ts";
-import { partitionOf } from "../../src/cluster/map.ts";
-import { CHANGES_MAX } from "../../src/limits.ts";
+import { codeOf } from "../../src/core/base/errors.ts";
+import { partitionOf } from "../../src/core/cluster/map/map.ts";
+import { CHANGES_MAX } from "../../src/core/limits.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
 import { LISTING_WAIT_MS } from "../../src/supernode/catalogue/listing-wait.ts";
-import { headCodec } from "../../src/wire/codec.ts";
 import { testHead, testVersion } from "../client/fakes.ts";
 import { ballot, EVERYTHING, head, names, ScriptedCluster } from "./scripted-cluster.ts";
 

@@ -3,8 +3,8 @@
  * faults.
  */
 import { describe, expect, test } from "bun:test";
-import { codeOf, messageOf } from "../../src/base/errors.ts";
-import { partitionOf } from "../../src/cluster/map.ts";
+import { codeOf, messageOf } from "../../src/core/base/errors.ts";
+import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 const to = (w: number, r: number, n = 3) => ({ n, w, r, name: "custom", dryRun: false });

@@ -1,10 +1,10 @@
 /** The erasure code of a simulated cluster changes while it runs. There are no random faults. */
 
 import { beforeAll, describe, expect, spyOn, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { LOW_SPACE_BYTES } from "../../src/core/limits.ts";
+import { LeaveStep } from "../../src/core/wire/messages.ts";
 import { NodeMetrics } from "../../src/datanode/node-metrics.ts";
-import { LOW_SPACE_BYTES } from "../../src/limits.ts";
-import { LeaveStep } from "../../src/wire/messages.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));

@@ -1,15 +1,15 @@
 /** How the cluster map changes while a map takes long to store: in turns (P28), and nothing is told before it is stored (P27). */
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import { sleep } from "../../src/base/sleep.ts";
-import { withQuorumSince } from "../../src/cluster/quorum-in-force.ts";
-import { standingOf } from "../../src/cluster/standing.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { MemoryMapStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { standingOf } from "../../src/core/cluster/map/standing.ts";
+import { withQuorumSince } from "../../src/core/cluster/quorum/quorum-in-force.ts";
+import { type ClusterMap, LeaveStep, Standing } from "../../src/core/wire/messages.ts";
 import { MapInForce } from "../../src/supernode/membership/map-in-force.ts";
-import { type ClusterMap, LeaveStep, Standing } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { heartbeat, refusal, ScriptedCluster, slowStore } from "./scripted-cluster.ts";
 
 const SAVE_MS = 50;

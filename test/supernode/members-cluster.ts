@@ -1,26 +1,27 @@
 /** Several real SuperNodes and three real DataNodes, in memory and in virtual time. */
-import { codeOf } from "../../src/base/errors.ts";
-import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
-import type { Retention } from "../../src/cluster/retention.ts";
-import { votersOf } from "../../src/cluster/supernodes.ts";
+
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { MemoryControlDialer } from "../../src/adapters/transport/memory/control.ts";
+import { type MemoryListener, MemoryNetwork } from "../../src/adapters/transport/memory/network.ts";
+import { MemorySessionDialer } from "../../src/adapters/transport/memory/session.ts";
+import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
+import { codeOf } from "../../src/core/base/errors.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { votersOf } from "../../src/core/cluster/map/supernodes.ts";
+import type { Retention } from "../../src/core/cluster/retention/retention.ts";
+import { HeardCounter } from "../../src/core/register/heard-counter.ts";
+import type { ClusterMap } from "../../src/core/wire/messages.ts";
 import type { DataNode } from "../../src/datanode/datanode.ts";
-import { HeardCounter } from "../../src/register/heard-counter.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
-import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { beginMap } from "../../src/supernode/recovery/begin.ts";
 import { SuperNode } from "../../src/supernode/supernode.ts";
-import { MemoryControlDialer } from "../../src/transport/memory/control.ts";
-import { type MemoryListener, MemoryNetwork } from "../../src/transport/memory/network.ts";
-import { MemorySessionDialer } from "../../src/transport/memory/session.ts";
-import { SessionBudget } from "../../src/transport/session/budget.ts";
 import { dataNodeOn } from "../../src/verify/sim/data-host.ts";
 import { Disk } from "../../src/verify/sim/disk.ts";
 import { firstDiskId, firstMap } from "../../src/verify/sim/first-map.ts";
 import { SimProcess } from "../../src/verify/sim/process.ts";
 import { checkMap, signed } from "../../src/verify/sim/signed-maps.ts";
-import type { ClusterMap } from "../../src/wire/messages.ts";
 
 const SHAPE = {
   n: 3,

@@ -1,11 +1,12 @@
 /** DataNodes from which a SuperNode recovers, or which it asks to follow it. */
-import { codeOf, messageOf, QdfsError } from "../../src/base/errors.ts";
-import { nodeName } from "../../src/base/ids.ts";
+
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { codeOf, messageOf, QdfsError } from "../../src/core/base/errors.ts";
+import { nodeName } from "../../src/core/base/ids.ts";
+import type { ControlConnection, ControlDialer } from "../../src/core/ports.ts";
+import type { ClusterMap, FollowReply, FollowRequest } from "../../src/core/wire/messages.ts";
 import { AdoptedMap } from "../../src/datanode/membership/adopted-map.ts";
-import type { ControlConnection, ControlDialer } from "../../src/ports.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
 import { recoverMap } from "../../src/supernode/recovery/recovery.ts";
-import type { ClusterMap, FollowReply, FollowRequest } from "../../src/wire/messages.ts";
 import { quickMapDisk, ScriptedControl, testMap } from "../client/fakes.ts";
 
 const PATIENCE_MS = 5_000;

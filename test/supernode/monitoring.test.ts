@@ -1,8 +1,8 @@
 /** What a SuperNode remembers of the past (src/supernode/monitoring). */
 import { describe, expect, test } from "bun:test";
-import { Histogram } from "../../src/base/histogram.ts";
-import { LOW_SPACE_BYTES } from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { Histogram } from "../../src/core/base/metrics/histogram.ts";
+import { LOW_SPACE_BYTES } from "../../src/core/limits.ts";
 import { LoadHistory } from "../../src/supernode/monitoring/load-history.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { heartbeat, ScriptedCluster } from "./scripted-cluster.ts";

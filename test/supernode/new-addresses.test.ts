@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { withMembers } from "../../src/cluster/supernodes.ts";
+import { withMembers } from "../../src/core/cluster/map/supernodes.ts";
 import { NewAddresses } from "../../src/supernode/voting/new-addresses.ts";
 import { testMap } from "../client/fakes.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { NodeState } from "../../src/core/wire/messages.ts";
 import { LivenessWatch } from "../../src/supernode/membership/node-liveness.ts";
-import { NodeState } from "../../src/wire/messages.ts";
 
 const NODE = { state: NodeState.DOWN };
 

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import type { Session } from "../../src/ports.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import type { Session } from "../../src/core/ports.ts";
+import { NodeState } from "../../src/core/wire/messages.ts";
 import { DialedNodes } from "../../src/supernode/membership/nodes.ts";
-import { NodeState } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 
 /** Tells dn-1 a map. The session to it connects only after a while. Returns how often dn-1 was reached. */

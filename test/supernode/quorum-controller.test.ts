@@ -1,17 +1,17 @@
 import { describe, expect, test } from "bun:test";
-import { assert } from "../../src/base/errors.ts";
-import { ADAPTIVE_CALM_MS, ADAPTIVE_DWELL_MS } from "../../src/cluster/adaptive-quorum.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { assert } from "../../src/core/base/errors.ts";
+import { ADAPTIVE_CALM_MS, ADAPTIVE_DWELL_MS } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
+import type { QuorumChangeEnd, QuorumChanger } from "../../src/core/supernode-ports.ts";
+import type { AdaptiveStatus, HeartbeatRequest } from "../../src/core/wire/messages.ts";
+import { type ClusterMap, NodeState, SecurityMode } from "../../src/core/wire/messages.ts";
+import { Workers } from "../../src/core/workers/workers.ts";
 import {
   ADAPTIVE_CONFIRM_MS,
   ADAPTIVE_MOVES_PER_HOUR_MAX,
   ADAPTIVE_MOVES_RESERVED,
   QuorumController,
 } from "../../src/supernode/rebalancing/quorum-controller.ts";
-import type { QuorumChangeEnd, QuorumChanger } from "../../src/supernode-ports.ts";
-import type { AdaptiveStatus, HeartbeatRequest } from "../../src/wire/messages.ts";
-import { type ClusterMap, NodeState, SecurityMode } from "../../src/wire/messages.ts";
-import { Workers } from "../../src/workers/workers.ts";
 import { testMap, testNode } from "../client/fakes.ts";
 import { heartbeat } from "./scripted-cluster.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { warmUpChecksums } from "../../src/base/checksum.ts";
-import { Buckets } from "../../src/buckets/buckets.ts";
-import { storedId } from "../../src/buckets/versions.ts";
-import { seededRandom } from "../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import { warmUpChecksums } from "../../src/core/base/checksum.ts";
+import { Buckets } from "../../src/frontends/buckets/buckets.ts";
+import { storedId } from "../../src/frontends/buckets/versions.ts";
 import { Revisions } from "../../src/supernode/catalogue/revisions.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 

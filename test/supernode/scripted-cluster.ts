@@ -1,24 +1,21 @@
 /** DataNodes that hold what the test says, in virtual time, around a real SuperNode with stores in memory. */
 
-import { NO_BYTES } from "../../src/base/bytes.ts";
-import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../src/base/errors.ts";
-import type { NodeNumber, Path } from "../../src/base/ids.ts";
-import { sleep } from "../../src/base/sleep.ts";
-import { FORMAT_LEVEL } from "../../src/cluster/format-level.ts";
-import { partitionOf } from "../../src/cluster/map.ts";
-import { parseQuorumSpec } from "../../src/cluster/quorum-spec.ts";
-import { STORE_LEVEL } from "../../src/cluster/store-level.ts";
-import type { Session, SessionDialer } from "../../src/ports.ts";
-import { ABSENT, compareBallots, sameBallot } from "../../src/register/ballot.ts";
-import { HeardCounter } from "../../src/register/heard-counter.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
-import type { SuperNodeParts } from "../../src/supernode/assemble.ts";
-import { firstMap } from "../../src/supernode/membership/first-map.ts";
-import { SuperNode } from "../../src/supernode/supernode.ts";
-import type { CatalogueStore, MapStore } from "../../src/supernode-ports.ts";
-import { headCodec } from "../../src/wire/codec.ts";
-import type { Carried, HeartbeatRequest, JoinRequest, Moving } from "../../src/wire/messages.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { NO_BYTES } from "../../src/core/base/bytes.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../src/core/base/errors.ts";
+import type { NodeNumber, Path } from "../../src/core/base/ids.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
+import { partitionOf } from "../../src/core/cluster/map/map.ts";
+import { parseQuorumSpec } from "../../src/core/cluster/quorum/quorum-spec.ts";
+import type { Session, SessionDialer } from "../../src/core/ports.ts";
+import { ABSENT, compareBallots, sameBallot } from "../../src/core/register/ballot.ts";
+import { HeardCounter } from "../../src/core/register/heard-counter.ts";
+import type { CatalogueStore, MapStore } from "../../src/core/supernode-ports.ts";
+import { headCodec } from "../../src/core/wire/codec.ts";
+import type { Carried, HeartbeatRequest, JoinRequest, Moving } from "../../src/core/wire/messages.ts";
 import {
   type AnswerBody,
   type Ballot,
@@ -29,7 +26,10 @@ import {
   type RequestBody,
   type Settle,
   type Version,
-} from "../../src/wire/messages.ts";
+} from "../../src/core/wire/messages.ts";
+import type { SuperNodeParts } from "../../src/supernode/assemble.ts";
+import { firstMap } from "../../src/supernode/membership/first-map.ts";
+import { SuperNode } from "../../src/supernode/supernode.ts";
 import { ScriptedControl } from "../client/fakes.ts";
 
 const LATENCY_MS = 1;

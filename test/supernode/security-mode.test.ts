@@ -1,17 +1,17 @@
 /** An open cluster that becomes secure, as the SuperNode sees it: who gets keys, who decides, and what still has to be done. */
 import { expect, test } from "bun:test";
-import { keyFromSeed, newTlsKey, publicPartOf } from "../../src/access/keys.ts";
-import { S3Secrets } from "../../src/access/s3-keys.ts";
-import { NO_BYTES } from "../../src/base/bytes.ts";
-import type { AccessRole } from "../../src/base/ids.ts";
-import { accountsIn, formatInsecure } from "../../src/cluster/accounts.ts";
-import { ACCOUNTS_MAX } from "../../src/limits.ts";
-import type { Caller } from "../../src/ports.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { MemoryMapStore } from "../../src/storage/memory/memory-super-store.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { MemoryMapStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { keyFromSeed, newTlsKey, publicPartOf } from "../../src/core/access/keys.ts";
+import { S3Secrets } from "../../src/core/access/s3-keys.ts";
+import { NO_BYTES } from "../../src/core/base/bytes.ts";
+import type { AccessRole } from "../../src/core/base/ids.ts";
+import { accountsIn, formatInsecure } from "../../src/core/cluster/accounts.ts";
+import { ACCOUNTS_MAX } from "../../src/core/limits.ts";
+import type { Caller } from "../../src/core/ports.ts";
+import { type Account, SecurityMode } from "../../src/core/wire/messages.ts";
 import { Accounts, signingKeysIn } from "../../src/supernode/membership/accounts.ts";
 import { MapInForce } from "../../src/supernode/membership/map-in-force.ts";
-import { type Account, SecurityMode } from "../../src/wire/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { newcomer } from "./newcomer.ts";
 import { refusal } from "./scripted-cluster.ts";

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import { formatTicket } from "../../src/cluster/ticket.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { formatTicket } from "../../src/core/cluster/ticket.ts";
 import { Tickets } from "../../src/supernode/tickets.ts";
 import { testMap } from "../client/fakes.ts";
-import { codeFrom } from "../refusal.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { MembersCluster } from "./members-cluster.ts";
 
 const ledBy = (...ids) => testMap({ lives: ids.map((id) => ({ id, from: 0 })) });

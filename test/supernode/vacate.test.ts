@@ -1,8 +1,8 @@
 /** The first step of a replacement: an empty directory may take the address of a failed DataNode. */
 import { expect, test } from "bun:test";
-import { DOWN_AFTER_MS_MAX } from "../../src/cluster/phi-detector.ts";
-import { holdsAddress, lastAddressOf } from "../../src/cluster/replacement.ts";
-import { LeaveStep, Standing } from "../../src/wire/messages.ts";
+import { DOWN_AFTER_MS_MAX } from "../../src/core/cluster/health/phi-detector.ts";
+import { holdsAddress, lastAddressOf } from "../../src/core/cluster/membership/replacement.ts";
+import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
 import { refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 function vacate(cluster, nodes, flags = {}) {

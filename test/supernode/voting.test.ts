@@ -1,7 +1,7 @@
 /** Several SuperNodes: joining, taking over, removing, and going on without a majority (P25, P26, P29, P32). */
 import { describe, expect, test } from "bun:test";
-import { QdfsError } from "../../src/base/errors.ts";
-import { continues } from "../../src/cluster/votes.ts";
+import { QdfsError } from "../../src/core/base/errors.ts";
+import { continues } from "../../src/core/cluster/map/votes.ts";
 import { codeFrom, type Member, MembersCluster } from "./members-cluster.ts";
 import { EVERYTHING, refusal } from "./scripted-cluster.ts";
 

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { WATCH_WAIT_MS } from "../../src/limits.ts";
-import { FakeRuntime } from "../../src/runtime/fake-runtime.ts";
-import { MemoryCatalogueStore } from "../../src/storage/memory/memory-super-store.ts";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
+import { MemoryCatalogueStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
+import { WATCH_WAIT_MS } from "../../src/core/limits.ts";
+import type { WatchReply } from "../../src/core/wire/messages.ts";
 import { Watching } from "../../src/supernode/catalogue/watching.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
-import type { WatchReply } from "../../src/wire/messages.ts";
-import { LONG } from "../long.ts";
-import { codeFrom } from "../refusal.ts";
+import { LONG } from "../support/long.ts";
+import { codeFrom } from "../support/refusal.ts";
 import { ballot, deletedHead, head, ScriptedCluster } from "./scripted-cluster.ts";
 
 const shown = ({ files }: WatchReply) =>

@@ -1,7 +1,7 @@
 /** Who sets the weights in the map, and when. */
 import { expect, test } from "bun:test";
-import { storeLevelOf } from "../../src/cluster/store-level.ts";
-import { weightOfSize } from "../../src/cluster/weights.ts";
+import { weightOfSize } from "../../src/core/cluster/capacity/weights.ts";
+import { storeLevelOf } from "../../src/core/cluster/levels/store-level.ts";
 import { heartbeat, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 const GIB = 2 ** 30;

@@ -1,8 +1,8 @@
 /** What the SuperNode tells somebody who may only see one directory. */
 import { expect, test } from "bun:test";
-import type { Grant } from "../../src/ports.ts";
+import type { Grant } from "../../src/core/ports.ts";
 import { statusWithoutNames, withoutNames } from "../../src/supernode/without-names.ts";
-import { observationsOf } from "../doctor/fakes.ts";
+import { observationsOf } from "../core/doctor/fakes.ts";
 
 const NAMES = "chunk 0123456789abcdef-0 of /secret/plan is not repaired yet";
 const OF_NODE = "the disk is full";

@@ -4,7 +4,7 @@ import type { StoreResult } from "../../src/tools/bench/measure.ts";
 import { WORKLOADS } from "../../src/tools/bench/mounts.ts";
 import { mountBlocks } from "../../src/tools/bench/mounts-page.ts";
 import { formatHeadlines, formatPage, type Run } from "../../src/tools/bench/page.ts";
-import { diaryIn } from "../diary.ts";
+import { diaryIn } from "../support/diary.ts";
 
 const MIB = 2 ** 20;
 

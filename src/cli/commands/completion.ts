@@ -1,8 +1,8 @@
 import { Command, Option } from "clipanion";
-import { Exit, QdfsError } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
 import type { Client } from "../../client/connect.ts";
-import { formatEntryPath } from "../../views/files.ts";
+import { Exit, QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { formatEntryPath } from "../../core/views/files.ts";
 import { ClientCommand } from "../base-command.ts";
 import { arrange, valueFlagsOf, verbFirst } from "../entry/arguments.ts";
 import { definitionsOf, lastWordOf, runnablesOf, select } from "../entry/subcommands.ts";

@@ -1,5 +1,5 @@
 import { Command, Option } from "clipanion";
-import { Exit, QdfsError } from "../../base/errors.ts";
+import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { helpOf } from "../entry/help.ts";
 import { unknownCommand } from "../entry/other-names.ts";

@@ -1,8 +1,8 @@
 /** Completes the command line of a server with the settings from its environment and from its configuration file. */
-import { detailsOf } from "../../base/error-details.ts";
-import { assert, Exit, QdfsError } from "../../base/errors.ts";
-import { unquoted } from "../../base/text.ts";
-import type { Environment } from "../../local/small-file.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
+import { assert, Exit, QdfsError } from "../../core/base/errors.ts";
+import { unquoted } from "../../core/base/text.ts";
+import type { Environment } from "../../host/local/small-file.ts";
 import { nearestOf } from "../entry/nearest.ts";
 import { findVerb } from "../entry/verbs.ts";
 import { SERVERS, type Setting, settingsOf } from "./settings.ts";

@@ -1,9 +1,9 @@
 /** Files that say where the cluster is: `--supernode-file` and QDFS_SUPERNODE_FILE. They hold a token, or addresses. */
 
-import { tokenIn } from "../../access/token.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { parseAddresses } from "../../base/units.ts";
-import { secretOfVariable } from "../../local/small-file.ts";
+import { tokenIn } from "../../core/access/token.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseAddresses } from "../../core/base/units.ts";
+import { secretOfVariable } from "../../host/local/small-file.ts";
 
 /** `qdfs token create` prints the token within a command, and people save that whole line. */
 const COMMAND = /(?:^|\s)qdfs\s/;

@@ -2,8 +2,8 @@
  * Reads a TOML file, and finds the line numbers of its keys and errors. Bun's parser reports no positions, so they are found by
  * a binary search: a statement begins right after the longest valid prefix that does not contain it.
  */
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import { readSmallFile } from "../../local/small-file.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { readSmallFile } from "../../host/local/small-file.ts";
 
 /** A key whose value is neither in quotes or brackets, nor a whole number or a boolean. */
 const UNQUOTED = /^\s*[\w-]+\s*=\s*(?!(?:\d+|true|false)\s*(?:#|$))[^\s"'[{]/;

@@ -1,4 +1,4 @@
 /** The process that reads the disks for `qdfs server`. It is not a command, and loads none. */
-void import("../../supervisor/machines/disk-helper.ts").then(({ serveDiskCalls }) => serveDiskCalls());
+void import("../../host/supervisor/machines/disk-helper.ts").then(({ serveDiskCalls }) => serveDiskCalls());
 
 export {};

@@ -1,7 +1,7 @@
 /** The help of commands. */
 import type { Usage } from "clipanion";
-import { assert } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
+import { assert } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { SERVERS } from "../config/settings.ts";
 import { groupFlags } from "./flag-groups.ts";
 import { commandLines, paragraphs, type Term, termList, wrap } from "./layout.ts";

@@ -1,5 +1,5 @@
 /** The layout of all texts of `qdfs help`. They fit a terminal of 80 columns, also through a pager. */
-import { fillLines } from "../../base/terminal.ts";
+import { fillLines } from "../../core/base/terminal.ts";
 
 const WIDTH = 80;
 const TERM_WIDTH_MAX = 26;

@@ -8,7 +8,7 @@
  * does anything else; this module is imported first. It keeps its process id, its signals and its three standard streams. Other
  * descriptors that it was started with would be closed, so it stays as it is if an argument or a variable names one.
  */
-import { ADDON_ENV, ALLOCATOR_ENV, ENGINE_ENV, programArguments } from "../../supervisor/own-program.ts";
+import { ADDON_ENV, ALLOCATOR_ENV, ENGINE_ENV, programArguments } from "../../host/supervisor/own-program.ts";
 
 const WITHOUT_FTL: readonly string[] = ["supernode", "datanode", "bench", "chaos", "sim", "sync"];
 const GATEWAYS: readonly string[] = ["up", "server", "s3"];

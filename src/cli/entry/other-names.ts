@@ -3,8 +3,8 @@
  * the job. `qdfs help coming-from` lists them all.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { nearestOf } from "./nearest.ts";
 import type { Verb } from "./verb.ts";
 

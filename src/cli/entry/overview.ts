@@ -1,5 +1,5 @@
 /** `qdfs help`: one line for each command. It loads only the list of commands, not the commands. */
-import { VERSION } from "../../base/version.ts";
+import { VERSION } from "../../core/base/version.ts";
 import { type Term, termList, wrap } from "./layout.ts";
 import { TOPICS } from "./topics.ts";
 import { CATEGORIES, VERBS } from "./verbs.ts";

@@ -1,6 +1,6 @@
 /** The program: runs the command line and exits. It starts when this module is loaded. */
-import { AssertionFailed, QdfsError } from "../../base/errors.ts";
-import { fitTo } from "../../base/terminal.ts";
+import { AssertionFailed, QdfsError } from "../../core/base/errors.ts";
+import { fitTo } from "../../core/base/terminal.ts";
 import { reportFailure } from "../output/failure.ts";
 import { currentFailureFormat, runCommandLine } from "./run.ts";
 

@@ -1,9 +1,9 @@
 /** Parses a command line, runs the command and returns its exit code. */
 
 import { Cli } from "clipanion";
-import { assert, Exit } from "../../base/errors.ts";
-import { formatVersion } from "../../base/version.ts";
-import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
+import { assert, Exit } from "../../core/base/errors.ts";
+import { formatVersion } from "../../core/base/version.ts";
+import { PARENT_ENV } from "../../host/supervisor/child-protocol.ts";
 import { ClientCommand, QdfsCommand } from "../base-command.ts";
 import { SERVERS } from "../config/settings.ts";
 import { withAdvice } from "../locations/advice.ts";

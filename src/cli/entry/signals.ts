@@ -1,6 +1,6 @@
 /** SIGINT and SIGTERM end a command at once (130), unless it handles them: servers drain, and bench prints its result so far. */
-import { Exit, QdfsError } from "../../base/errors.ts";
-import { removeTemporaries } from "../../local/replace-file.ts";
+import { Exit, QdfsError } from "../../core/base/errors.ts";
+import { removeTemporaries } from "../../host/local/replace-file.ts";
 import { type FailureFormat, reportFailure } from "../output/failure.ts";
 
 export type Stop = "SIGINT" | "SIGTERM";

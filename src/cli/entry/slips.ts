@@ -1,8 +1,8 @@
 /** Detects or corrects typical damage to command lines that come from a web page, a script or a systemd unit. */
 import { existsSync } from "node:fs";
 import type { Definition } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { findHome } from "../../base/home.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { findHome } from "../../core/base/home.ts";
 
 /** Commands for which an empty argument is the top directory, or a word to complete. They delete nothing. */
 const TAKE_EMPTY: readonly string[] = ["ls", "du", "find", "tree", "trash", "watch", "get", "completion"];

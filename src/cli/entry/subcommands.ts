@@ -1,7 +1,7 @@
 /** Finds the subcommand that a command line names. Flags may come before it, as in `qdfs token --role admin create`. */
 import { Cli, type Definition } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { arrange, beforeDashes, valueFlagsOf } from "./arguments.ts";
 import { nearestOf } from "./nearest.ts";
 import { refuseEmpty, refuseGarbledFlags } from "./slips.ts";

@@ -1,8 +1,8 @@
 /** Says in one line what is wrong with the arguments of a command. clipanion would also list all flags. */
 
 import type { Definition } from "clipanion";
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { nearestOf } from "./nearest.ts";
 import { OTHER_FLAGS, OTHER_MEANINGS } from "./other-names.ts";
 

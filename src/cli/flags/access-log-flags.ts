@@ -1,10 +1,10 @@
 /** `--access-log` and `--access-log-size`, of every command that serves S3 or the web console. */
 import { resolve } from "node:path";
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { parseSize } from "../../base/units.ts";
-import { MIB } from "../../limits.ts";
-import type { AccessLogOptions } from "../../storage/files/access-log-file.ts";
+import type { AccessLogOptions } from "../../adapters/storage/files/access-log-file.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseSize } from "../../core/base/units.ts";
+import { MIB } from "../../core/limits.ts";
 
 const SIZE_DEFAULT = "1GiB";
 
@@ -24,7 +24,7 @@ type Flags = Readonly<Record<keyof typeof accessLogOptions, string | undefined>>
 /** For a web console without a gateway. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export async function openedAccessLog(flags: Flags): Promise<((lines: string) => Promise<void>) | undefined> {
   const options = accessLogOf(flags);
-  return options && (await import("../../storage/files/access-log-file.ts")).openAccessLog(options);
+  return options && (await import("../../adapters/storage/files/access-log-file.ts")).openAccessLog(options);
 }
 
 /** @throws QdfsError BAD_USAGE */

@@ -1,13 +1,13 @@
 /** The flags that `qdfs token create` and `qdfs key create` share. */
 import { randomBytes } from "node:crypto";
 import { Option } from "clipanion";
-import { validateS3Key } from "../../access/s3-keys.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { parseDirectoryPath } from "../../base/path.ts";
-import { parseDuration } from "../../base/units.ts";
-import type { AccessKey } from "../../buckets/open-keys.ts";
-import type { WantedKey } from "../../buckets/s3-keys.ts";
-import { secretOfVariable } from "../../local/small-file.ts";
+import { validateS3Key } from "../../core/access/s3-keys.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseDirectoryPath } from "../../core/base/path.ts";
+import { parseDuration } from "../../core/base/units.ts";
+import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
+import type { WantedKey } from "../../frontends/iam/keys/s3-keys.ts";
+import { secretOfVariable } from "../../host/local/small-file.ts";
 import { ClientCommand } from "../base-command.ts";
 import { SECRET_ENV } from "../serve/s3-access.ts";
 

@@ -1,11 +1,11 @@
 /** `--at TIME`: files as they were then. */
 
 import { Option } from "clipanion";
-import { parseDate } from "../../base/date.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { formatTime, parseDuration } from "../../base/units.ts";
 import type { Client } from "../../client/connect.ts";
-import { tombstoneGraceMs } from "../../cluster/retention.ts";
+import { parseDate } from "../../core/base/date.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { formatTime, parseDuration } from "../../core/base/units.ts";
+import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { Output } from "../output/output.ts";
 
 const AGES: ReadonlyMap<string, string> = new Map([

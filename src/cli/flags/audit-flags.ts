@@ -1,9 +1,9 @@
 /** `--audit` and `--audit-size` of the servers. `qdfs up` passes them on. */
 import { Option } from "clipanion";
-import type { AuditOptions } from "../../access/audit-log.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { parseSize } from "../../base/units.ts";
-import { AUDIT_DEFAULTS } from "../../limits.ts";
+import type { AuditOptions } from "../../core/access/audit-log.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseSize } from "../../core/base/units.ts";
+import { AUDIT_DEFAULTS } from "../../core/limits.ts";
 import { typedSize } from "./typed-values.ts";
 
 const NOTED = ["all", "writes", "off"] as const satisfies readonly AuditOptions["noted"][];

@@ -1,8 +1,8 @@
 /** `--bucket` of `qdfs up`: buckets that exist before the first client comes. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { isBucketName } from "../../buckets/bucket-name.ts";
-import type { WantedBucket } from "../../s3/provision.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import type { WantedBucket } from "../../frontends/s3/provision.ts";
 
 const ACCESS: ReadonlyMap<string, boolean | undefined> = new Map([
   ["", undefined],

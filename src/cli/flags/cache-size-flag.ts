@@ -1,8 +1,8 @@
 /** `--cache-size` of a mount and of a gateway. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { formatRoundSize, parseSize } from "../../base/units.ts";
-import { MIB } from "../../limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { formatRoundSize, parseSize } from "../../core/base/units.ts";
+import { MIB } from "../../core/limits.ts";
 
 const CACHE_SIZE_DEFAULT = "1GiB";
 /** The minimum cache size: room for a few chunks. A smaller value probably lacks its unit, and would empty an existing cache. */

@@ -1,8 +1,8 @@
 /** Flags of SuperNodes and DataNodes that `qdfs up` and `qdfs server` take too, and pass on to their child processes. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { isZone, parseDuration, parseSeconds, parseSize } from "../../base/units.ts";
-import { REPLACE_AFTER_MS, ZONE_CHARS_MAX } from "../../limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { isZone, parseDuration, parseSeconds, parseSize } from "../../core/base/units.ts";
+import { REPLACE_AFTER_MS, ZONE_CHARS_MAX } from "../../core/limits.ts";
 import { auditOf } from "./audit-flags.ts";
 import { parseRebalanceRate } from "./rebalance-rate-flag.ts";
 import { type RetentionFlags, retentionOf } from "./retention-flags.ts";

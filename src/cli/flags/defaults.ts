@@ -1,6 +1,6 @@
 /** The defaults of the server commands. Both their help and their code read them from here. */
-import { SUPERNODE_PORT } from "../../base/units.ts";
-import { DATA_DEFAULT } from "../../supervisor/up-directory.ts";
+import { SUPERNODE_PORT } from "../../core/base/units.ts";
+import { DATA_DEFAULT } from "../../host/supervisor/up-directory.ts";
 import { DATANODE_PORT } from "./options.ts";
 
 export const HOST_DEFAULT = "127.0.0.1";

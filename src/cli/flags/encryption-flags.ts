@@ -1,9 +1,9 @@
 /** `--encrypt` and the key files of the servers. `qdfs up` passes them on. */
 import { resolve } from "node:path";
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { KEY_IN_VARIABLE } from "../../base/minio-kms-key.ts";
-import type { KeyFiles } from "../../storage/files/key-file.ts";
+import type { KeyFiles } from "../../adapters/storage/files/key-file.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { KEY_IN_VARIABLE } from "../../core/base/minio-kms-key.ts";
 
 /** The flags themselves, as fields of a command. */
 export const encryptionOptions = {

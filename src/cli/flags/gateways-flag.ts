@@ -1,9 +1,9 @@
 /** `--gateways`: how many processes answer S3 requests on one port. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { parseCount, parseSize } from "../../base/units.ts";
-import { MIB } from "../../limits.ts";
-import { type MachineLimits, machineLimits } from "../../supervisor/machine-limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount, parseSize } from "../../core/base/units.ts";
+import { MIB } from "../../core/limits.ts";
+import { type MachineLimits, machineLimits } from "../../host/supervisor/machine-limits.ts";
 
 const GATEWAYS_MAX = 64;
 /** With more gateways than this, a single DataNode is the bottleneck. */

@@ -1,7 +1,7 @@
 /** `--log-format` of all commands that run a server. `qdfs up` passes it on. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { LOG_FORMATS, type LogFormat } from "../../base/log-line.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { LOG_FORMATS, type LogFormat } from "../../core/base/log-line.ts";
 
 export function logFormatOption() {
   return Option.String("--log-format", {

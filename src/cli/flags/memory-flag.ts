@@ -1,10 +1,16 @@
 /** `--memory`: the memory budget of a command and all its child processes. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { type MemoryRole, memoryBytesMin, type ProcessCounts, setProcessMemory, shareOf } from "../../base/memory-budget.ts";
-import { formatMany, formatSize, parseSize } from "../../base/units.ts";
-import { MIB } from "../../limits.ts";
-import { type AvailableMemory, availableMemory } from "../../supervisor/machine-limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import {
+  type MemoryRole,
+  memoryBytesMin,
+  type ProcessCounts,
+  setProcessMemory,
+  shareOf,
+} from "../../core/base/memory/memory-budget.ts";
+import { formatMany, formatSize, parseSize } from "../../core/base/units.ts";
+import { MIB } from "../../core/limits.ts";
+import { type AvailableMemory, availableMemory } from "../../host/supervisor/machine-limits.ts";
 import type { Output } from "../output/output.ts";
 import { collectGarbageNear } from "../serve/memory-watch.ts";
 

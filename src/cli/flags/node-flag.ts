@@ -1,8 +1,9 @@
 /** `--node ID` of maintenance commands. */
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, parseNodeName } from "../../base/ids.ts";
+
 import type { Client } from "../../client/connect.ts";
-import { isGivenUp } from "../../cluster/replacement.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, parseNodeName } from "../../core/base/ids.ts";
+import { isGivenUp } from "../../core/cluster/membership/replacement.ts";
 
 /**
  * The DataNode that the flag names, or all DataNodes that an operator has not given up.

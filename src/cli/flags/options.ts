@@ -1,6 +1,6 @@
 /** Flags that several commands share. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 
 export const PORT_MAX = 65_535;
 /** Where a DataNode listens by default. */

@@ -1,6 +1,6 @@
 /** `--quorum` of commands that start their own cluster. */
-import { QdfsError } from "../../base/errors.ts";
-import { formatQuorum, omitsReplicas, parseQuorumSpec, REPLICAS_DEFAULT } from "../../cluster/quorum-spec.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { formatQuorum, omitsReplicas, parseQuorumSpec, REPLICAS_DEFAULT } from "../../core/cluster/quorum/quorum-spec.ts";
 
 /** Adds n to a specification such as `2` or `w=2,r=2`, and leaves others as they are. @throws QdfsError BAD_QUORUM */
 export function withReplicas(spec: string, replicas: number): string {

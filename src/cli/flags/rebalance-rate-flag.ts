@@ -1,8 +1,8 @@
 /** `--rebalance-rate` of `qdfs datanode`, and of `qdfs up`, which passes it on to its DataNodes. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { parseSize } from "../../base/units.ts";
-import { MIB, MIGRATION_BYTES_PER_SEC } from "../../limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseSize } from "../../core/base/units.ts";
+import { MIB, MIGRATION_BYTES_PER_SEC } from "../../core/limits.ts";
 import { typedSize } from "./typed-values.ts";
 
 export function rebalanceRateOption() {

@@ -1,9 +1,9 @@
 /** The flags for retention, of the commands that start a SuperNode. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { parseCount, parseDuration } from "../../base/units.ts";
-import { KEEP_VERSIONS_MAX, type Retention } from "../../cluster/retention.ts";
-import { KEEP_VERSIONS_DEFAULT, ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS, UPLOAD_KEPT_MS } from "../../limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount, parseDuration } from "../../core/base/units.ts";
+import { KEEP_VERSIONS_MAX, type Retention } from "../../core/cluster/retention/retention.ts";
+import { KEEP_VERSIONS_DEFAULT, ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
 import { typedDuration } from "./typed-values.ts";
 
 /** The flags themselves, as fields of a command. */

@@ -1,8 +1,8 @@
 /** `--scrub-period` of `qdfs datanode`, and of `qdfs up`, which passes it on to its DataNodes. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { parseDuration, parseSeconds } from "../../base/units.ts";
-import { SCRUB_PERIOD_MS } from "../../limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseDuration, parseSeconds } from "../../core/base/units.ts";
+import { SCRUB_PERIOD_MS } from "../../core/limits.ts";
 import { typedDuration } from "./typed-values.ts";
 
 /** The shortest period of a scrub. */

@@ -1,11 +1,11 @@
 /** An erasure code as people type it, and the flags that go with it. */
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { parseDuration } from "../../base/units.ts";
-import type { Code } from "../../cluster/storage.ts";
-import { DROP_COPIES_AFTER_MS } from "../../cluster/storage.ts";
-import { validateStorage } from "../../cluster/storage-plan.ts";
-import type { SetStorageRequest } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseDuration } from "../../core/base/units.ts";
+import type { Code } from "../../core/cluster/capacity/storage.ts";
+import { DROP_COPIES_AFTER_MS } from "../../core/cluster/capacity/storage.ts";
+import { validateStorage } from "../../core/cluster/capacity/storage-plan.ts";
+import type { SetStorageRequest } from "../../core/wire/messages.ts";
 import { typedDuration } from "./typed-values.ts";
 
 export const storageOptions = {

@@ -1,6 +1,6 @@
 /** `--supernode-file` of the servers that join a cluster. */
 import { Option } from "clipanion";
-import { secretOfFlag } from "../../local/small-file.ts";
+import { secretOfFlag } from "../../host/local/small-file.ts";
 import { supernodeIn, supernodeOfVariable } from "../config/token-file.ts";
 
 export function supernodeFileOption() {

@@ -1,5 +1,5 @@
 /** Writes constants as a user would type them, so that the help can state a default that the code defines. */
-import { formatRoundSize } from "../../base/units.ts";
+import { formatRoundSize } from "../../core/base/units.ts";
 
 const UNITS_MS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });
 

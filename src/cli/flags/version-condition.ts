@@ -1,6 +1,6 @@
 /** `--if-version`: a version, or a version and the operation that created it, as `qdfs stat` shows it. */
-import { QdfsError } from "../../base/errors.ts";
-import { parseCount } from "../../base/units.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount } from "../../core/base/units.ts";
 
 export interface VersionCondition {
   readonly version: number;

@@ -1,11 +1,11 @@
 /** `--webhook` of `qdfs s3` and `qdfs up`: where buckets may send notifications. */
 
 import { Option } from "clipanion";
-import { QdfsError } from "../../base/errors.ts";
-import { redactedUrl } from "../../base/redact.ts";
-import { webhookName } from "../../base/register-name.ts";
-import { secretOfVariable } from "../../local/small-file.ts";
-import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { redactedUrl } from "../../core/base/redact.ts";
+import { webhookName } from "../../core/base/register-name.ts";
+import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
+import { secretOfVariable } from "../../host/local/small-file.ts";
 
 export function webhookOption() {
   return Option.Array("--webhook", [], {

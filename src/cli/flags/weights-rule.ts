@@ -1,4 +1,4 @@
-import { QdfsError } from "../../base/errors.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 
 /** Parses the rule by which DataNodes get their weights. @throws QdfsError BAD_USAGE */
 export function isBySize(rule: string): boolean {

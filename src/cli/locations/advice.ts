@@ -1,10 +1,10 @@
 /** What the user probably meant, when a command does not find what it was given. */
 
 import { existsSync } from "node:fs";
-import { detailsOf } from "../../base/error-details.ts";
-import { type ErrorCode, QdfsError } from "../../base/errors.ts";
-import { isExact } from "../../base/path.ts";
-import { shellCommand } from "../../base/shell.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
+import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
+import { isExact } from "../../core/base/path.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { OTHER_MEANINGS } from "../entry/other-names.ts";
 import { NAMED, parseLocation, readClusters, TAKE_LOCATIONS } from "./clusters.ts";
 

@@ -5,16 +5,16 @@
 
 import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import { homeDirectory } from "../../base/home.ts";
-import { parseJson } from "../../base/json.ts";
-import { isExact } from "../../base/path.ts";
-import { redacted } from "../../base/redact.ts";
-import { decodeText, readUpTo } from "../../base/saved-file.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { formatRoundSize, parseAddresses } from "../../base/units.ts";
-import { asLocalFailure, localFailure, systemCodeOf } from "../../local/local-failure.ts";
-import { writeDurably } from "../../local/replace-file.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { homeDirectory } from "../../core/base/home.ts";
+import { parseJson } from "../../core/base/json.ts";
+import { isExact } from "../../core/base/path.ts";
+import { redacted } from "../../core/base/redact.ts";
+import { decodeText, readUpTo } from "../../core/base/saved-file.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { formatRoundSize, parseAddresses } from "../../core/base/units.ts";
+import { asLocalFailure, localFailure, systemCodeOf } from "../../host/local/local-failure.ts";
+import { writeDurably } from "../../host/local/replace-file.ts";
 
 /** The addresses of each named cluster, in the order of the file. */
 export type Clusters = ReadonlyMap<string, string>;

@@ -1,10 +1,10 @@
 /** Symbolic links in a cluster. As with Unix, `get`, `cat` and `cp` without -r follow them. With -r, they stay links. */
 import { posix } from "node:path";
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
 import type { FoundFile } from "../../client/files/get.ts";
-import { joined } from "../../local/local-source.ts";
-import { Kind } from "../../wire/messages.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { Kind } from "../../core/wire/messages.ts";
+import { joined } from "../../host/local/local-source.ts";
 
 /** As many as Linux follows. */
 const LINKS_MAX = 40;

@@ -1,9 +1,9 @@
 /** Arguments such as `office:/docs` in commands that work on one cluster. The name is honoured or refused, but never dropped. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { QdfsError } from "../../base/errors.ts";
-import { isExact } from "../../base/path.ts";
-import { quoted, shellCommand } from "../../base/shell.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { isExact } from "../../core/base/path.ts";
+import { quoted, shellCommand } from "../../core/base/shell.ts";
 import { beforeDashes } from "../entry/arguments.ts";
 import { parseLocation } from "./clusters.ts";
 

@@ -1,10 +1,10 @@
 import { createHmac, randomBytes } from "node:crypto";
-import { keyFromSeed, publicPartOf, SEED_BYTES } from "../../access/keys.ts";
-import { formatToken, tokenIn } from "../../access/token.ts";
-import { assert } from "../../base/errors.ts";
-import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Client } from "../../client/connect.ts";
-import type { Account } from "../../wire/messages.ts";
+import { keyFromSeed, publicPartOf, SEED_BYTES } from "../../core/access/keys.ts";
+import { formatToken, tokenIn } from "../../core/access/token.ts";
+import { assert } from "../../core/base/errors.ts";
+import type { Account } from "../../core/wire/messages.ts";
+import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
 
 export interface NewToken {
   readonly account: Account;

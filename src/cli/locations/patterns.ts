@@ -1,9 +1,10 @@
 /** Patterns such as `/photos/*.jpg`, which mean all files and directories that match. */
-import type { Path } from "../../base/ids.ts";
-import { ifFound } from "../../base/if-found.ts";
-import { isExact, ROOT } from "../../base/path.ts";
-import { isAtOrBelow, unmarked } from "../../base/register-name.ts";
+
 import type { Client } from "../../client/connect.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ifFound } from "../../core/base/if-found.ts";
+import { isExact, ROOT } from "../../core/base/path.ts";
+import { isAtOrBelow, unmarked } from "../../core/base/register-name.ts";
 
 const SPECIAL = /[*?[{\\]/;
 

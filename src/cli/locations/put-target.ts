@@ -1,10 +1,10 @@
 /** Decides where `qdfs put` stores its files if the command line names no path in the cluster, or may not mean to. */
 import { existsSync } from "node:fs";
 import { basename, dirname, isAbsolute, resolve } from "node:path";
-import { QdfsError } from "../../base/errors.ts";
-import { joinPath, ROOT } from "../../base/path.ts";
-import { quoted } from "../../base/shell.ts";
-import { isLocalDirectory, storedName } from "../../local/local-source.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { joinPath, ROOT } from "../../core/base/path.ts";
+import { quoted } from "../../core/base/shell.ts";
+import { isLocalDirectory, storedName } from "../../host/local/local-source.ts";
 import type { Output } from "../output/output.ts";
 import type { Target } from "./targets.ts";
 

@@ -1,6 +1,6 @@
 /** Targets such as `typo:dir` or `ann@host:/dir`. They are valid file names, so they get a warning instead of a refusal. */
-import { isExact } from "../../base/path.ts";
-import { quoted } from "../../base/shell.ts";
+import { isExact } from "../../core/base/path.ts";
+import { quoted } from "../../core/base/shell.ts";
 import { parseLocation } from "./clusters.ts";
 
 /** What the last argument of each command is, unless it names a cluster. */

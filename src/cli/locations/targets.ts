@@ -1,9 +1,10 @@
 /** The target of put, cp and mv. As with Unix cp, a file that goes into a directory keeps its name. */
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { joinPath, parseDirectoryPath, parseFilePath } from "../../base/path.ts";
+
 import type { Client } from "../../client/connect.ts";
-import { looksLikeDirectory } from "../../sync/existence.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { joinPath, parseDirectoryPath, parseFilePath } from "../../core/base/path.ts";
+import { looksLikeDirectory } from "../../host/sync/existence.ts";
 import type { Output } from "../output/output.ts";
 
 export interface Target {

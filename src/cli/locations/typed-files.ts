@@ -1,12 +1,12 @@
 /** Files as people name them: with a version after `@`, and sometimes a directory by mistake. */
 
-import { detailsOf } from "../../base/error-details.ts";
-import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { typedName } from "../../base/path.ts";
-import { shellCommand } from "../../base/shell.ts";
 import type { Client } from "../../client/connect.ts";
-import { isDirectory } from "../../sync/existence.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { typedName } from "../../core/base/path.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { isDirectory } from "../../host/sync/existence.ts";
 
 /**
  * Runs `work` on one file. If there is only a directory of this name, the error says so.

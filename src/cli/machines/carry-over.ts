@@ -1,12 +1,13 @@
 /** Carries the S3 keys and users of an open cluster over into the secure one. It can be repeated after an interruption. */
-import { codeOf } from "../../base/errors.ts";
-import { type OpenKey, readOpenKeys } from "../../buckets/open-keys.ts";
-import { S3Keys } from "../../buckets/s3-keys.ts";
-import { ensureUsersAccount, readSnapshot } from "../../buckets/users/account.ts";
-import { UserAdministration } from "../../buckets/users/administration.ts";
+
 import type { Client } from "../../client/client.ts";
-import { ROOT_ACCOUNT, USERS_ACCOUNT, validateAccountName } from "../../cluster/accounts.ts";
-import type { Runtime } from "../../ports.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import { ROOT_ACCOUNT, USERS_ACCOUNT, validateAccountName } from "../../core/cluster/accounts.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { type OpenKey, readOpenKeys } from "../../frontends/iam/keys/open-keys.ts";
+import { S3Keys } from "../../frontends/iam/keys/s3-keys.ts";
+import { ensureUsersAccount, readSnapshot } from "../../frontends/iam/users/account.ts";
+import { UserAdministration } from "../../frontends/iam/users/administration.ts";
 
 /** The rights that every key has in an open cluster. Bucket policies stay in force as long as their authors have them. */
 const OPEN_RIGHTS = { role: "writer", prefixes: ["/"], untilMs: 0, policies: true, signatureV2: true } as const;

@@ -1,14 +1,14 @@
 /** What `retire`, `replace` and `recover` do about the credentials on the disks that leave a cluster of `qdfs server`. */
 
-import { tokenIn } from "../../access/token.ts";
-import { codeOf } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { andList } from "../../base/text.ts";
 import type { Client } from "../../client/client.ts";
-import { accountsOf, sharesLabel } from "../../cluster/machines.ts";
-import { isAccountOf } from "../../supervisor/machines/machine-accounts.ts";
-import { LOCAL_MACHINE } from "../../supervisor/machines/machine-list.ts";
-import type { Account, ClusterMap } from "../../wire/messages.ts";
+import { tokenIn } from "../../core/access/token.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { accountsOf, sharesLabel } from "../../core/cluster/membership/machines.ts";
+import type { Account, ClusterMap } from "../../core/wire/messages.ts";
+import { isAccountOf } from "../../host/supervisor/machines/machine-accounts.ts";
+import { LOCAL_MACHINE } from "../../host/supervisor/machines/machine-list.ts";
 import type { Output } from "../output/output.ts";
 
 /** Revokes the accounts that a machine has in `map`, and returns their names. No policy, user or S3 key depends on them. */

@@ -1,14 +1,14 @@
 /** Sends the requests of commands such as `qdfs recover` to the `qdfs server` on this machine. */
-import { addressesIn } from "../../access/token.ts";
-import { formatAddress, parseAddress } from "../../base/units.ts";
-import { NO_ADDRESS } from "../../cluster/map.ts";
-import { findLocalMachine } from "../../supervisor/local-machine.ts";
-import { MACHINE_PORT_OFFSET } from "../../supervisor/machine-route.ts";
-import { LOCAL_MACHINE } from "../../supervisor/machines/machine-list.ts";
-import { requestRepair } from "../../supervisor/machines/machine-port.ts";
-import type { MachineRecord } from "../../supervisor/machines/machine-record.ts";
-import type { RepairRequest } from "../../supervisor/machines/repair-requests.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { addressesIn } from "../../core/access/token.ts";
+import { formatAddress, parseAddress } from "../../core/base/units.ts";
+import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
+import { findLocalMachine } from "../../host/supervisor/local-machine.ts";
+import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
+import { LOCAL_MACHINE } from "../../host/supervisor/machines/machine-list.ts";
+import { requestRepair } from "../../host/supervisor/machines/machine-port.ts";
+import type { MachineRecord } from "../../host/supervisor/machines/machine-record.ts";
+import type { RepairRequest } from "../../host/supervisor/machines/repair-requests.ts";
 
 export type LocalRepair = (request: RepairRequest) => Promise<void>;
 

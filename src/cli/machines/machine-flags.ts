@@ -4,34 +4,34 @@ import { existsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { parseClusterSecret } from "../../access/cluster-secret.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { unquoted } from "../../base/text.ts";
-import { isLoopback, parseCount } from "../../base/units.ts";
-import { whyCodeDoesNotFit } from "../../cluster/domains.ts";
-import { parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
-import { riskOf } from "../../cluster/storage-plan.ts";
-import { readSecretFile } from "../../local/small-file.ts";
-import { CLUSTER_DIRECTORY, hasMoveRecord } from "../../minio/move-record.ts";
-import { MinioVolume } from "../../minio/volume.ts";
-import { realRuntime } from "../../runtime/runtime.ts";
-import { newCluster } from "../../supernode/membership/first-map.ts";
-import { MACHINE_PORT_OFFSET } from "../../supervisor/machine-route.ts";
-import { dataNodePort } from "../../supervisor/machines/disk-plan.ts";
-import type { Disks } from "../../supervisor/machines/disks.ts";
-import { awaitOwnMachine } from "../../supervisor/machines/late-start.ts";
+import { realRuntime } from "../../adapters/runtime/runtime.ts";
+import { ownHosts } from "../../adapters/transport/own-hosts.ts";
+import { parseClusterSecret } from "../../core/access/cluster-secret.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { unquoted } from "../../core/base/text.ts";
+import { isLoopback, parseCount } from "../../core/base/units.ts";
+import { whyCodeDoesNotFit } from "../../core/cluster/capacity/domains.ts";
+import { riskOf } from "../../core/cluster/capacity/storage-plan.ts";
+import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { NodeState, type SetStorageRequest } from "../../core/wire/messages.ts";
+import { readSecretFile } from "../../host/local/small-file.ts";
+import { CLUSTER_DIRECTORY, hasMoveRecord } from "../../host/minio/move-record.ts";
+import { MinioVolume } from "../../host/minio/volume.ts";
+import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
+import { dataNodePort } from "../../host/supervisor/machines/disk-plan.ts";
+import type { Disks } from "../../host/supervisor/machines/disks.ts";
+import { awaitOwnMachine } from "../../host/supervisor/machines/late-start.ts";
 import {
   copiesFor,
   countDisks,
   findOwnMachine,
   type ListedMachine,
   type MachineList,
-} from "../../supervisor/machines/machine-list.ts";
-import type { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
-import { ownHosts } from "../../transport/own-hosts.ts";
-import { NodeState, type SetStorageRequest } from "../../wire/messages.ts";
-import type { UpCommand } from "../commands/up.ts";
+} from "../../host/supervisor/machines/machine-list.ts";
+import type { WaitingLog } from "../../host/supervisor/machines/waiting-log.ts";
+import { newCluster } from "../../supernode/membership/first-map.ts";
+import type { UpCommand } from "../commands/servers/up.ts";
 import { withReplicas } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";

@@ -2,18 +2,19 @@
  * The S3 gateway and the web console of one machine. The root key is an account of the cluster. The first machine stores the one
  * from its variables, and all machines read it from the cluster.
  */
-import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
-import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
-import { type AccessKey, drawKey, isSameKey } from "../../buckets/open-keys.ts";
+
 import { type Client, connect } from "../../client/connect.ts";
-import { ROOT_ACCOUNT } from "../../cluster/accounts.ts";
-import { type ServedConsole, serveSharedPage } from "../../console/serve.ts";
-import type { Runtime } from "../../ports.ts";
-import { provision } from "../../s3/provision.ts";
-import type { S3Server } from "../../s3/serve.ts";
-import { ensureGatewayAccount, parseToken } from "../../supervisor/machines/machine-accounts.ts";
-import { isLocalList, type ListedMachine, type MachineList } from "../../supervisor/machines/machine-list.ts";
-import { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
+import { NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { ROOT_ACCOUNT } from "../../core/cluster/accounts.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { type ServedConsole, serveSharedPage } from "../../frontends/console/serve.ts";
+import { type AccessKey, drawKey, isSameKey } from "../../frontends/iam/keys/open-keys.ts";
+import { provision } from "../../frontends/s3/provision.ts";
+import type { S3Server } from "../../frontends/s3/serve.ts";
+import { ensureGatewayAccount, parseToken } from "../../host/supervisor/machines/machine-accounts.ts";
+import { isLocalList, type ListedMachine, type MachineList } from "../../host/supervisor/machines/machine-list.ts";
+import { WaitingLog } from "../../host/supervisor/machines/waiting-log.ts";
 import { administratorOf } from "../administrator.ts";
 import type { Output } from "../output/output.ts";
 import { groupOptionsOf } from "../serve/gateway-command.ts";

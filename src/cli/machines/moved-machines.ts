@@ -1,12 +1,12 @@
 /** Finds the machines that wait for `qdfs renumber`. It uses the machine ports, which work while the cluster does not. */
-import { tokenIn } from "../../access/token.ts";
-import { ignoreFailure, QdfsError } from "../../base/errors.ts";
-import { formatAddress, parseAddress } from "../../base/units.ts";
-import { type DoctorFinding, finding } from "../../doctor/finding.ts";
-import { findLocalMachine } from "../../supervisor/local-machine.ts";
-import { askMachine, type MachineReport } from "../../supervisor/machines/machine-port.ts";
-import type { MachineRecord } from "../../supervisor/machines/machine-record.ts";
-import type { Renames } from "../../supervisor/machines/renames.ts";
+import { tokenIn } from "../../core/access/token.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { formatAddress, parseAddress } from "../../core/base/units.ts";
+import { type DoctorFinding, finding } from "../../core/doctor/finding.ts";
+import { findLocalMachine } from "../../host/supervisor/local-machine.ts";
+import { askMachine, type MachineReport } from "../../host/supervisor/machines/machine-port.ts";
+import type { MachineRecord } from "../../host/supervisor/machines/machine-record.ts";
+import type { Renames } from "../../host/supervisor/machines/renames.ts";
 import { machinePortOf } from "./local-repair.ts";
 
 export interface MovedMachines {

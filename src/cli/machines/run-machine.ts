@@ -1,22 +1,27 @@
 /** Runs `qdfs server` with a list of directories: this machine's servers, its S3 gateway and its web console. */
 import { resolve } from "node:path";
-import { Exit, QdfsError } from "../../base/errors.ts";
-import { formatAddress, formatMany } from "../../base/units.ts";
 import type { Client } from "../../client/client.ts";
-import { hasMoveRecord } from "../../minio/move-record.ts";
-import type { VolumeFlags } from "../../minio/volume.ts";
-import { MACHINE_PORT_OFFSET } from "../../supervisor/machine-route.ts";
-import { DiskHelper } from "../../supervisor/machines/disk-helper.ts";
-import { Disks } from "../../supervisor/machines/disks.ts";
-import { awaitDisks } from "../../supervisor/machines/late-start.ts";
-import { Machine } from "../../supervisor/machines/machine.ts";
-import { parseToken } from "../../supervisor/machines/machine-accounts.ts";
-import { countDisks, type ListedMachine, type MachineList, parseMachineList } from "../../supervisor/machines/machine-list.ts";
-import { WaitingLog } from "../../supervisor/machines/waiting-log.ts";
-import type { SetStorageRequest } from "../../wire/messages.ts";
-import { DataNodeCommand } from "../commands/datanode.ts";
-import { SuperNodeCommand } from "../commands/supernode.ts";
-import type { UpCommand } from "../commands/up.ts";
+import { Exit, QdfsError } from "../../core/base/errors.ts";
+import { formatAddress, formatMany } from "../../core/base/units.ts";
+import type { SetStorageRequest } from "../../core/wire/messages.ts";
+import { hasMoveRecord } from "../../host/minio/move-record.ts";
+import type { VolumeFlags } from "../../host/minio/volume.ts";
+import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
+import { DiskHelper } from "../../host/supervisor/machines/disk-helper.ts";
+import { Disks } from "../../host/supervisor/machines/disks.ts";
+import { awaitDisks } from "../../host/supervisor/machines/late-start.ts";
+import { Machine } from "../../host/supervisor/machines/machine.ts";
+import { parseToken } from "../../host/supervisor/machines/machine-accounts.ts";
+import {
+  countDisks,
+  type ListedMachine,
+  type MachineList,
+  parseMachineList,
+} from "../../host/supervisor/machines/machine-list.ts";
+import { WaitingLog } from "../../host/supervisor/machines/waiting-log.ts";
+import { DataNodeCommand } from "../commands/servers/datanode.ts";
+import { SuperNodeCommand } from "../commands/servers/supernode.ts";
+import type { UpCommand } from "../commands/servers/up.ts";
 import { flagsFor } from "../entry/arguments.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";

@@ -1,6 +1,6 @@
 /** The conventions of mount(8): how it calls a helper, and options instead of flags. */
-import { QdfsError } from "../../base/errors.ts";
-import { redacted } from "../../base/redact.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { redacted } from "../../core/base/redact.ts";
 import { nearestOf } from "../entry/nearest.ts";
 
 /** Options that are flags without a value. Of two that concern one flag, the later counts. */

@@ -1,7 +1,7 @@
 /** The log of mounts in the background. It is their stderr, so it also gets the reason of a crash. */
 import { copyFileSync, fstatSync, ftruncateSync } from "node:fs";
 import { join } from "node:path";
-import { homeDirectory } from "../../base/home.ts";
+import { homeDirectory } from "../../core/base/home.ts";
 
 /** Set for a mount in the background: the path of its log. */
 export const LOG_ENV = "QDFS_MOUNT_LOG";

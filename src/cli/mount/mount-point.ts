@@ -1,10 +1,10 @@
 /** Checks the local paths of a mount. None may be below the mount point: a process that accesses its own mount would deadlock. */
 import { closeSync, openSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { QdfsError } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { asLocalFailure, isMissing, localFailure } from "../../local/local-failure.ts";
-import { isRoot, removeDeadMount, requireFuse } from "../../mount/fuse/attach.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { isRoot, removeDeadMount, requireFuse } from "../../frontends/mount/fuse/attach.ts";
+import { asLocalFailure, isMissing, localFailure } from "../../host/local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 import type { MountSettings } from "./settings.ts";
 

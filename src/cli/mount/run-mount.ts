@@ -1,16 +1,16 @@
 /** The life of a mount: it connects, mounts, serves until it is unmounted or stopped, and stores what is still open. */
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { QdfsError } from "../../base/errors.ts";
-import { formatFiles } from "../../base/units.ts";
 import { defaultCacheDir } from "../../client/cluster/map-cache-files.ts";
 import type { Client } from "../../client/connect.ts";
-import { author } from "../../local/author.ts";
-import { leaveSession } from "../../mount/fuse/libc.ts";
-import { Notices } from "../../mount/fuse/notices.ts";
-import { serveFuse } from "../../mount/fuse/serve.ts";
-import { mount } from "../../mount/mount.ts";
-import type { Runtime, Spool } from "../../ports.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { formatFiles } from "../../core/base/units.ts";
+import type { Runtime, Spool } from "../../core/ports.ts";
+import { leaveSession } from "../../frontends/mount/fuse/libc.ts";
+import { Notices } from "../../frontends/mount/fuse/notices.ts";
+import { serveFuse } from "../../frontends/mount/fuse/serve.ts";
+import { mount } from "../../frontends/mount/mount.ts";
+import { author } from "../../host/local/author.ts";
 import type { ClientOptions } from "../base-command.ts";
 import { stopSignal } from "../entry/signals.ts";
 import { sayMoment } from "../flags/at-flag.ts";
@@ -40,8 +40,8 @@ export async function runMount(
   const spoolDirectory = requireOutside(point, settings.spool ?? cache, "--spool");
   const [runtime, { openSpool }, { openChunkCache }] = await Promise.all([
     serverRuntime(logFlags, "mount"),
-    import("../../storage/spool.ts"),
-    import("../../storage/cache/chunk-cache.ts"),
+    import("../../adapters/storage/spool.ts"),
+    import("../../adapters/storage/cache/chunk-cache.ts"),
   ]);
   keepLogSmall();
   await using opened = new AsyncDisposableStack();

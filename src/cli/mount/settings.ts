@@ -1,6 +1,6 @@
 /** What the flags of `qdfs mount` say. Local paths are as they were typed. */
-import type { AttachOptions } from "../../mount/fuse/attach.ts";
-import type { MountOptions } from "../../mount/types.ts";
+import type { AttachOptions } from "../../frontends/mount/fuse/attach.ts";
+import type { MountOptions } from "../../frontends/mount/types.ts";
 
 export interface MountSettings extends Omit<MountOptions, "by" | "host">, Omit<AttachOptions, "point"> {
   readonly mountpoint: string;

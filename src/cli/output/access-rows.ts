@@ -1,7 +1,7 @@
 /** The output of `qdfs bucket access`. */
-import { oneLine } from "../../base/text.ts";
-import type { Statement } from "../../buckets/policy/parse.ts";
-import type { AccessRow } from "../../iam/bucket-access.ts";
+import { oneLine } from "../../core/base/text.ts";
+import type { AccessRow } from "../../frontends/iam/bucket-access.ts";
+import type { Statement } from "../../frontends/iam/policy/parse.ts";
 import type { Output } from "./output.ts";
 
 /** A long list of actions is shortened to these. */

@@ -1,7 +1,7 @@
 /** How `qdfs token` and `qdfs key` print tokens and S3 access keys. */
-import { shellCommand } from "../../base/shell.ts";
-import { isoTime } from "../../base/units.ts";
-import type { NewKey, WantedKey } from "../../buckets/s3-keys.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { isoTime } from "../../core/base/units.ts";
+import type { NewKey, WantedKey } from "../../frontends/iam/keys/s3-keys.ts";
 import { type Output, table } from "./output.ts";
 
 export function accountRow({ name, role, prefixes, untilMs, former, policies, signatureV2 }: WantedKey) {

@@ -3,16 +3,16 @@
  * code.
  */
 
-import { AssertionFailed, Exit, QdfsError } from "../../base/errors.ts";
-import { asFailure, failureLine, worseOf } from "../../base/failure.ts";
-import type { Path } from "../../base/ids.ts";
-import { inParallel } from "../../base/parallel.ts";
-import { isMarker } from "../../base/register-name.ts";
-import type { Batch } from "../../base/reporter.ts";
-import { oneLine } from "../../base/text.ts";
-import { formatCount, formatFiles } from "../../base/units.ts";
-import { FILES_IN_FLIGHT } from "../../limits.ts";
-import { concernsAllFiles } from "../../local/local-failure.ts";
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { AssertionFailed, Exit, QdfsError } from "../../core/base/errors.ts";
+import { asFailure, failureLine, worseOf } from "../../core/base/failure.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isMarker } from "../../core/base/register-name.ts";
+import type { Batch } from "../../core/base/reporter.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatCount, formatFiles } from "../../core/base/units.ts";
+import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import { concernsAllFiles } from "../../host/local/local-failure.ts";
 import { failureText } from "./failure.ts";
 import { type Output, StdoutClosed } from "./output.ts";
 import { startProgress } from "./progress.ts";

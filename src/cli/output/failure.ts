@@ -1,11 +1,11 @@
 /** Reports failures to the user: one line on stderr and an exit code. QDFS_DEBUG=1 adds the stack trace. */
 
-import { detailsOf } from "../../base/error-details.ts";
-import type { ErrorCode, Exit, QdfsError } from "../../base/errors.ts";
-import { asFailure, failureLine } from "../../base/failure.ts";
-import { logLine } from "../../base/log-line.ts";
-import { redacted } from "../../base/redact.ts";
-import { harmless, oneLine } from "../../base/text.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
+import type { ErrorCode, Exit, QdfsError } from "../../core/base/errors.ts";
+import { asFailure, failureLine } from "../../core/base/failure.ts";
+import { logLine } from "../../core/base/log-line.ts";
+import { redacted } from "../../core/base/redact.ts";
+import { harmless, oneLine } from "../../core/base/text.ts";
 import { stopProgress } from "./stderr.ts";
 
 /** What the user can do next, if the message alone does not say it. */

@@ -1,6 +1,6 @@
 /** What commands print about files with --json. Fields that are undefined are left out. */
-import { isoTime } from "../../base/units.ts";
-import type { ListEntry } from "../../wire/messages.ts";
+import { isoTime } from "../../core/base/units.ts";
+import type { ListEntry } from "../../core/wire/messages.ts";
 
 export function typeOf({ directory, link }: ListEntry): "dir" | "file" | "link" {
   return directory ? "dir" : link ? "link" : "file";

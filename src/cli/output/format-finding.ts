@@ -1,6 +1,6 @@
-import { typedName } from "../../base/path.ts";
-import { oneLine } from "../../base/text.ts";
 import type { Finding } from "../../client/connect.ts";
+import { typedName } from "../../core/base/path.ts";
+import { oneLine } from "../../core/base/text.ts";
 
 /** `content of /a@3: the bytes are missing; repaired`. */
 export function formatFinding({ what, path, name, why, repaired }: Finding): string {

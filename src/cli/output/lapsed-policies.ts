@@ -4,8 +4,8 @@ import type { Output } from "./output.ts";
 /** Prints a warning for each bucket policy that allows nothing because its author is gone. */
 export async function warnOfLapsedPolicies(client: Client, output: Output): Promise<void> {
   const [{ formatLapsed, lapsedPolicies }, { realRuntime }] = await Promise.all([
-    import("../../buckets/policy/authors.ts"),
-    import("../../runtime/runtime.ts"),
+    import("../../frontends/iam/policy/authors.ts"),
+    import("../../adapters/runtime/runtime.ts"),
   ]);
   for (const lapsed of (await lapsedPolicies(client, realRuntime("quiet"))) ?? [])
     output.warning(formatLapsed(lapsed), { lapsedPolicy: lapsed });

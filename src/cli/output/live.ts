@@ -1,6 +1,6 @@
 /** Views that are refreshed until the user ends them: on a screen, or as lines that say what has changed. */
-import { QdfsError } from "../../base/errors.ts";
-import { formatTime } from "../../base/units.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { formatTime } from "../../core/base/units.ts";
 import type { Output } from "./output.ts";
 import { hasScreen, Screen } from "./screen.ts";
 

@@ -1,7 +1,7 @@
 /** Prints the obstacles and the progress of a move out of a MinIO directory. */
-import { oneLine } from "../../base/text.ts";
-import type { Obstacle } from "../../minio/findings.ts";
-import { MoveProgress } from "../../minio/progress.ts";
+import { oneLine } from "../../core/base/text.ts";
+import type { Obstacle } from "../../host/minio/findings.ts";
+import { MoveProgress } from "../../host/minio/progress.ts";
 import type { Output } from "./output.ts";
 import { showProgress, stopProgress } from "./stderr.ts";
 

@@ -3,13 +3,13 @@
  * It is not an error if the reader of stdout goes away (`| head`): `drained` then throws StdoutClosed, and run.ts ends quietly.
  */
 
-import { messageOf, type QdfsError } from "../../base/errors.ts";
-import { parseJson } from "../../base/json.ts";
-import { type LogFormat, logLine } from "../../base/log-line.ts";
-import type { Reporter } from "../../base/reporter.ts";
-import { type Column, tableLines } from "../../base/table.ts";
-import { harmless } from "../../base/text.ts";
-import { localFailure, systemCodeOf } from "../../local/local-failure.ts";
+import { messageOf, type QdfsError } from "../../core/base/errors.ts";
+import { parseJson } from "../../core/base/json.ts";
+import { type LogFormat, logLine } from "../../core/base/log-line.ts";
+import type { Reporter } from "../../core/base/reporter.ts";
+import { type Column, tableLines } from "../../core/base/table.ts";
+import { harmless } from "../../core/base/text.ts";
+import { localFailure, systemCodeOf } from "../../host/local/local-failure.ts";
 import { printAside } from "./stderr.ts";
 
 /** Text is written when the buffer has this many characters. A write per line would take most of the time of a long listing. */

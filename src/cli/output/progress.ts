@@ -1,9 +1,9 @@
 /** Counts how much of a command's work is done, for the progress line (stderr.ts). */
 
-import { oneLine } from "../../base/text.ts";
-import { formatCount, formatDuration, formatSize } from "../../base/units.ts";
 import type { Content } from "../../client/types.ts";
-import type { Progress } from "../../sync/progress.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatCount, formatDuration, formatSize } from "../../core/base/units.ts";
+import type { Progress } from "../../host/sync/progress.ts";
 import type { Output } from "./output.ts";
 import { showProgress, stopProgress } from "./stderr.ts";
 

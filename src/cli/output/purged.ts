@@ -1,8 +1,9 @@
 /** The result of a purge, for people. */
-import { QdfsError } from "../../base/errors.ts";
-import { formatMany, formatSize } from "../../base/units.ts";
+
 import type { Purged } from "../../client/admin/purge.ts";
-import type { PurgeScope } from "../../wire/purge.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { formatMany, formatSize } from "../../core/base/units.ts";
+import type { PurgeScope } from "../../core/wire/purge.ts";
 
 export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "versions" | "uploads">, dryRun: boolean): string {
   const parts = [

@@ -1,5 +1,5 @@
 /** A full screen that is redrawn repeatedly, with plain ANSI sequences. The terminal is restored when the process ends. */
-import { oneLine } from "../../base/text.ts";
+import { oneLine } from "../../core/base/text.ts";
 import type { Output } from "./output.ts";
 
 const [OPEN, CLOSE] = ["\u001b[?1049h\u001b[?25l", "\u001b[?25h\u001b[?1049l"]; // alternate screen, no cursor

@@ -2,7 +2,7 @@
  * What people see on standard error: messages, and below them a line that shows the progress. That line is plain text. It changes
  * no setting of the terminal, so nothing has to be restored, however the process ends.
  */
-import { harmless } from "../../base/text.ts";
+import { harmless } from "../../core/base/text.ts";
 
 const DRAW_MS = 125;
 const CLEAR_LINE = "\r\u001b[2K";

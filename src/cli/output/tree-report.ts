@@ -1,12 +1,12 @@
 /** Runs a copy between trees for a command, counts what it does, and tells the user. */
 
-import type { Exit } from "../../base/errors.ts";
-import { typedName } from "../../base/path.ts";
-import { RUN_AGAIN } from "../../base/reporter.ts";
-import { oneLine } from "../../base/text.ts";
-import { formatCount, formatDuration, formatFiles, formatSize, roundedMs } from "../../base/units.ts";
-import type { OnFailure, Sides, TreeItem } from "../../sync/side.ts";
-import { type CopyTreeOptions, syncTree, type TreeObserver } from "../../sync/sync-tree.ts";
+import type { Exit } from "../../core/base/errors.ts";
+import { typedName } from "../../core/base/path.ts";
+import { RUN_AGAIN } from "../../core/base/reporter.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatCount, formatDuration, formatFiles, formatSize, roundedMs } from "../../core/base/units.ts";
+import type { OnFailure, Sides, TreeItem } from "../../host/sync/side.ts";
+import { type CopyTreeOptions, syncTree, type TreeObserver } from "../../host/sync/sync-tree.ts";
 import { adviseIfInterrupted } from "../entry/signals.ts";
 import { BatchReport } from "./batch-report.ts";
 import { type Output, sayIncomplete } from "./output.ts";

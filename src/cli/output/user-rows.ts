@@ -1,11 +1,11 @@
 /** How `qdfs user` prints users, groups, named policies and service accounts. */
 
-import { parseJson } from "../../base/json.ts";
-import { shellCommand } from "../../base/shell.ts";
-import type { Column } from "../../base/table.ts";
-import { formatMany, isoTime } from "../../base/units.ts";
 import type * as Api from "../../client/user-types.ts";
-import { reportRights } from "../../minio/findings.ts";
+import { parseJson } from "../../core/base/json.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import type { Column } from "../../core/base/table.ts";
+import { formatMany, isoTime } from "../../core/base/units.ts";
+import { reportRights } from "../../host/minio/findings.ts";
 import { type Output, table } from "./output.ts";
 
 export function printCredentials(output: Output, { accessKey, secretKey }: Api.UserCredentials, isGenerated: boolean): void {

@@ -1,9 +1,9 @@
 /** A further gateway of `--gateways`. It gets its options from the first one (gateway-group.ts), not from flags. */
 import { createInterface } from "node:readline";
-import { Exit } from "../../base/errors.ts";
-import { SETTINGS_KNOWN_MS } from "../../limits.ts";
-import type { News, Sibling, Siblings } from "../../s3/gateway/siblings.ts";
-import { serveS3 } from "../../s3/serve.ts";
+import { Exit } from "../../core/base/errors.ts";
+import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import type { News, Sibling, Siblings } from "../../frontends/s3/gateway/siblings.ts";
+import { serveS3 } from "../../frontends/s3/serve.ts";
 import { takeSignals } from "../entry/signals.ts";
 import { GatewayLink, lastingKeyOf, type Message, type Start } from "./gateway-link.ts";
 import { type LogFlags, serverRuntime } from "./server-runtime.ts";

@@ -1,11 +1,11 @@
 /** The flags of the commands that run an S3 gateway. */
 
 import { Option } from "clipanion";
-import { parseAddressRange } from "../../base/address-range.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { processMemoryBytes } from "../../base/memory-budget.ts";
-import { secretOfVariable } from "../../local/small-file.ts";
-import type { S3Options } from "../../s3/serve.ts";
+import { parseAddressRange } from "../../core/base/address-range.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { processMemoryBytes } from "../../core/base/memory/memory-budget.ts";
+import type { S3Options } from "../../frontends/s3/serve.ts";
+import { secretOfVariable } from "../../host/local/small-file.ts";
 import { asFlags } from "../entry/arguments.ts";
 import { accessLogOf, accessLogOptions } from "../flags/access-log-flags.ts";
 import { gatewaysOption } from "../flags/gateways-flag.ts";

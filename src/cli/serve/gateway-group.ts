@@ -3,18 +3,18 @@
  * (child-gateway.ts): they start after it, are restarted if they die or hang, and end when their standard input closes.
  * The group passes each gateway's news on to the others, and sums their metrics.
  */
-import { QdfsError } from "../../base/errors.ts";
-import { sumExpositions, withoutGauges } from "../../base/exposition.ts";
-import { parseFailureLine } from "../../base/failure.ts";
-import { DRAIN_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
-import type { News, Sibling, Siblings } from "../../s3/gateway/siblings.ts";
-import { gatewayCountMetrics } from "../../s3/request-meter.ts";
-import { type S3Options, type S3Server, serveS3 } from "../../s3/serve.ts";
-import { Child } from "../../supervisor/child.ts";
-import { PARENT_ENV, type ParentKind } from "../../supervisor/child-protocol.ts";
-import { ALLOCATOR_ENV, programArguments } from "../../supervisor/own-program.ts";
-import { RestartLoop, type RestartPolicy } from "../../supervisor/restart-loop.ts";
-import { runningExecutable } from "../../supervisor/running-executable.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseFailureLine } from "../../core/base/failure.ts";
+import { sumExpositions, withoutGauges } from "../../core/base/metrics/exposition.ts";
+import { DRAIN_MS, SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import type { News, Sibling, Siblings } from "../../frontends/s3/gateway/siblings.ts";
+import { gatewayCountMetrics } from "../../frontends/s3/request-meter.ts";
+import { type S3Options, type S3Server, serveS3 } from "../../frontends/s3/serve.ts";
+import { Child } from "../../host/supervisor/child.ts";
+import { PARENT_ENV, type ParentKind } from "../../host/supervisor/child-protocol.ts";
+import { ALLOCATOR_ENV, programArguments } from "../../host/supervisor/own-program.ts";
+import { RestartLoop, type RestartPolicy } from "../../host/supervisor/restart-loop.ts";
+import { runningExecutable } from "../../host/supervisor/running-executable.ts";
 import { GatewayLink, lastingKeyOf, type Message, type SharedOptions } from "./gateway-link.ts";
 
 const RESTARTS: RestartPolicy = { pauseMs: 250, pauseMsMax: 30_000, steadyMs: 10_000 };

@@ -3,8 +3,8 @@
  * standard input and output, where no other user of the machine can read the keys in them.
  */
 import { deserialize, serialize } from "node:v8";
-import type { News } from "../../s3/gateway/siblings.ts";
-import type { S3Options } from "../../s3/serve.ts";
+import type { News } from "../../frontends/s3/gateway/siblings.ts";
+import type { S3Options } from "../../frontends/s3/serve.ts";
 
 /** The options that all gateways of a port share. They must be plain data. */
 export type SharedOptions = Omit<S3Options, "runtime" | "siblings" | "key" | "cache">;

@@ -2,12 +2,12 @@
 import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { isLoopback } from "../../base/units.ts";
-import { isWildcard } from "../../cluster/hosts.ts";
-import { missingMount, noteMount } from "../../local/expected-mounts.ts";
-import { systemCodeOf } from "../../local/local-failure.ts";
-import type { DirectoryReport } from "../../supervisor/directory-report.ts";
-import { clusterRootOf, SUPER } from "../../supervisor/up-directory.ts";
+import { isLoopback } from "../../core/base/units.ts";
+import { isWildcard } from "../../core/cluster/map/hosts.ts";
+import { missingMount, noteMount } from "../../host/local/expected-mounts.ts";
+import { systemCodeOf } from "../../host/local/local-failure.ts";
+import type { DirectoryReport } from "../../host/supervisor/directory-report.ts";
+import { clusterRootOf, SUPER } from "../../host/supervisor/up-directory.ts";
 import type { Output } from "../output/output.ts";
 
 const POLL_MS = 500;
@@ -53,7 +53,7 @@ function isAbsent(host: string): Promise<boolean> {
 async function waitWhile(output: Output, reason: () => Promise<string | undefined>): Promise<void> {
   let why = await reason();
   if (why === undefined) return;
-  const { WaitingLog } = await import("../../supervisor/machines/waiting-log.ts");
+  const { WaitingLog } = await import("../../host/supervisor/machines/waiting-log.ts");
   const log = new WaitingLog((text) => output.notice(text));
   for (; why !== undefined; why = await reason()) {
     log.note("start", why);

@@ -1,8 +1,8 @@
 /** Tells the person who has started a SuperNode which DataNodes join, and whether the cluster still waits for some. */
-import { nodeName } from "../../base/ids.ts";
-import { formatMany } from "../../base/units.ts";
-import { formatQuorum } from "../../cluster/quorum-spec.ts";
-import { type ClusterMap, NodeState } from "../../wire/messages.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { formatMany } from "../../core/base/units.ts";
+import { formatQuorum } from "../../core/cluster/quorum/quorum-spec.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
 
 export class MembershipNotices {
   #map: ClusterMap | undefined;

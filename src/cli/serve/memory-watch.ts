@@ -1,6 +1,6 @@
 /** The engine sizes its heap by the machine's memory. This file makes it collect garbage before a process outgrows its budget. */
 import { readFileSync } from "node:fs";
-import { KIB, MIB } from "../../limits.ts";
+import { KIB, MIB } from "../../core/limits.ts";
 
 const CHECK_MS = 100;
 /** Garbage is collected once the process uses this part of its budget. */

@@ -1,11 +1,11 @@
 /** Decides whether MINIO_KMS_SECRET_KEY encrypts the directories of `qdfs server`. It never applies to existing plain ones. */
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { QdfsError } from "../../base/errors.ts";
-import { KEY_IN_VARIABLE, KMS_VARIABLE, requireKmsKey } from "../../base/minio-kms-key.ts";
-import { type Environment, secretOfVariable } from "../../local/small-file.ts";
-import type { Directory } from "../../supervisor/machines/directories.ts";
-import { asDataDirFailure, clusterRootOf, isServerDirectory } from "../../supervisor/up-directory.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { KEY_IN_VARIABLE, KMS_VARIABLE, requireKmsKey } from "../../core/base/minio-kms-key.ts";
+import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
+import type { Directory } from "../../host/supervisor/machines/directories.ts";
+import { asDataDirFailure, clusterRootOf, isServerDirectory } from "../../host/supervisor/up-directory.ts";
 import { type EncryptionFlags, keyFilesOf } from "../flags/encryption-flags.ts";
 import type { Output } from "../output/output.ts";
 import { isOff, minioSecretFile, withoutImageDefaults } from "./s3-access.ts";
@@ -71,7 +71,8 @@ export async function encryptionOfDirectory(
   const servers = dataDir === undefined ? [] : await serversIn(clusterRootOf(dataDir));
   const encrypted = servers.find(({ isEncrypted }) => isEncrypted);
   const encryption = encryptionOf(given, kms, servers.length > 0 && encrypted === undefined);
-  if (encrypted !== undefined) (await import("../../storage/data-dir.ts")).keyOf(encrypted.path, keyFilesOf(encryption.flags));
+  if (encrypted !== undefined)
+    (await import("../../adapters/storage/data-dir.ts")).keyOf(encrypted.path, keyFilesOf(encryption.flags));
   return encryption;
 }
 
@@ -94,7 +95,7 @@ export function warnAboutEncryption(output: Output, { flags, warning }: Encrypti
 
 /** The server directories that have an identity, beginning with the SuperNodes. @throws QdfsError LOCAL_FILE */
 async function serversIn(root: string): Promise<readonly { readonly path: string; readonly isEncrypted: boolean }[]> {
-  const { readIdentity } = await import("../../storage/files/identity.ts");
+  const { readIdentity } = await import("../../adapters/storage/files/identity.ts");
   try {
     const names = existsSync(root) ? readdirSync(root).filter(isServerDirectory).sort().reverse() : [];
     return names.flatMap((name) => {

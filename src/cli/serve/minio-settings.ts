@@ -1,15 +1,15 @@
 /** Translates MinIO's arguments, variables and directories for `qdfs server`. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { QdfsError } from "../../base/errors.ts";
-import { homeDirectory } from "../../base/home.ts";
-import { unquoted } from "../../base/text.ts";
-import { isBucketName } from "../../buckets/bucket-name.ts";
-import { arnOf } from "../../buckets/notification-rules.ts";
-import { isMissing, localFailure } from "../../local/local-failure.ts";
-import type { Environment } from "../../local/small-file.ts";
-import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
-import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../supervisor/up-directory.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { homeDirectory } from "../../core/base/home.ts";
+import { unquoted } from "../../core/base/text.ts";
+import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
+import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
+import { isMissing, localFailure } from "../../host/local/local-failure.ts";
+import type { Environment } from "../../host/local/small-file.ts";
+import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../host/supervisor/up-directory.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { KMS_VARIABLES, type MinioKms, minioKmsOf } from "./minio-encryption.ts";

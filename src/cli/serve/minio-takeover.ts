@@ -1,16 +1,16 @@
 /** What `qdfs server` does on a directory of MinIO: the copy before S3 is served, and `--remove-minio` afterwards. */
 import { join } from "node:path";
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { formatMany } from "../../base/units.ts";
-import { canEncrypt } from "../../cluster/encryption.ts";
-import { author } from "../../local/author.ts";
-import { requireKeyOfVolume } from "../../minio/encrypted-record.ts";
-import { formatContents } from "../../minio/move.ts";
-import { CLUSTER_DIRECTORY, hasMoveRecord, SYSTEM } from "../../minio/move-record.ts";
-import { Pace } from "../../minio/pace.ts";
-import type { Removed } from "../../minio/remove.ts";
-import { MinioVolume, type VolumeFlags } from "../../minio/volume.ts";
-import type { Timers } from "../../ports.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { formatMany } from "../../core/base/units.ts";
+import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
+import type { Timers } from "../../core/ports.ts";
+import { author } from "../../host/local/author.ts";
+import { requireKeyOfVolume } from "../../host/minio/encrypted-record.ts";
+import { formatContents } from "../../host/minio/move.ts";
+import { CLUSTER_DIRECTORY, hasMoveRecord, SYSTEM } from "../../host/minio/move-record.ts";
+import { Pace } from "../../host/minio/pace.ts";
+import type { Removed } from "../../host/minio/remove.ts";
+import { MinioVolume, type VolumeFlags } from "../../host/minio/volume.ts";
 import { MoveReport } from "../output/move-report.ts";
 import type { Output } from "../output/output.ts";
 import { withPolicyAuthor } from "../policy-author.ts";

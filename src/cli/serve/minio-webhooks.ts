@@ -1,10 +1,10 @@
 /** Reads the webhook targets that MINIO_NOTIFY_WEBHOOK_* defines. */
 import { unescape as percentDecoded } from "node:querystring";
-import { QdfsError } from "../../base/errors.ts";
-import { unquoted } from "../../base/text.ts";
-import { arnOf, webhookIn } from "../../buckets/notification-rules.ts";
-import type { Environment } from "../../local/small-file.ts";
-import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { unquoted } from "../../core/base/text.ts";
+import { arnOf, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
+import type { Environment } from "../../host/local/small-file.ts";
 
 const ENABLE = /^MINIO_NOTIFY_WEBHOOK_ENABLE(_.+)?$/;
 const ON = /^(on|true|t|1|enabled)$/i;

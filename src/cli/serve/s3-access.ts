@@ -1,12 +1,12 @@
 /** What people need to use an S3 endpoint: the access key, and a first command for each tool. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { validateS3Key } from "../../access/s3-keys.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { unquoted } from "../../base/text.ts";
-import { type AccessKey, isGeneratedKey } from "../../buckets/open-keys.ts";
-import { type Environment, readSecretFile, secretOfVariable } from "../../local/small-file.ts";
+import { validateS3Key } from "../../core/access/s3-keys.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { unquoted } from "../../core/base/text.ts";
+import { type AccessKey, isGeneratedKey } from "../../frontends/iam/keys/open-keys.ts";
+import { type Environment, readSecretFile, secretOfVariable } from "../../host/local/small-file.ts";
 import { localUrl } from "./service-command.ts";
 import type { S3Access } from "./serving.ts";
 

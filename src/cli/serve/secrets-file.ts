@@ -2,10 +2,10 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Option } from "clipanion";
-import { quoted } from "../../base/shell.ts";
-import { asLocalFailure, localFailure } from "../../local/local-failure.ts";
-import { writeDurably } from "../../local/replace-file.ts";
-import { readSmallFile } from "../../local/small-file.ts";
+import { quoted } from "../../core/base/shell.ts";
+import { asLocalFailure, localFailure } from "../../host/local/local-failure.ts";
+import { writeDurably } from "../../host/local/replace-file.ts";
+import { readSmallFile } from "../../host/local/small-file.ts";
 
 const NAMES = {
   admin: "QDFS_ADMIN_TOKEN",

@@ -4,14 +4,14 @@
  * where no other disk can have newer data.
  */
 import { join } from "node:path";
-import { messageOf } from "../../base/errors.ts";
-import { lineageErrorIn } from "../../cluster/lineage.ts";
-import { hasSeveral } from "../../cluster/supernodes.ts";
-import type { Ready } from "../../supervisor/child-protocol.ts";
-import { UpCluster, type UpClusterOptions } from "../../supervisor/up-cluster.ts";
-import { unstartedNodes } from "../../supervisor/up-directory.ts";
-import { storedSuperNodes } from "../../supervisor/up-supernodes.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
+import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { Ready } from "../../host/supervisor/child-protocol.ts";
+import { UpCluster, type UpClusterOptions } from "../../host/supervisor/up-cluster.ts";
+import { unstartedNodes } from "../../host/supervisor/up-directory.ts";
+import { storedSuperNodes } from "../../host/supervisor/up-supernodes.ts";
 
 export class SelfRestoringCluster {
   readonly #options: UpClusterOptions;
@@ -57,10 +57,10 @@ export class SelfRestoringCluster {
 /** Marks the DataNode's database as restored, unless a stored map names further servers. Returns whether it did. */
 async function markIfAlone({ dataDir, keyFiles }: UpClusterOptions): Promise<boolean> {
   const [{ openDataDir }, { SqliteNodeStore }, { markRestored }, { realRuntime }] = await Promise.all([
-    import("../../storage/data-dir.ts"),
-    import("../../storage/datanode/node-store.ts"),
+    import("../../adapters/storage/data-dir.ts"),
+    import("../../adapters/storage/datanode/node-store.ts"),
     import("../../datanode/unconfirmed-restore.ts"),
-    import("../../runtime/runtime.ts"),
+    import("../../adapters/runtime/runtime.ts"),
   ]);
   const superNodes = await storedSuperNodes(dataDir, keyFiles);
   using opened = new DisposableStack();

@@ -1,8 +1,8 @@
 /** The web console on a server's HTTP port. It is loaded at the first browser request, because most servers never get one. */
 
-import type { PageServer } from "../../console/page-server.ts";
-import type { Caller, Runtime } from "../../ports.ts";
-import type { LogDestinations } from "../../s3/log/request-log.ts";
+import type { Caller, Runtime } from "../../core/ports.ts";
+import type { PageServer } from "../../frontends/console/page-server.ts";
+import type { LogDestinations } from "../../frontends/s3/log/request-log.ts";
 
 export class ServedPage {
   readonly #runtime: Runtime;
@@ -19,13 +19,13 @@ export class ServedPage {
 
   /** Handles a browser's request, as the PageHandler of the HTTP server. */
   readonly answer = async (request: Request, caller: Caller, http: string): Promise<Response | undefined> => {
-    this.#server ??= import("../../console/serve.ts").then(({ openPageServer }) =>
+    this.#server ??= import("../../frontends/console/serve.ts").then(({ openPageServer }) =>
       openPageServer({ runtime: this.#runtime, addresses: [http], names: this.#names, accessLog: this.#accessLog }),
     );
     const [server, { responseTo }, { keptAlive }] = await Promise.all([
       this.#server,
-      import("../../console/serve.ts"),
-      import("../../console/late-answer.ts"),
+      import("../../frontends/console/serve.ts"),
+      import("../../frontends/console/requests/late-answer.ts"),
     ]);
     return await keptAlive(request, { timers: this.#runtime.timers, responseTo }, server.answer(request, caller));
   };

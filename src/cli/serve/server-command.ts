@@ -4,13 +4,13 @@ import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { join, resolve } from "node:path";
 import { Option } from "clipanion";
-import type { Founded } from "../../access/founding.ts";
-import { type Exit, QdfsError } from "../../base/errors.ts";
-import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../base/units.ts";
-import { isWildcard } from "../../cluster/hosts.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Ready } from "../../supervisor/child-protocol.ts";
-import type { Launch } from "../../wire/messages.ts";
+import type { Founded } from "../../core/access/founding.ts";
+import { type Exit, QdfsError } from "../../core/base/errors.ts";
+import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../core/base/units.ts";
+import { isWildcard } from "../../core/cluster/map/hosts.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Launch } from "../../core/wire/messages.ts";
+import type { Ready } from "../../host/supervisor/child-protocol.ts";
 import { accessLogOptions, openedAccessLog } from "../flags/access-log-flags.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { DEFAULTS, HOST_DEFAULT } from "../flags/defaults.ts";
@@ -114,7 +114,7 @@ export abstract class ServerCommand extends ServiceCommand {
    */
   protected async requirePorts({ host, port, httpPort }: Listening, dataDir: string): Promise<void> {
     if (existsSync(join(dataDir, "identity.json"))) return;
-    const { requireFree } = await import("../../transport/listen-failure.ts");
+    const { requireFree } = await import("../../adapters/transport/listen-failure.ts");
     await requireFree(host, port);
     await requireFree(host, httpPort, "HTTP port");
   }
@@ -149,7 +149,7 @@ export abstract class ServerCommand extends ServiceCommand {
 
 /** The server then ends without draining, which would write into the mount point. @throws QdfsError DATA_DIR_UNUSABLE */
 async function failOnceUnmounted(path: string): Promise<never> {
-  const isUnmounted = (await import("../../storage/files/same-disk.ts")).watchDisk(path);
+  const isUnmounted = (await import("../../adapters/storage/files/same-disk.ts")).watchDisk(path);
   while (!isUnmounted()) await Bun.sleep(DISK_WATCH_MS);
   throw new QdfsError("DATA_DIR_UNUSABLE", `the disk of ${path} was unmounted`, { path });
 }

@@ -5,9 +5,9 @@
  * does.
  */
 import { createInterface } from "node:readline";
-import type { LogLevel } from "../../base/log-line.ts";
-import type { Runtime } from "../../ports.ts";
-import { PARENT_ENV } from "../../supervisor/child-protocol.ts";
+import type { LogLevel } from "../../core/base/log-line.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { PARENT_ENV } from "../../host/supervisor/child-protocol.ts";
 import { parseLogFormat } from "../flags/log-format-flag.ts";
 import { withTracer } from "../tracing.ts";
 
@@ -33,8 +33,8 @@ export async function serverRuntime(flags: LogFlags, role: string): Promise<Runt
   const format = parseLogFormat(flags.logFormat);
   process.umask(PRIVATE);
   const [{ realRuntime }, { withShiftedWall }] = await Promise.all([
-    import("../../runtime/runtime.ts"),
-    import("../../runtime/shifted-wall.ts"),
+    import("../../adapters/runtime/runtime.ts"),
+    import("../../adapters/runtime/shifted-wall.ts"),
   ]);
   const runtime = await withTracer(realRuntime(levelOf(flags), format), `qdfs-${role}`);
   if (process.env[PARENT_ENV] !== "chaos") return runtime;

@@ -1,8 +1,8 @@
 /** The flags of every command that runs as a service. */
 import { writeFileSync } from "node:fs";
 import { Option } from "clipanion";
-import type { Exit } from "../../base/errors.ts";
-import { asLocalFailure } from "../../local/local-failure.ts";
+import type { Exit } from "../../core/base/errors.ts";
+import { asLocalFailure } from "../../host/local/local-failure.ts";
 import { QdfsCommand } from "../base-command.ts";
 import { expectStop } from "../entry/signals.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";

@@ -2,9 +2,9 @@
 
 import { rmdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { Exit, messageOf } from "../../base/errors.ts";
-import { DRAIN_MS } from "../../limits.ts";
-import { PARENT_ENV, type Ready } from "../../supervisor/child-protocol.ts";
+import { Exit, messageOf } from "../../core/base/errors.ts";
+import { DRAIN_MS } from "../../core/limits.ts";
+import { PARENT_ENV, type Ready } from "../../host/supervisor/child-protocol.ts";
 import { takeSignals } from "../entry/signals.ts";
 import type { Output } from "../output/output.ts";
 

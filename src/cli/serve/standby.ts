@@ -4,18 +4,18 @@
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import type { Timers } from "../../ports.ts";
-import { connectionLimits } from "../../s3/connections.ts";
-import { LIVE } from "../../s3/health.ts";
-import { listenOn } from "../../s3/listen-on.ts";
-import { asListenFailure } from "../../s3/serve.ts";
+import type { Timers } from "../../core/ports.ts";
+import { connectionLimits } from "../../frontends/s3/connections.ts";
+import { LIVE } from "../../frontends/s3/health.ts";
+import { listenOn } from "../../frontends/s3/listen-on.ts";
+import { asListenFailure } from "../../frontends/s3/serve.ts";
 import type { WantedFront } from "./up-front.ts";
 
 const RETRY_AFTER_SEC = 10;
 
 /** `why` is a sentence for S3 clients, without markup. @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, LOCAL_FILE */
 export async function serveStandby({ s3, s3Port }: WantedFront, timers: Timers, why: string): Promise<AsyncDisposable> {
-  const { readCertificate } = await import("../../transport/certificate-files.ts");
+  const { readCertificate } = await import("../../adapters/transport/certificate-files.ts");
   const { host = "127.0.0.1", tls } = s3;
   const answer = (request: IncomingMessage, response: ServerResponse): void => respond(request, response, why);
   const limits = connectionLimits();

@@ -1,5 +1,5 @@
 /** Work that a command adds to the start of `qdfs up`. */
-import type { Runtime } from "../../ports.ts";
+import type { Runtime } from "../../core/ports.ts";
 import type { WantedFront } from "./up-front.ts";
 
 export interface StartedCluster {

@@ -3,11 +3,11 @@
  * a forgotten flag would start an empty server in place of the real one.
  */
 import { join, resolve } from "node:path";
-import { addressesIn, tokenIn } from "../../access/token.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { isLoopback, parseAddress } from "../../base/units.ts";
-import type { Environment } from "../../local/small-file.ts";
-import { DATA_DEFAULT } from "../../supervisor/up-directory.ts";
+import { addressesIn, tokenIn } from "../../core/access/token.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { isLoopback, parseAddress } from "../../core/base/units.ts";
+import type { Environment } from "../../host/local/small-file.ts";
+import { DATA_DEFAULT } from "../../host/supervisor/up-directory.ts";
 
 export type ServerRole = "supernode" | "datanode";
 

@@ -1,11 +1,11 @@
 /** The front end of `qdfs up`: the S3 gateway and, for other machines, the web console. */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { parseCount } from "../../base/units.ts";
-import type { AccessKey } from "../../buckets/open-keys.ts";
-import type { Runtime } from "../../ports.ts";
-import type { S3Server } from "../../s3/serve.ts";
-import type { WebhookOptions } from "../../s3/webhooks/webhook.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { parseCount } from "../../core/base/units.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
+import type { S3Server } from "../../frontends/s3/serve.ts";
+import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { HOST_DEFAULT, S3_PORT_OFFSET } from "../flags/defaults.ts";
 import { gatewayCountOf } from "../flags/gateways-flag.ts";
@@ -156,7 +156,7 @@ export async function serveFront(
     const served =
       page &&
       (await onPort(page.port, "--console-port", "other machines cannot reach the web console", async () => {
-        const { serveSharedPage } = await import("../../console/serve.ts");
+        const { serveSharedPage } = await import("../../frontends/console/serve.ts");
         return await serveSharedPage({
           runtime,
           addresses: [address],

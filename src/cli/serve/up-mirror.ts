@@ -1,6 +1,6 @@
 /** The mirror that runs inside `qdfs up` and `qdfs server`. */
-import { QdfsError } from "../../base/errors.ts";
-import { oneLine } from "../../base/text.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { oneLine } from "../../core/base/text.ts";
 import type { Output } from "../output/output.ts";
 
 export interface MirrorFlags {
@@ -26,9 +26,9 @@ export async function prepareMirror(flags: MirrorFlags, output: Output): Promise
   }
   const [{ openService, parseFollowFlags }, { runMirrors }, { connect }, { realRuntime }] = await Promise.all([
     import("../mirror-source.ts"),
-    import("../../s3/mirror/run.ts"),
+    import("../../frontends/s3/mirror/run.ts"),
     import("../../client/connect.ts"),
-    import("../../runtime/runtime.ts"),
+    import("../../adapters/runtime/runtime.ts"),
   ]);
   const runtime = realRuntime("quiet");
   const options = parseFollowFlags(mirrorEvery, mirrorMaxDelete, mirrorKeep, "--mirror-");

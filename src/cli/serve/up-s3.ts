@@ -1,11 +1,11 @@
 /** The S3 endpoint of `qdfs up`. In a secure cluster, it needs a token for the gateway and an access key for everything. */
 
-import { tokenIn } from "../../access/token.ts";
-import type { AccessKey } from "../../buckets/open-keys.ts";
 import type { Client } from "../../client/connect.ts";
-import type { Runtime } from "../../ports.ts";
-import type { WantedBucket } from "../../s3/provision.ts";
-import type { S3Options, S3Server } from "../../s3/serve.ts";
+import { tokenIn } from "../../core/access/token.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
+import type { WantedBucket } from "../../frontends/s3/provision.ts";
+import type { S3Options, S3Server } from "../../frontends/s3/serve.ts";
 import { administratorOf } from "../administrator.ts";
 import { drawnPair, newToken } from "../locations/new-token.ts";
 import type { GroupOptions } from "./gateway-group.ts";
@@ -43,7 +43,7 @@ export async function serveUpS3(runtime: Runtime, address: string, port: number,
 /** Stores the access key as `serveUpS3` does, for work that needs it before the gateway starts. */
 export async function storeUpKey(client: Client, runtime: Runtime, address: string, options: UpS3Options): Promise<void> {
   if (await provisionUp(client, runtime, address, { ...options, buckets: [] })) return;
-  await (await import("../../s3/gateway/open-keys.ts")).openKeys(client, runtime, options.key, options.keyUse);
+  await (await import("../../frontends/s3/gateway/open-keys.ts")).openKeys(client, runtime, options.key, options.keyUse);
 }
 
 /**
@@ -60,7 +60,7 @@ async function provisionUp(
   const admin = administratorOf(client, [address], runtime);
   const token = tokenIn([address]);
   if (token === undefined) {
-    const { provision } = await import("../../s3/provision.ts");
+    const { provision } = await import("../../frontends/s3/provision.ts");
     await provision(admin, { buckets, notice, rootKey: keyUse === "replacing" ? key : undefined, isOpenGateway: true });
     return undefined;
   }

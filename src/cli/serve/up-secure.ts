@@ -1,12 +1,12 @@
 /** Provisions the cluster of a secure `qdfs up`, which may have been open until this start. */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { formatMany, isLoopback, parseAddress } from "../../base/units.ts";
-import { OPEN_KEYS_ENDED } from "../../buckets/open-keys.ts";
-import { formatLapsed, lapsedPolicies } from "../../buckets/policy/authors.ts";
-import { readSnapshot, usersAccountKey } from "../../buckets/users/account.ts";
-import { UserAdministration } from "../../buckets/users/administration.ts";
-import { isRootAccount } from "../../cluster/accounts.ts";
-import { type Administrator, type ProvisionOptions, provision } from "../../s3/provision.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { formatMany, isLoopback, parseAddress } from "../../core/base/units.ts";
+import { isRootAccount } from "../../core/cluster/accounts.ts";
+import { OPEN_KEYS_ENDED } from "../../frontends/iam/keys/open-keys.ts";
+import { formatLapsed, lapsedPolicies } from "../../frontends/iam/policy/authors.ts";
+import { readSnapshot, usersAccountKey } from "../../frontends/iam/users/account.ts";
+import { UserAdministration } from "../../frontends/iam/users/administration.ts";
+import { type Administrator, type ProvisionOptions, provision } from "../../frontends/s3/provision.ts";
 
 export async function provisionSecure(admin: Administrator, options: ProvisionOptions): Promise<void> {
   const { client, runtime } = admin;

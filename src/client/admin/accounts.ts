@@ -1,9 +1,9 @@
 /** Lists the accounts of a secure cluster, as reported by a SuperNode. */
 
-import { keyIdOf } from "../../access/keys.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { isOpen, openCluster } from "../../cluster/accounts.ts";
-import type { KnownAccount } from "../../doctor/observations.ts";
+import { keyIdOf } from "../../core/access/keys.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { isOpen, openCluster } from "../../core/cluster/accounts.ts";
+import type { KnownAccount } from "../../core/doctor/observations.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 
 /** @throws QdfsError CLUSTER_UNREACHABLE, WRONG_STATE (the cluster is open), ACCESS_DENIED (we are not an admin) */

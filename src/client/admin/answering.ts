@@ -1,13 +1,13 @@
 /** Finds out which servers are serving by asking them directly, so no leader is needed. */
-import { codeOf, ignoreFailure } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { type ObservedMap, withHealth } from "../../cluster/health.ts";
-import { hostOf } from "../../cluster/hosts.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { isMajority, superNodesOf } from "../../cluster/supernodes.ts";
-import { DOCTOR_ANSWER_MS } from "../../limits.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import type { NodeHealth } from "../../wire/messages.ts";
+import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { type ObservedMap, withHealth } from "../../core/cluster/health/health.ts";
+import { hostOf } from "../../core/cluster/map/hosts.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { isMajority, superNodesOf } from "../../core/cluster/map/supernodes.ts";
+import { DOCTOR_ANSWER_MS } from "../../core/limits.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import type { NodeHealth } from "../../core/wire/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 export type IsEnough = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;

@@ -1,14 +1,14 @@
 /** Reads the audit logs of all servers (access/audit-log.ts), checks them, and adds the requests of gateways. */
 
-import { type Anchors, ChainCheck, type ChainReport, isSeal } from "../../access/audit-chain.ts";
-import { type AuditEntry, entriesIn } from "../../access/audit-entry.ts";
-import { isSuperNode } from "../../access/server-names.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
-import { isOpen, openCluster } from "../../cluster/accounts.ts";
-import { hasSeveral, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
-import type { ControlConnection } from "../../ports.ts";
-import type { AuditedRequests, Seal } from "../../wire/messages.ts";
+import { type Anchors, ChainCheck, type ChainReport, isSeal } from "../../core/access/audit-chain.ts";
+import { type AuditEntry, entriesIn } from "../../core/access/audit-entry.ts";
+import { isSuperNode } from "../../core/access/server-names.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { isOpen, openCluster } from "../../core/cluster/accounts.ts";
+import { hasSeveral, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
+import type { ControlConnection } from "../../core/ports.ts";
+import type { AuditedRequests, Seal } from "../../core/wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 
 /** Called for each server whose log, or the rest of it, cannot be read. */

@@ -2,13 +2,20 @@
  * An operator's commands that change the map. With several SuperNodes a command may be sent more than once, so it carries a
  * ticket (P46).
  */
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { accountsIn } from "../../cluster/accounts.ts";
-import { placeable, standingOf } from "../../cluster/standing.ts";
-import { superNodesOf, votersOf } from "../../cluster/supernodes.ts";
-import { formatTicket } from "../../cluster/ticket.ts";
-import type { Runtime, SuperNodeApi } from "../../ports.ts";
-import { type Account, type ClusterMap, type LeaveReply, type LeaveRequest, LeaveStep, Standing } from "../../wire/messages.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { accountsIn } from "../../core/cluster/accounts.ts";
+import { placeable, standingOf } from "../../core/cluster/map/standing.ts";
+import { superNodesOf, votersOf } from "../../core/cluster/map/supernodes.ts";
+import { formatTicket } from "../../core/cluster/ticket.ts";
+import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
+import {
+  type Account,
+  type ClusterMap,
+  type LeaveReply,
+  type LeaveRequest,
+  LeaveStep,
+  Standing,
+} from "../../core/wire/messages.ts";
 import type { SuperNodeRemoval } from "../admin-types.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";

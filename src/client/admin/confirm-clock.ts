@@ -1,8 +1,8 @@
 /** Tells every DataNode that its clock is right, although it has jumped (P59). */
-import { QdfsError } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
-import { isGone } from "../../cluster/standing.ts";
-import type { Node } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { isGone } from "../../core/cluster/map/standing.ts";
+import type { Node } from "../../core/wire/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 export interface ClockConfirmation {

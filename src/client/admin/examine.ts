@@ -3,25 +3,32 @@
  * and replicas about files. Changes nothing.
  */
 
-import { codeOf, ignoreFailure, messageOf } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { withHealth } from "../../cluster/health.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { hasSeveral, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
-import { doubtMs, NO_STEPS, withHistoryOf } from "../../cluster/time/steps.ts";
-import { commonLaunch } from "../../doctor/launch.ts";
+import { codeOf, ignoreFailure, messageOf } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { withHealth } from "../../core/cluster/health/health.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { hasSeveral, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
+import { doubtMs, NO_STEPS, withHistoryOf } from "../../core/cluster/time/steps.ts";
+import { commonLaunch } from "../../core/doctor/launch.ts";
 import {
   answering,
   type FileObservations,
   type Observations,
   type ServerAnswer,
   type ServerObservation,
-} from "../../doctor/observations.ts";
-import { DOCTOR_ANSWER_MS } from "../../limits.ts";
-import type { Clock, SuperNodeApi } from "../../ports.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import type { ClockSteps, StatusReply } from "../../wire/messages.ts";
-import { type ClusterMap, type GatewayPort, type Launch, ListKind, type MapReply, type NodeHealth } from "../../wire/messages.ts";
+} from "../../core/doctor/observations.ts";
+import { DOCTOR_ANSWER_MS } from "../../core/limits.ts";
+import type { Clock, SuperNodeApi } from "../../core/ports.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import type { ClockSteps, StatusReply } from "../../core/wire/messages.ts";
+import {
+  type ClusterMap,
+  type GatewayPort,
+  type Launch,
+  ListKind,
+  type MapReply,
+  type NodeHealth,
+} from "../../core/wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";

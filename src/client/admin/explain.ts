@@ -1,19 +1,19 @@
 /** `qdfs explain`: performs a get and says how it went, or says what a put would do and why. */
 
-import { isArchivedVersion } from "../../base/error-details.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { andList } from "../../base/text.ts";
-import { formatDuration, formatMany, formatRoundSize } from "../../base/units.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { nodeOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { STATE_NAMES } from "../../cluster/state-names.ts";
-import { formatCode } from "../../cluster/storage.ts";
-import { HEDGE_MS, OPERATION_BUDGET_MS } from "../../limits.ts";
-import { ABSENT } from "../../register/ballot.ts";
-import { chunkCountOf } from "../../wire/extents.ts";
-import { type ClusterMap, type Configuration, NodeState, type Version } from "../../wire/messages.ts";
-import { NO_HOLDER } from "../../wire/stripe.ts";
+import { isArchivedVersion } from "../../core/base/error-details.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { formatDuration, formatMany, formatRoundSize } from "../../core/base/units.ts";
+import { formatCode } from "../../core/cluster/capacity/storage.ts";
+import { STATE_NAMES } from "../../core/cluster/health/state-names.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { nodeOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { HEDGE_MS, OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import { ABSENT } from "../../core/register/ballot.ts";
+import { chunkCountOf } from "../../core/wire/extents.ts";
+import { type ClusterMap, type Configuration, NodeState, type Version } from "../../core/wire/messages.ts";
+import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import { type HeadRead, type ReadPorts, readStrong, versionIn } from "../files/read.ts";
 import { type ReplicaStat, replicaStat } from "../files/stat.ts";
 import { whereKept } from "../files/versions.ts";

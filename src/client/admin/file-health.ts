@@ -4,24 +4,24 @@
  * write. Writes nothing.
  */
 
-import { codeOf } from "../../base/errors.ts";
-import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { isMarker, markerOf } from "../../base/register-name.ts";
-import { again, backoff, retry } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import { isJoining } from "../../cluster/moves.ts";
-import { upIn } from "../../cluster/up-nodes.ts";
-import type { FileObservations, ThinFile } from "../../doctor/observations.ts";
-import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
-import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
-import { confirmsOf } from "../../register/holdings.ts";
-import { decodeHeld } from "../../register/reader.ts";
-import { chunkId, chunksOf } from "../../wire/extents.ts";
-import { type Confirm, type Held, type Stripe, type Version, Want } from "../../wire/messages.ts";
-import { isValidStripe } from "../../wire/stripe.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { again, backoff, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import { isMarker, markerOf } from "../../core/base/register-name.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { isJoining } from "../../core/cluster/map/moves.ts";
+import { upIn } from "../../core/cluster/map/up-nodes.ts";
+import type { FileObservations, ThinFile } from "../../core/doctor/observations.ts";
+import { QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
+import { compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import { confirmsOf } from "../../core/register/holdings.ts";
+import { decodeHeld } from "../../core/register/reader.ts";
+import { chunkId, chunksOf } from "../../core/wire/extents.ts";
+import { type Confirm, type Held, type Stripe, type Version, Want } from "../../core/wire/messages.ts";
+import { isValidStripe } from "../../core/wire/stripe.ts";
 import type { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";
 

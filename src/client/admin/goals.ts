@@ -2,15 +2,16 @@
  * What `drain`, `replace`, `quorum set` and similar commands wait for, and the loop that waits. The cluster does the work by
  * itself, so waiting only reads its status.
  */
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { formatQuorum, type QuorumSpec } from "../../cluster/quorum-spec.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { type Code, formatCode } from "../../cluster/storage.ts";
-import { isLeaderless } from "../../cluster/supernodes.ts";
-import type { Runtime } from "../../ports.ts";
-import { NodeState, Standing, type StatusReply } from "../../wire/messages.ts";
+
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { isLeaderless } from "../../core/cluster/map/supernodes.ts";
+import { formatQuorum, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { NodeState, Standing, type StatusReply } from "../../core/wire/messages.ts";
 
 const POLL_MS = 500;
 

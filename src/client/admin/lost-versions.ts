@@ -2,19 +2,19 @@
  * Finds the versions that keep a `corrupt` alarm raised for ever, because no replica has an intact copy to repair them from.
  * They may be old versions, or in the trash, so a check of the current files does not show them. Writes nothing.
  */
-import { checksumOf } from "../../base/checksum.ts";
-import { ignoreFailure } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { fileOf, isArchivedName, isInternalName } from "../../base/register-name.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import type { LostVersion } from "../../doctor/observations.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { compareBallots } from "../../register/ballot.ts";
-import { isInline } from "../../register/head.ts";
-import { versionsOf } from "../../register/holdings.ts";
-import { readableHead } from "../../wire/codec.ts";
-import { type StatusReply, type Version, Want } from "../../wire/messages.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { fileOf, isArchivedName, isInternalName } from "../../core/base/register-name.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import type { LostVersion } from "../../core/doctor/observations.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { compareBallots } from "../../core/register/ballot.ts";
+import { isInline } from "../../core/register/head.ts";
+import { versionsOf } from "../../core/register/holdings.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import { type StatusReply, type Version, Want } from "../../core/wire/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { headsOf, isLostEverywhere, storesOf } from "./file-health.ts";
 

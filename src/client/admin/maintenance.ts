@@ -1,10 +1,10 @@
 /** Scrub and repair on an operator's request: control calls to every DataNode concerned. */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { nodeOf } from "../../cluster/map.ts";
-import { OPERATION_BUDGET_MS, REPAIR_PATHS_MAX } from "../../limits.ts";
-import { holdersOf } from "../../register/holdings.ts";
-import type { Finding, ScrubReport } from "../../wire/messages.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import { OPERATION_BUDGET_MS, REPAIR_PATHS_MAX } from "../../core/limits.ts";
+import { holdersOf } from "../../core/register/holdings.ts";
+import type { Finding, ScrubReport } from "../../core/wire/messages.ts";
 import { type ReadPorts, readStrong } from "../files/read.ts";
 
 export interface NodeScrub extends ScrubReport {

@@ -1,14 +1,14 @@
 /** Leads all DataNodes through the steps of a purge (datanode/garbage/purge.ts), and adds up what they report. */
 
-import { codeOf, hasCode, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { retry } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { dateAtMs, doubtMs } from "../../cluster/time/steps.ts";
-import { CLOCK_AGREEMENT_MS, RETRY_MAX_MS } from "../../limits.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
-import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
+import { retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, hasCode, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { dateAtMs, doubtMs } from "../../core/cluster/time/steps.ts";
+import { CLOCK_AGREEMENT_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../core/wire/messages.ts";
+import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../core/wire/purge.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { clocks } from "./examine.ts";
 

@@ -6,22 +6,22 @@
  *    DataNodes, so N is lowered first. With one copy per surviving machine, each disk keeps what it has, and needs no more room.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { again } from "../../base/retry.ts";
-import { andList } from "../../base/text.ts";
-import { hostOf } from "../../cluster/hosts.ts";
-import { machineOf } from "../../cluster/machines.ts";
-import { hostOf as failureDomainOf } from "../../cluster/placement.ts";
-import { parseQuorumSpec, type QuorumSpec } from "../../cluster/quorum-spec.ts";
-import { partitionsLosingWrites } from "../../cluster/replacement.ts";
-import { deadOf, placeable } from "../../cluster/standing.ts";
-import { isMajority } from "../../cluster/supernodes.ts";
-import { outcomeOf } from "../../doctor/exposure.ts";
-import { isListed } from "../../doctor/launch.ts";
-import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
-import { canRecoverSuperNodes, type ObservedSuperNode, observedSuperNodes } from "../../doctor/supernodes.ts";
-import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../wire/messages.ts";
+import { again } from "../../core/base/concurrency/retry.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { hostOf } from "../../core/cluster/map/hosts.ts";
+import { hostOf as failureDomainOf } from "../../core/cluster/map/placement.ts";
+import { deadOf, placeable } from "../../core/cluster/map/standing.ts";
+import { isMajority } from "../../core/cluster/map/supernodes.ts";
+import { machineOf } from "../../core/cluster/membership/machines.ts";
+import { partitionsLosingWrites } from "../../core/cluster/membership/replacement.ts";
+import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { outcomeOf } from "../../core/doctor/exposure.ts";
+import { isListed } from "../../core/doctor/launch.ts";
+import { answering, ledStatus, type Observations } from "../../core/doctor/observations.ts";
+import { canRecoverSuperNodes, type ObservedSuperNode, observedSuperNodes } from "../../core/doctor/supernodes.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../core/wire/messages.ts";
 import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
 
 export interface RecoveryPlan {

@@ -3,27 +3,27 @@
  * and skipped if it is done already, so an interrupted replacement continues when it is run again.
  */
 
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { again, deadline, retry } from "../../base/retry.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { sleep } from "../../base/sleep.ts";
-import { andList } from "../../base/text.ts";
-import { hostOf } from "../../cluster/hosts.ts";
-import { requireMember } from "../../cluster/leave.ts";
-import { nodesOn } from "../../cluster/machines.ts";
-import { NO_ADDRESS } from "../../cluster/map.ts";
-import { lastAddressOf, stillRunning } from "../../cluster/replacement.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import { unknownMachine } from "../../cluster/retirement.ts";
-import { deadOf, standingOf, survivorsOf } from "../../cluster/standing.ts";
-import { superNodeName } from "../../cluster/supernodes.ts";
-import { isListed } from "../../doctor/launch.ts";
-import { answering, ledStatus, type Observations } from "../../doctor/observations.ts";
-import { recoverHint } from "../../doctor/supernodes.ts";
-import type { Runtime } from "../../ports.ts";
-import type { LeaveRequest, SetQuorumRequest, StatusReply, StatusRequest, VacateRequest } from "../../wire/messages.ts";
-import { type ClusterMap, LeaveStep, type Node, NodeState, Standing, type VacateReply } from "../../wire/messages.ts";
+import { again, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { andList } from "../../core/base/text.ts";
+import { hostOf } from "../../core/cluster/map/hosts.ts";
+import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { deadOf, standingOf, survivorsOf } from "../../core/cluster/map/standing.ts";
+import { superNodeName } from "../../core/cluster/map/supernodes.ts";
+import { requireMember } from "../../core/cluster/membership/leave.ts";
+import { nodesOn } from "../../core/cluster/membership/machines.ts";
+import { lastAddressOf, stillRunning } from "../../core/cluster/membership/replacement.ts";
+import { unknownMachine } from "../../core/cluster/membership/retirement.ts";
+import { isListed } from "../../core/doctor/launch.ts";
+import { answering, ledStatus, type Observations } from "../../core/doctor/observations.ts";
+import { recoverHint } from "../../core/doctor/supernodes.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { LeaveRequest, SetQuorumRequest, StatusReply, StatusRequest, VacateRequest } from "../../core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState, Standing, type VacateReply } from "../../core/wire/messages.ts";
 
 const POLL_MS = 500;
 /** How long a failover may take, and how long the leader may need to notice that a DataNode is down. */

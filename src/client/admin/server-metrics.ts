@@ -1,10 +1,11 @@
 /** Fetches the Prometheus metrics of every server. */
-import { nodeName } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { NO_ADDRESS } from "../../cluster/map.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
-import { Standing } from "../../wire/messages.ts";
+
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
+import { Standing } from "../../core/wire/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 const SERVERS_AT_A_TIME = 128;

@@ -3,9 +3,9 @@
  * includes the caller's identity. For a gateway's users it also includes the file's path: their permissions are checked when the
  * file's head is read, so a forged head that names another file's chunk must miss the cache.
  */
-import type { Path } from "../../base/ids.ts";
-import type { CacheRead, ChunkCache } from "../../ports.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { CacheRead, ChunkCache } from "../../core/ports.ts";
+import type { NamedChunk } from "../../core/wire/extents.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 
 export class CallerCache {

@@ -5,12 +5,12 @@
  *
  * Only SHA-256 decides that bytes are the same. The checksum in the head only says which chunks are worth comparing.
  */
-import { checksumOf } from "../../base/checksum.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../limits.ts";
-import type { Random } from "../../ports.ts";
-import { chunkId, chunksOf, type NamedChunk, partsOfId } from "../../wire/extents.ts";
-import type { Version } from "../../wire/messages.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../core/limits.ts";
+import type { Random } from "../../core/ports.ts";
+import { chunkId, chunksOf, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import type { Comparison } from "./chunk-stores.ts";
 
 export interface ChunkChooserParts {

@@ -5,7 +5,7 @@
  * gateway is a temporary file. It then needs a buffer only while it is sent, so slow senders do not keep the others waiting. If
  * the spill has no room, the chunk waits for a buffer like any other.
  */
-import type { Cancel, Spill, Timers } from "../../ports.ts";
+import type { Cancel, Spill, Timers } from "../../core/ports.ts";
 import type { ContentReader } from "./content-reader.ts";
 import type { UploadMemory } from "./upload-memory.ts";
 

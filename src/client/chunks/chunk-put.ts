@@ -2,16 +2,16 @@
  * Sends one chunk to the N replicas of its partition, all at once. The chunk is durable when W of them (in each replica set, P10)
  * have confirmed it. The other copies continue until they are done, or until their buffer is needed.
  */
-import { backoffMs } from "../../base/backoff.ts";
-import { detailsOf } from "../../base/error-details.ts";
-import { codeOf, ERRORS, messageOf, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { reaches, Tally, writeNeed } from "../../register/quorum.ts";
-import type { Configuration } from "../../wire/messages.ts";
+import { backoffMs } from "../../core/base/concurrency/backoff.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
+import { codeOf, ERRORS, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { reaches, Tally, writeNeed } from "../../core/register/quorum.ts";
+import type { Configuration } from "../../core/wire/messages.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
 
 export interface ChunkToPut {

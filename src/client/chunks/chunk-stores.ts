@@ -1,17 +1,17 @@
 /** Transfers chunks to and from DataNodes, and measures each node to decide which to read from first and which to avoid. */
-import { checksumOf, sha256 } from "../../base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { fileOf } from "../../base/register-name.ts";
-import { sleep } from "../../base/sleep.ts";
-import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
-import { requireStoredBy } from "../../cluster/receipts.ts";
-import { readStripe } from "../../erasure/read-stripe.ts";
-import { CONTROL_CALL_MS } from "../../limits.ts";
-import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../ports.ts";
-import { type NamedChunk, partsOfId } from "../../wire/extents.ts";
-import { type Configuration, NodeState, type RecordStripe, type Release, type Stripe } from "../../wire/messages.ts";
-import { isValidStripe, NO_HOLDER, shardName } from "../../wire/stripe.ts";
+import { checksumOf, sha256 } from "../../core/base/checksum.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { fileOf } from "../../core/base/register-name.ts";
+import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
+import { readStripe } from "../../core/erasure/read-stripe.ts";
+import { CONTROL_CALL_MS } from "../../core/limits.ts";
+import type { BulkClient, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
+import { type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
+import { type Configuration, NodeState, type RecordStripe, type Release, type Stripe } from "../../core/wire/messages.ts";
+import { isValidStripe, NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 

@@ -1,4 +1,4 @@
-import { NO_BYTES, once } from "../../base/bytes.ts";
+import { NO_BYTES, once } from "../../core/base/bytes.ts";
 import type { Content } from "../types.ts";
 
 /** Reads content in portions of a chosen size, whatever the size of its pieces. */

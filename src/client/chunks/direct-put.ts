@@ -4,18 +4,19 @@
  *
  * Nothing is retried. After any failure or delay the chunk is sent as copies, and the DataNodes collect the shards that are left.
  */
-import type { BufferPool } from "../../base/buffer-pool.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { chunkPartitionOf, nodeOf, replicasOf } from "../../cluster/map.ts";
-import { type Code, directCodeFor, shardHoldersOf } from "../../cluster/storage.ts";
-import { type EncodedStripe, encodeStripe } from "../../erasure/encode-stripe.ts";
-import { CHUNK_STRAGGLE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { reaches, writeNeed } from "../../register/quorum.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import type { ClusterMap, Stripe } from "../../wire/messages.ts";
-import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../wire/stripe.ts";
+
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { type Code, directCodeFor, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
+import { CHUNK_STRAGGLE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { reaches, writeNeed } from "../../core/register/quorum.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import type { ClusterMap, Stripe } from "../../core/wire/messages.ts";
+import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 import { ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
 

@@ -2,12 +2,13 @@
  * The memory for fetched bytes, which all downloads of a client share. When it runs short, the bytes that slow readers have not
  * taken are dropped, and are fetched again later. If that is not enough, downloads fetch less at a time (download-window.ts).
  */
-import { BufferPool } from "../../base/buffer-pool.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { budgeted } from "../../base/memory-budget.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { CHUNK_MEMORY_WAIT_MS, DOWNLOAD_BYTES_MAX, MIB } from "../../limits.ts";
-import type { Clock, Runtime, Timers } from "../../ports.ts";
+
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import { CHUNK_MEMORY_WAIT_MS, DOWNLOAD_BYTES_MAX, MIB } from "../../core/limits.ts";
+import type { Clock, Runtime, Timers } from "../../core/ports.ts";
 
 /** A reader that has spent this long on one fetched span is slow. */
 export const SLOW_READER_MS = 500;

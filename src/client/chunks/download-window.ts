@@ -8,12 +8,13 @@
  *
  * A download may always hold one piece of DOWNLOAD_PIECE_BYTES outside the shared memory, so it can always continue.
  */
-import type { BufferPool } from "../../base/buffer-pool.ts";
-import { assert } from "../../base/errors.ts";
-import { CHUNKS_IN_FLIGHT, DOWNLOAD_PIECE_BYTES, KIB, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
-import type { Clock } from "../../ports.ts";
-import { BLOCK_BYTES_MAX, RANGE_BYTES_MAX } from "../../wire/blocks.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
+
+import { assert } from "../../core/base/errors.ts";
+import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { CHUNKS_IN_FLIGHT, DOWNLOAD_PIECE_BYTES, KIB, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
+import type { Clock } from "../../core/ports.ts";
+import { BLOCK_BYTES_MAX, RANGE_BYTES_MAX } from "../../core/wire/blocks.ts";
+import type { NamedChunk } from "../../core/wire/extents.ts";
 import { type DownloadKind, type DownloadMemory, SLOW_READER_MS } from "./download-memory.ts";
 
 /** The window doubles after a span that the reader has taken within this time. */

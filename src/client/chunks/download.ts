@@ -5,18 +5,18 @@
  * bad copy is told. Of a chunk that is only needed in part, just that range is read (range-read.ts).
  */
 
-import { backoffMs } from "../../base/backoff.ts";
-import { type BufferPool, copyOf } from "../../base/buffer-pool.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
-import type { CacheUse, ChunkRequest, ReadCached } from "../../ports.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
-import type { Version } from "../../wire/messages.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { backoffMs } from "../../core/base/concurrency/backoff.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
+import type { CacheUse, ChunkRequest, ReadCached } from "../../core/ports.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import { chunksOf, type NamedChunk } from "../../core/wire/extents.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import type { CallerCache } from "./chunk-cache.ts";
 import { type DeferredSpan, DownloadWindow, type PlacedChunk } from "./download-window.ts";
 import { isWorthRanging, type RangePorts, readRange, reportBadCopy, saysItHasNone } from "./range-read.ts";

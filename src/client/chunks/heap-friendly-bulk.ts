@@ -1,7 +1,8 @@
 /** Chunk transfers that keep the heap small (base/heap-collector.ts). */
-import { HeapCollector } from "../../base/heap-collector.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import type { BulkClient, ChunkRequest, Clock, Receipt } from "../../ports.ts";
+
+import type { ChunkId } from "../../core/base/ids.ts";
+import { HeapCollector } from "../../core/base/memory/heap-collector.ts";
+import type { BulkClient, ChunkRequest, Clock, Receipt } from "../../core/ports.ts";
 
 export class HeapFriendlyBulkClient implements BulkClient {
   readonly #bulk: BulkClient;

@@ -1,7 +1,7 @@
 /** Tells the replicas regularly that a put is still running, so that a full disk does not take its chunks for remains (P60). */
-import type { ChunkId, Path } from "../../base/ids.ts";
-import { PUT_KEEP_ALIVE_MS } from "../../cluster/retention.ts";
-import type { Cancel, Timers } from "../../ports.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
+import { PUT_KEEP_ALIVE_MS } from "../../core/cluster/retention/retention.ts";
+import type { Cancel, Timers } from "../../core/ports.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
 
 export class KeepAlive {

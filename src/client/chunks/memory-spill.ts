@@ -1,7 +1,7 @@
 /** A spill for clients without a disk for it. It grows with its bytes, so a slow upload takes less than a whole chunk. */
-import type { Semaphore } from "../../base/semaphore.ts";
-import { KIB } from "../../limits.ts";
-import type { Spill } from "../../ports.ts";
+import type { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { KIB } from "../../core/limits.ts";
+import type { Spill } from "../../core/ports.ts";
 
 const BLOCK_BYTES = 64 * KIB;
 

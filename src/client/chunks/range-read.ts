@@ -9,18 +9,19 @@
  * If no node provides the range, the caller downloads the whole chunk. That path has the retries and the
  * error messages, and it works with DataNodes of earlier releases, which do not know this request.
  */
-import { type AllocateBytes, type BufferPool, copyOf } from "../../base/buffer-pool.ts";
-import { codeOf, hasCode, messageOf, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
-import { retry } from "../../base/retry.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { decodeData } from "../../erasure/reed-solomon.ts";
-import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { areIntact, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
-import type { Blocks, ReadBlocks, Stripe } from "../../wire/messages.ts";
-import { checksumOfShard, isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../wire/stripe.ts";
+
+import { retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, hasCode, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import { type AllocateBytes, type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { decodeData } from "../../core/erasure/reed-solomon.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { areIntact, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
+import type { NamedChunk } from "../../core/wire/extents.ts";
+import type { Blocks, ReadBlocks, Stripe } from "../../core/wire/messages.ts";
+import { checksumOfShard, isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
 import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";

@@ -1,10 +1,10 @@
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { BufferPool } from "../../base/buffer-pool.ts";
-import type { ChunkId, NodeNumber } from "../../base/ids.ts";
-import { budgeted, processMemoryBytes } from "../../base/memory-budget.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { CHUNK_MEMORY_WAIT_MS, MIB } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { budgeted, processMemoryBytes } from "../../core/base/memory/memory-budget.ts";
+import { CHUNK_MEMORY_WAIT_MS, MIB } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { DownloadMemory } from "./download-memory.ts";
 import { UploadMemory } from "./upload-memory.ts";
 import { WholeChunks } from "./whole-chunks.ts";

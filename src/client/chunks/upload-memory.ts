@@ -6,13 +6,13 @@
  * content arrives slowly would hold a whole pool. They *spill* their unfinished chunks instead (chunk-filler.ts).
  */
 
-import { BufferPool } from "../../base/buffer-pool.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { freeBytes } from "../../base/free-bytes.ts";
-import { budgeted } from "../../base/memory-budget.ts";
-import { Semaphore, type SlotRequest } from "../../base/semaphore.ts";
-import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, MIB, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../limits.ts";
-import type { OpenSpill, Spill, Timers } from "../../ports.ts";
+import { Semaphore, type SlotRequest } from "../../core/base/concurrency/semaphore.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { freeBytes } from "../../core/base/memory/free-bytes.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, MIB, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../core/limits.ts";
+import type { OpenSpill, Spill, Timers } from "../../core/ports.ts";
 import { abandonStragglers, type StoringChunk } from "./chunk-put.ts";
 import { MemorySpill } from "./memory-spill.ts";
 

@@ -4,17 +4,23 @@
  * filled, sent to all replicas of a chunk, and reused when every copy has ended.
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
-import { assert, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, Path } from "../../base/ids.ts";
-import { fileOf } from "../../base/register-name.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, CHUNKS_IN_FLIGHT, CHUNKS_MAX, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import { extentsOf, type NamedChunk } from "../../wire/extents.ts";
-import type { Extent, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../core/base/checksum.ts";
+import { assert, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
+import { fileOf } from "../../core/base/register-name.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import {
+  CHUNK_BYTES_MAX,
+  CHUNK_STRAGGLE_MS,
+  CHUNKS_IN_FLIGHT,
+  CHUNKS_MAX,
+  TRANSFER_BUFFER_BYTES_MAX,
+} from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import { extentsOf, type NamedChunk } from "../../core/wire/extents.ts";
+import type { Extent, Version } from "../../core/wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
 import { ChunkChooser } from "./chunk-chooser.ts";

@@ -2,13 +2,14 @@
  * Chunks that were fetched whole because a range of them could not be read alone (range-read.ts). Their total size is limited,
  * and further fetches wait. A chunk stays for the next ranges of the same download, until another one needs its memory.
  */
-import { QdfsError } from "../../base/errors.ts";
-import { freeBytes } from "../../base/free-bytes.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { CHUNK_MEMORY_WAIT_MS } from "../../limits.ts";
-import type { Timers } from "../../ports.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
+
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { freeBytes } from "../../core/base/memory/free-bytes.ts";
+import { CHUNK_MEMORY_WAIT_MS } from "../../core/limits.ts";
+import type { Timers } from "../../core/ports.ts";
+import type { NamedChunk } from "../../core/wire/extents.ts";
 
 interface Entry extends NamedChunk {
   /** Identifies the download. Downloads share no chunks, because DataNodes check the permissions of each. */

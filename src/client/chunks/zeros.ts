@@ -2,9 +2,10 @@
  * A hole in a file is stored as chunks of zeros, and a version may name the same one many times. To servers and older clients
  * they are ordinary chunks. This client recognises them, so it neither downloads them nor stores them twice for one file.
  */
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { hasZerosIndex, type NamedChunk } from "../../wire/extents.ts";
+
+import { checksumOf } from "../../core/base/checksum.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { hasZerosIndex, type NamedChunk } from "../../core/wire/extents.ts";
 
 /** Caches the checksum of a chunk of zeros, keyed by its size. */
 const zerosBySize = new BoundedCache<number, { readonly checksum: string }>(64);

@@ -1,9 +1,9 @@
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { READ_HEDGE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { ReadPace } from "../../register/reader.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { READ_HEDGE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { ReadPace } from "../../core/register/reader.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
 
 export interface HedgedRequest<Answer> {
   /** The nodes to ask, best first. */

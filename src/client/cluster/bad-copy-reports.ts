@@ -3,10 +3,11 @@
  * repairs it in the background. (A read that needs a settle for its guarantee waits for that itself.) Reports are best effort and
  * nothing waits for them. Their rate is limited, because under load a reader often meets a replica that is a moment behind.
  */
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { PROBE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
+
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { PROBE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
 import type { Peers } from "./peers.ts";
 
 /** Reports per second that a client sends about replicas that are merely behind. Under load, these are common. */

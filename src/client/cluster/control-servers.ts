@@ -1,4 +1,4 @@
-import type { ControlConnection, ControlDialer } from "../../ports.ts";
+import type { ControlConnection, ControlDialer } from "../../core/ports.ts";
 
 /** The servers of the cluster, for control calls. One connection per address, opened on first use. */
 export class ControlServers {

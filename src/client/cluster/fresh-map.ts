@@ -1,12 +1,12 @@
 /** Asks replicas with the newest map. If a replica refuses our map as stale, fetches a newer one and asks again. */
-import { backoffMs } from "../../base/backoff.ts";
-import { codeOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Configuration } from "../../wire/messages.ts";
+import { backoffMs } from "../../core/base/concurrency/backoff.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Configuration } from "../../core/wire/messages.ts";
 import { askWithHedging } from "./ask.ts";
 import type { MapHolder } from "./map-holder.ts";
 import type { Router } from "./router.ts";

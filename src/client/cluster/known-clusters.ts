@@ -1,7 +1,7 @@
 /** Caches the certificates of the secure clusters that this user has used. They are public; a token's fingerprint selects one. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { certificateIn, type Token } from "../../access/token.ts";
+import { certificateIn, type Token } from "../../core/access/token.ts";
 
 /** Returns the cached certificate for a token, or fetches it with `ask`. A null `directory` disables the cache. */
 export async function certificateFor(

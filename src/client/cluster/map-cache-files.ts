@@ -1,12 +1,12 @@
 /** The map cache on disk: one JSON file per cluster, replaced atomically. A file that cannot be read counts as absent. */
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { homeDirectory } from "../../base/home.ts";
-import { checkedMap } from "../../cluster/check-map.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import type { Random } from "../../ports.ts";
-import { mapCodec } from "../../wire/codec.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { homeDirectory } from "../../core/base/home.ts";
+import { checkedMap } from "../../core/cluster/levels/check-map.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import type { Random } from "../../core/ports.ts";
+import { mapCodec } from "../../core/wire/codec.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 import type { MapCache } from "./map-cache.ts";
 
 const SUFFIX = ".map.json";

@@ -1,4 +1,4 @@
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 
 /** Keeps the newest map of each cluster that this client has used, in case no server address answers later. */
 export interface MapCache {

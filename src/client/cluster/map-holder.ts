@@ -4,15 +4,15 @@
  * names other servers to ask: any DataNode hands out the newest map that it knows.
  */
 
-import { validatePathAccess } from "../../access/table.ts";
-import { otherCluster } from "../../access/token.ts";
-import { detailsOf, isUntrustedServer } from "../../base/error-details.ts";
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
-import { hasVote } from "../../cluster/time/agreement.ts";
-import { ReportedTime } from "../../cluster/time/reported-time.ts";
+import { validatePathAccess } from "../../core/access/table.ts";
+import { otherCluster } from "../../core/access/token.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { detailsOf, isUntrustedServer } from "../../core/base/error-details.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../core/cluster/map/map.ts";
+import { hasVote } from "../../core/cluster/time/agreement.ts";
+import { ReportedTime } from "../../core/cluster/time/reported-time.ts";
 import {
   CLOCK_AGREEMENT_MS,
   HEDGE_MS,
@@ -20,10 +20,10 @@ import {
   PROBE_MS,
   RETRY_MAX_MS,
   UNAVAILABLE_TIMEOUT_MS,
-} from "../../limits.ts";
-import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../ports.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../wire/messages.ts";
+} from "../../core/limits.ts";
+import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../core/ports.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../core/wire/messages.ts";
 import type { ControlServers } from "./control-servers.ts";
 import type { MapCache } from "./map-cache.ts";
 

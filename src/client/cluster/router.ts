@@ -4,13 +4,13 @@
  * writers queue in one place instead of competing. Nodes that flap (Node.held) come after stable ones, and for writes full nodes
  * come after these. Silent, suspect and unreachable nodes come last, but are never left out.
  */
-import type { NodeNumber } from "../../base/ids.ts";
-import { nodeOf } from "../../cluster/map.ts";
-import { mapRank, writeRank } from "../../cluster/map-rank.ts";
-import { READ_HEDGE_MS } from "../../limits.ts";
-import type { Runtime, Session } from "../../ports.ts";
-import type { ReadPace } from "../../register/reader.ts";
-import { type Candidate, ReplicaChoice } from "../../routing/replica-choice.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import { mapRank, writeRank } from "../../core/cluster/map/map-rank.ts";
+import { READ_HEDGE_MS } from "../../core/limits.ts";
+import type { Runtime, Session } from "../../core/ports.ts";
+import type { ReadPace } from "../../core/register/reader.ts";
+import { type Candidate, ReplicaChoice } from "../../core/routing/replica-choice.ts";
 import type { MapHolder } from "./map-holder.ts";
 import type { Peers } from "./peers.ts";
 

@@ -4,13 +4,13 @@
  * last.
  */
 
-import { otherCluster } from "../../access/token.ts";
-import { backoffMs } from "../../base/backoff.ts";
-import { detailsOf, isUntrustedServer } from "../../base/error-details.ts";
-import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../base/errors.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
-import type { Runtime, SuperNodeApi } from "../../ports.ts";
-import { type Answered, Inquiry, SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
+import { otherCluster } from "../../core/access/token.ts";
+import { backoffMs } from "../../core/base/concurrency/backoff.ts";
+import { detailsOf, isUntrustedServer } from "../../core/base/error-details.ts";
+import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
+import { type Answered, Inquiry, SUPERNODE_HEDGE_MS } from "../../core/routing/inquiry.ts";
 import type { ControlServers } from "./control-servers.ts";
 import type { MapHolder } from "./map-holder.ts";
 

@@ -1,4 +1,4 @@
-import { assert } from "../../base/errors.ts";
+import { assert } from "../../core/base/errors.ts";
 
 /**
  * Counts the attempts of one operation (P12, P13): which number the next attempt has, and what the client may report at the end.

@@ -1,5 +1,5 @@
-import { QdfsError } from "../../base/errors.ts";
-import { nodeName, type Path } from "../../base/ids.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName, type Path } from "../../core/base/ids.ts";
 import type { ObjectRemoveOptions } from "../objects.ts";
 import type { ChangeResult } from "../types.ts";
 import { type LevelPorts, requireFeature } from "./format.ts";

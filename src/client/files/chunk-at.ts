@@ -1,8 +1,8 @@
 /** Reads a known version piece by piece, in any order. Usually only the chunk crosses the network, and no head. */
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { chunkAt } from "../../wire/extents.ts";
-import type { Version } from "../../wire/messages.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { chunkAt } from "../../core/wire/extents.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import { readChunk } from "../chunks/download.ts";
 import type { FileChunk, FileVersion, OperationOptions } from "../types.ts";
 import { find, type GetPorts } from "./get.ts";

@@ -1,6 +1,6 @@
 /** Downloads a few chunks ahead of a reader that needs them one at a time, in a known order. */
-import { CHUNKS_IN_FLIGHT, TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
+import { CHUNKS_IN_FLIGHT, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
+import type { NamedChunk } from "../../core/wire/extents.ts";
 
 export class ChunkPrefetcher {
   readonly #download: (chunk: NamedChunk) => Promise<Uint8Array>;

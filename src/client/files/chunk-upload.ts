@@ -3,16 +3,16 @@
  * changed is sent. Nothing is visible before `commit`, which is one put.
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../base/checksum.ts";
-import type { DetailsOf } from "../../base/error-details.ts";
-import { assert, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, Path } from "../../base/ids.ts";
-import { uploadName } from "../../base/register-name.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, UPLOAD_KEPT_MS } from "../../limits.ts";
-import { chunkId, extentsOf, type NamedChunk, ZEROS_INDEX } from "../../wire/extents.ts";
-import type { Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../core/base/checksum.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import type { DetailsOf } from "../../core/base/error-details.ts";
+import { assert, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
+import { uploadName } from "../../core/base/register-name.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, UPLOAD_KEPT_MS } from "../../core/limits.ts";
+import { chunkId, extentsOf, type NamedChunk, ZEROS_INDEX } from "../../core/wire/extents.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import { checkedOptions } from "../check-options.ts";
 import type { StoringChunk } from "../chunks/chunk-put.ts";
 import type { DownloadPorts } from "../chunks/download.ts";

@@ -1,7 +1,7 @@
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { nodeName, type Path } from "../../base/ids.ts";
-import { again, retry } from "../../base/retry.ts";
-import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
+import { again, retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { nodeName, type Path } from "../../core/base/ids.ts";
+import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { checkedHeaders, checkedOptions } from "../check-options.ts";
 import type { ObjectCopyOptions } from "../objects.ts";
 import type { PutResult } from "../types.ts";

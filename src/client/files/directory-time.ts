@@ -2,8 +2,8 @@
  * The mtime of a directory has two sources. Its marker has the time that somebody has set. The SuperNodes know when its entries
  * last changed (storage/directory-times.ts). Whichever happened later counts.
  */
-import { US_PER_MS } from "../../limits.ts";
-import type { Version } from "../../wire/messages.ts";
+import { US_PER_MS } from "../../core/limits.ts";
+import type { Version } from "../../core/wire/messages.ts";
 
 /** A header of a marker: its mtime was set after all changes of entries up to this time, in microseconds. */
 export const TIME_SET_AFTER = "x-qdfs-time-set-after";

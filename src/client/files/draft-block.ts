@@ -1,7 +1,7 @@
 /** A block is a range of a draft (a file's uncommitted version): one chunk, in the local spool or in the cluster, or a hole. */
-import { codeOf } from "../../base/errors.ts";
-import type { SpoolFile } from "../../ports.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { SpoolFile } from "../../core/ports.ts";
+import type { NamedChunk } from "../../core/wire/extents.ts";
 import type { ChunkRead } from "../chunks/download.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
 import type { Span } from "./draft-layout.ts";

@@ -8,9 +8,9 @@
  * * A hole names chunks of zeros, whose sizes are powers of two. The largest one grows with the file's holes.
  * * If the version would take more than its share of the head, neighbouring chunks are merged again.
  */
-import { CHECKSUM_BYTES } from "../../base/checksum.ts";
-import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX, KIB } from "../../limits.ts";
-import { chunkId, type NamedChunk, partsOfId } from "../../wire/extents.ts";
+import { CHECKSUM_BYTES } from "../../core/base/checksum.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX, KIB } from "../../core/limits.ts";
+import { chunkId, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 
 const SLICES_PER_CHUNK = 32;
 /** The last chunk of an appended file absorbs the previous chunk if that is at most this many times as large. */

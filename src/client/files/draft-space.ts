@@ -1,6 +1,6 @@
 /** The spool space that all drafts share for dirty chunks. When it is full, the oldest are uploaded early, and writers wait. */
-import { TRANSFER_BUFFER_BYTES_MAX } from "../../limits.ts";
-import type { Spool, SpoolFile } from "../../ports.ts";
+import { TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
+import type { Spool, SpoolFile } from "../../core/ports.ts";
 
 /** A changed chunk in the spool. */
 export interface Tenant {

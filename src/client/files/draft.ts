@@ -4,16 +4,16 @@
  * may run at any time, but the caller must serialize changes and commits.
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
-import { assert, codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, MIB } from "../../limits.ts";
-import type { Clock } from "../../ports.ts";
-import { extentsBytesMax } from "../../register/history-room.ts";
-import { chunksOf, extentsBytes, type NamedChunk } from "../../wire/extents.ts";
-import type { ClusterMap, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { type DetailsOf, detailsOf } from "../../core/base/error-details.ts";
+import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, MIB } from "../../core/limits.ts";
+import type { Clock } from "../../core/ports.ts";
+import { extentsBytesMax } from "../../core/register/history-room.ts";
+import { chunksOf, extentsBytes, type NamedChunk } from "../../core/wire/extents.ts";
+import type { ClusterMap, Version } from "../../core/wire/messages.ts";
 import type { ChunkRead } from "../chunks/download.ts";
 import { isZeros } from "../chunks/zeros.ts";
 import type { ObjectPutOptions } from "../objects.ts";

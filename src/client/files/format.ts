@@ -1,12 +1,12 @@
 /** Refuses writes that some DataNodes would lose, reject or store unencrypted, until the cluster map allows them (formats.md). */
 
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { isPlain } from "../../base/path.ts";
-import { fileOf, isInternalName, isMarker, isMultipart } from "../../base/register-name.ts";
-import { requireMembersEncrypted } from "../../cluster/encryption.ts";
-import { type Feature, hasFeature, isStoreFeature, levelFor } from "../../cluster/features.ts";
-import { requireMembersKnow } from "../../cluster/store-level.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isPlain } from "../../core/base/path.ts";
+import { fileOf, isInternalName, isMarker, isMultipart } from "../../core/base/register-name.ts";
+import { requireMembersEncrypted } from "../../core/cluster/levels/encryption.ts";
+import { type Feature, hasFeature, isStoreFeature, levelFor } from "../../core/cluster/levels/features.ts";
+import { requireMembersKnow } from "../../core/cluster/levels/store-level.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 

@@ -1,5 +1,5 @@
 /** Reads and changes the mark by which a head says that a move from MinIO has left the object out (buckets/left-out.ts). */
-import type { Path } from "../../base/ids.ts";
+import type { Path } from "../../core/base/ids.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { preconditionOf } from "./preconditions.ts";
 import { type ReadPorts, readStrong } from "./read.ts";

@@ -1,6 +1,6 @@
-import { type NodeNumber, nodeNamed, type Path } from "../../base/ids.ts";
-import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX } from "../../limits.ts";
-import { type ListEntry, ListKind } from "../../wire/messages.ts";
+import { type NodeNumber, nodeNamed, type Path } from "../../core/base/ids.ts";
+import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX } from "../../core/limits.ts";
+import { type ListEntry, ListKind } from "../../core/wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
 

@@ -6,18 +6,18 @@
  * A directory is not moved while one above its source or its target is (P56).
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import type { DetailsOf } from "../../base/error-details.ts";
-import { codeOf, lostRace, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { ROOT } from "../../base/path.ts";
-import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
-import { again, backoff, deadline, retry } from "../../base/retry.ts";
-import { FILES_IN_FLIGHT, LIST_PAGE_MAX, RACE_ATTEMPTS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
-import { asNewFile, claimIdOf, fileIdOf, isMoving } from "../../register/file-id.ts";
-import type { NamePage, NamesRequest, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import type { DetailsOf } from "../../core/base/error-details.ts";
+import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ROOT } from "../../core/base/path.ts";
+import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { FILES_IN_FLIGHT, LIST_PAGE_MAX, RACE_ATTEMPTS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import { asNewFile, claimIdOf, fileIdOf, isMoving } from "../../core/register/file-id.ts";
+import type { NamePage, NamesRequest, Version } from "../../core/wire/messages.ts";
 import type { ObjectMoveDirectoryOptions } from "../objects.ts";
 import { endOfMs, hasNewerEntries, TIME_SET_AFTER, timeOfUs } from "./directory-time.ts";
 import { requireFeature } from "./format.ts";

@@ -4,11 +4,11 @@
  * * A mover removes the source only after it has written the target itself, even if it finds a copy there.
  * * So a target that only one mover has written is needed by no other. That mover takes it back if the source disappears.
  */
-import type { Path } from "../../base/ids.ts";
-import { isMarker } from "../../base/register-name.ts";
-import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
-import { fileIdOf } from "../../register/file-id.ts";
-import type { Version } from "../../wire/messages.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isMarker } from "../../core/base/register-name.ts";
+import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
+import { fileIdOf } from "../../core/register/file-id.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import { IF_ABSENT, ifCurrent, isSameVersion, type MoveSteps, unlessRaceLost } from "./move-steps.ts";
 import { versionsOf } from "./versions.ts";
 

@@ -1,12 +1,13 @@
 /** The steps of which moves consist (P47): claim the source, copy it, remove it. Each is one conditional change of one file. */
-import { isBeingMoved } from "../../base/error-details.ts";
-import { codeOf, ignoreFailure, lostRace, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { again, backoff, deadline, retry } from "../../base/retry.ts";
-import { formatDuration } from "../../base/units.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { claimIdOf } from "../../register/file-id.ts";
-import type { Claim, Precondition, Version } from "../../wire/messages.ts";
+
+import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { isBeingMoved } from "../../core/base/error-details.ts";
+import { codeOf, ignoreFailure, lostRace, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { claimIdOf } from "../../core/register/file-id.ts";
+import type { Claim, Precondition, Version } from "../../core/wire/messages.ts";
 import type { ObjectMoveDirectoryOptions, VersionId } from "../objects.ts";
 import type { LevelPorts } from "./format.ts";
 import { type MutatePorts, type Mutation, type MutationDone, mutate } from "./mutate.ts";

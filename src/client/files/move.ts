@@ -2,14 +2,15 @@
  * Moves one file (P47): claims it, copies it, and removes it if it is still what was copied. Whoever does not get the claim has
  * copied nothing, so there is nothing to take back. A crash leaves the old name or both, never none.
  */
-import type { DetailsOf } from "../../base/error-details.ts";
-import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
-import { nodeName, type Path } from "../../base/ids.ts";
-import { again, deadline, retry } from "../../base/retry.ts";
-import { serversWithout } from "../../cluster/store-level.ts";
-import { RACE_ATTEMPTS_MAX } from "../../limits.ts";
-import { claimIdOf, unclaimed } from "../../register/file-id.ts";
-import type { Version } from "../../wire/messages.ts";
+
+import { again, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import type { DetailsOf } from "../../core/base/error-details.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { nodeName, type Path } from "../../core/base/ids.ts";
+import { serversWithout } from "../../core/cluster/levels/store-level.ts";
+import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
+import { claimIdOf, unclaimed } from "../../core/register/file-id.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import type { ObjectMoveOptions } from "../objects.ts";
 import type { ChangeResult } from "../types.ts";
 import { featureOfName, requireFeature } from "./format.ts";

@@ -9,17 +9,24 @@
  * Completing the upload is one conditional change of the file. It moves no bytes, because the new version names the chunks where
  * they are (P21). tombstone-collector.ts removes what is left behind, also after a crash.
  */
-import { NO_BYTES } from "../../base/bytes.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, lostRace, QdfsError } from "../../base/errors.ts";
-import { nodeName, type Path } from "../../base/ids.ts";
-import { fileOf, multipartIdOf, multipartName, partName, partNumberOf } from "../../base/register-name.ts";
-import { retry } from "../../base/retry.ts";
-import { CHUNKS_MAX, EXTENTS_MAX, FILES_IN_FLIGHT, OPERATION_BUDGET_MS, PARTS_MAX, RACE_ATTEMPTS_MAX } from "../../limits.ts";
-import { headAlone, isLive } from "../../register/head.ts";
-import { headCodec } from "../../wire/codec.ts";
-import { chunkCountOf, sizedExtents } from "../../wire/extents.ts";
-import type { NamePage, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
+import { nodeName, type Path } from "../../core/base/ids.ts";
+import { fileOf, multipartIdOf, multipartName, partName, partNumberOf } from "../../core/base/register-name.ts";
+import {
+  CHUNKS_MAX,
+  EXTENTS_MAX,
+  FILES_IN_FLIGHT,
+  OPERATION_BUDGET_MS,
+  PARTS_MAX,
+  RACE_ATTEMPTS_MAX,
+} from "../../core/limits.ts";
+import { headAlone, isLive } from "../../core/register/head.ts";
+import { headCodec } from "../../core/wire/codec.ts";
+import { chunkCountOf, sizedExtents } from "../../core/wire/extents.ts";
+import type { NamePage, Version } from "../../core/wire/messages.ts";
 import { upload } from "../chunks/upload.ts";
 import type { NamesOptions, ObjectAttributes } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";

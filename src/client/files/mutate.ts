@@ -3,7 +3,7 @@
  * same operation id, so the change is applied at most once (P12, P13). If the outcome is unknown, the client says so.
  */
 
-import { backoffMs } from "../../base/backoff.ts";
+import { backoffMs } from "../../core/base/concurrency/backoff.ts";
 import {
   assert,
   codeOf,
@@ -14,18 +14,18 @@ import {
   messageOf,
   QdfsError,
   withDetails,
-} from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { typedName } from "../../base/path.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { formatDuration } from "../../base/units.ts";
-import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { HEDGE_MS, QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_TIMEOUT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { HeardCounter } from "../../register/heard-counter.ts";
-import { Tally, writeNeed } from "../../register/quorum.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import type { Configuration, Mutate, Mutated, OperationId, Outcome, Precondition, Version } from "../../wire/messages.ts";
+} from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { typedName } from "../../core/base/path.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { HEDGE_MS, QUORUM_TIMEOUT_MS, RETRY_BASE_MS, RETRY_MAX_MS, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { HeardCounter } from "../../core/register/heard-counter.ts";
+import { Tally, writeNeed } from "../../core/register/quorum.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import type { Configuration, Mutate, Mutated, OperationId, Outcome, Precondition, Version } from "../../core/wire/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";

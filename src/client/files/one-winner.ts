@@ -3,15 +3,15 @@
  * precondition can decide between them. Instead, each creator writes its own register first, and then reads the other one.
  */
 
-import { backoffMs } from "../../base/backoff.ts";
-import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { isMarker, isRegisterName, markerOf, unmarked } from "../../base/register-name.ts";
-import { again, retry } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Version } from "../../wire/messages.ts";
+import { backoffMs } from "../../core/base/concurrency/backoff.ts";
+import { again, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { type DetailsOf, detailsOf } from "../../core/base/error-details.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isMarker, isRegisterName, markerOf, unmarked } from "../../core/base/register-name.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import type { VersionId } from "../objects.ts";
 import { unlessRaceLost } from "./move-steps.ts";
 

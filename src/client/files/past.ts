@@ -2,13 +2,13 @@
  * Files as they were at a time. The time of a version is stamped by its coordinator, and is never earlier than that of the
  * version before (register/head.ts). So the newest version that is not later than the requested time was current then.
  */
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { isMarker } from "../../base/register-name.ts";
-import { compareUtf8 } from "../../base/utf8-order.ts";
-import { FILES_IN_FLIGHT, OPERATION_BUDGET_MS } from "../../limits.ts";
-import { isArchived } from "../../register/archived.ts";
-import { Kind, type ListEntry, type Version } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isMarker } from "../../core/base/register-name.ts";
+import { compareUtf8 } from "../../core/base/utf8-order.ts";
+import { FILES_IN_FLIGHT, OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import { isArchived } from "../../core/register/archived.ts";
+import { Kind, type ListEntry, type Version } from "../../core/wire/messages.ts";
 import type { Listing } from "./listing.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 import { archivedAt } from "./versions.ts";

@@ -3,16 +3,16 @@
  * it was made from, so the edits of two writers never undo each other: the slower one begins again.
  */
 
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { isMarker } from "../../base/register-name.ts";
-import { again, backoff, deadline, retry } from "../../base/retry.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { CHUNKS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../limits.ts";
-import { lastingHeaders } from "../../register/file-attributes.ts";
-import { fileIdOf } from "../../register/file-id.ts";
-import type { NamedChunk } from "../../wire/extents.ts";
-import { Kind, type Version } from "../../wire/messages.ts";
+import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isMarker } from "../../core/base/register-name.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { CHUNKS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
+import { lastingHeaders } from "../../core/register/file-attributes.ts";
+import { fileIdOf } from "../../core/register/file-id.ts";
+import type { NamedChunk } from "../../core/wire/extents.ts";
+import { Kind, type Version } from "../../core/wire/messages.ts";
 import { readChunk } from "../chunks/download.ts";
 import { chunkSizeFor } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";

@@ -1,10 +1,10 @@
-import { textBytes } from "../../base/bytes.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { nodeName, type Path } from "../../base/ids.ts";
-import { formatDuration } from "../../base/units.ts";
-import { type Feature, hasFeature } from "../../cluster/features.ts";
-import { FILE_BYTES_MAX, METADATA_BYTES_MAX } from "../../limits.ts";
-import type { Version } from "../../wire/messages.ts";
+import { textBytes } from "../../core/base/bytes.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName, type Path } from "../../core/base/ids.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import { type Feature, hasFeature } from "../../core/cluster/levels/features.ts";
+import { FILE_BYTES_MAX, METADATA_BYTES_MAX } from "../../core/limits.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import { checkedHeaders } from "../check-options.ts";
 import { type Uploaded, type UploadPorts, upload } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";

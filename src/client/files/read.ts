@@ -1,15 +1,15 @@
 /** Reads heads and inline content: strong (P11) or eventual. */
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { isArchived } from "../../register/archived.ts";
-import { ABSENT, isAbsent } from "../../register/ballot.ts";
-import { keptVersion } from "../../register/head.ts";
-import { mostNeeded, readNeed } from "../../register/quorum.ts";
-import { decodeHeld, readRegister } from "../../register/reader.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isArchived } from "../../core/register/archived.ts";
+import { ABSENT, isAbsent } from "../../core/register/ballot.ts";
+import { keptVersion } from "../../core/register/head.ts";
+import { mostNeeded, readNeed } from "../../core/register/quorum.ts";
+import { decodeHeld, readRegister } from "../../core/register/reader.ts";
 import {
   type AnswerBody,
   type Ballot,
@@ -19,7 +19,7 @@ import {
   type RequestBody,
   type Version,
   Want,
-} from "../../wire/messages.ts";
+} from "../../core/wire/messages.ts";
 import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
 import { askReplicas, waitBeforeRetry } from "../cluster/fresh-map.ts";

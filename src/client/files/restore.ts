@@ -1,10 +1,10 @@
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { typedName } from "../../base/path.ts";
-import { archivedName } from "../../base/register-name.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { OPERATION_BUDGET_MS } from "../../limits.ts";
-import type { Version } from "../../wire/messages.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { typedName } from "../../core/base/path.ts";
+import { archivedName } from "../../core/base/register-name.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import type { ChangeOptions, ChangeResult, RemoveOptions, RestoreResult } from "../types.ts";
 import { change } from "./change.ts";
 import { copy } from "./copy.ts";

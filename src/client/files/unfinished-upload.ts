@@ -3,12 +3,12 @@
  * chunks until the file does (P21). Its content is the id under which its chunks are stored.
  */
 
-import { checksumOf, sha256 } from "../../base/checksum.ts";
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { uploadName } from "../../base/register-name.ts";
-import { isLive } from "../../register/head.ts";
-import type { Precondition } from "../../wire/messages.ts";
+import { checksumOf, sha256 } from "../../core/base/checksum.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { uploadName } from "../../core/base/register-name.ts";
+import { isLive } from "../../core/register/head.ts";
+import type { Precondition } from "../../core/wire/messages.ts";
 import { change } from "./change.ts";
 import type { LevelPorts } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";

@@ -1,14 +1,14 @@
 /** Every version of a file that is kept: in the file's head, or in the archive (datanode/coordinator/archive.ts). */
 
-import { isArchivedVersion } from "../../base/error-details.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { nodeName, type Path } from "../../base/ids.ts";
-import { archivedName } from "../../base/register-name.ts";
-import { onlyUser } from "../../cluster/user-authors.ts";
-import { FILES_IN_FLIGHT } from "../../limits.ts";
-import { archivedBelow, archivedCount, fromArchive, isArchived } from "../../register/archived.ts";
-import { isLive, keptVersion } from "../../register/head.ts";
-import type { Head, Version } from "../../wire/messages.ts";
+import { isArchivedVersion } from "../../core/base/error-details.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName, type Path } from "../../core/base/ids.ts";
+import { archivedName } from "../../core/base/register-name.ts";
+import { onlyUser } from "../../core/cluster/user-authors.ts";
+import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import { archivedBelow, archivedCount, fromArchive, isArchived } from "../../core/register/archived.ts";
+import { isLive, keptVersion } from "../../core/register/head.ts";
+import type { Head, Version } from "../../core/wire/messages.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
 import type { ChangeResult, HeadOptions, VersionsOptions } from "../types.ts";
 import { type LevelPorts, requireFeature } from "./format.ts";

@@ -1,12 +1,12 @@
 /** Follows the new versions of files. supernode/catalogue/watching.ts says what a position means. */
 
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { backoff, NEVER_GIVE_UP, retry } from "../../base/retry.ts";
-import { RETRY_BASE_MS, WATCH_WAIT_MS } from "../../limits.ts";
-import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
-import type { WatchedFile } from "../../wire/messages.ts";
-import { Kind } from "../../wire/messages.ts";
+import { backoff, NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { RETRY_BASE_MS, WATCH_WAIT_MS } from "../../core/limits.ts";
+import { SUPERNODE_HEDGE_MS } from "../../core/routing/inquiry.ts";
+import type { WatchedFile } from "../../core/wire/messages.ts";
+import { Kind } from "../../core/wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { FileVersion, WatchEvent, WatchedVersion, WatchOptions } from "../types.ts";
 import type { ReadPorts } from "./read.ts";

@@ -6,12 +6,12 @@
  * rows there. The new copy is stored for all of them.
  */
 
-import { messageOf } from "../../base/errors.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import { chunkPartitionOf } from "../../cluster/map.ts";
-import type { ChunkFiles, ChunkRow, NodeStore } from "../../datanode-ports.ts";
-import type { Runtime } from "../../ports.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import type { ChunkFiles, ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { FileChecks, FileFault } from "./file-checks.ts";

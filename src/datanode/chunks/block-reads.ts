@@ -7,20 +7,20 @@
  *
  * A long range is answered with its checksums only. The reader fetches its blocks over HTTP.
  */
-import { checkChunk, checkShard } from "../../access/table.ts";
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { BufferPool } from "../../base/buffer-pool.ts";
-import { NO_BYTES } from "../../base/bytes.ts";
-import { CHECKSUM_BYTES } from "../../base/checksum.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { budgeted } from "../../base/memory-budget.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import type { ChunkFiles } from "../../datanode-ports.ts";
-import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
-import type { BulkHandler, Caller, OpenedChunk } from "../../ports.ts";
-import { areIntact, blockBytesOf, blockChecksums, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../wire/blocks.ts";
-import type { Blocks, ReadBlocks } from "../../wire/messages.ts";
-import { isShardName } from "../../wire/stripe.ts";
+import { checkChunk, checkShard } from "../../core/access/table.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { CHECKSUM_BYTES } from "../../core/base/checksum.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import type { ChunkFiles } from "../../core/datanode-ports.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
+import type { BulkHandler, Caller, OpenedChunk } from "../../core/ports.ts";
+import { areIntact, blockBytesOf, blockChecksums, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
+import type { Blocks, ReadBlocks } from "../../core/wire/messages.ts";
+import { isShardName } from "../../core/wire/stripe.ts";
 import { scanBytesOf, scanFile } from "./scan-file.ts";
 
 /** The memory for lists. A chunk of 4 MiB has a list of 2 KiB, so this covers the 56 to 110 GiB that were used last. */

@@ -2,11 +2,12 @@
  * The memory in which a DataNode encodes and verifies chunks. It is reused, because the page faults of new memory cost more CPU
  * time than the encoding.
  */
-import { type AllocateBytes, BufferPool } from "../../base/buffer-pool.ts";
-import { budgeted } from "../../base/memory-budget.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { CHUNK_BYTES_MAX, MIB } from "../../limits.ts";
-import type { Clock } from "../../ports.ts";
+
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { type AllocateBytes, BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import { CHUNK_BYTES_MAX, MIB } from "../../core/limits.ts";
+import type { Clock } from "../../core/ports.ts";
 
 /** The total size of the chunks that are encoded at a time: four of the default size. A larger chunk is encoded alone. */
 const ENCODING_BYTES_MAX = 16 * MIB;

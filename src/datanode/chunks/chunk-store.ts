@@ -8,19 +8,19 @@
  * A copy that is damaged, missing or unreadable is not held until it proves intact or is replaced (bad-copies.ts).
  */
 
-import type { AllocateBytes } from "../../base/buffer-pool.ts";
-import { once } from "../../base/bytes.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, Path } from "../../base/ids.ts";
-import { chunkPartitionOf } from "../../cluster/map.ts";
-import type { ChunkFiles, ChunkRow, NodeStore } from "../../datanode-ports.ts";
-import { CHUNK_BYTES_MAX } from "../../limits.ts";
-import type { BulkHandler, ChunkBody, OpenedChunk, Receipt, Runtime } from "../../ports.ts";
-import { chunkId } from "../../wire/extents.ts";
-import type { ChunkAt, Confirm, RecordedStripe } from "../../wire/messages.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
+import { once } from "../../core/base/bytes.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
+import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
+import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import type { ChunkFiles, ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
+import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
+import type { BulkHandler, ChunkBody, OpenedChunk, Receipt, Runtime } from "../../core/ports.ts";
+import { chunkId } from "../../core/wire/extents.ts";
+import type { ChunkAt, Confirm, RecordedStripe } from "../../core/wire/messages.ts";
+import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
+import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

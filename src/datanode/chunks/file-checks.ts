@@ -2,12 +2,13 @@
  * Judges the file of a chunk or shard. It is damaged only if its bytes were read and do not match. After a read error it is
  * unreadable: it stays in place, an alarm names the cause, and nobody is told that it is lost. No verdict is final (`recheck`).
  */
-import type { AllocateBytes } from "../../base/buffer-pool.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import type { ChunkFiles } from "../../datanode-ports.ts";
+
+import { checksumOf } from "../../core/base/checksum.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
+import type { ChunkFiles } from "../../core/datanode-ports.ts";
 import type { Alarms } from "../health/alarms.ts";
 
 export interface FileFault {

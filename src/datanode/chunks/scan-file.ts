@@ -1,8 +1,8 @@
 /**
  * Computes the checksum of a chunk's or shard's file in pieces, so that a large one needs no more memory than an ordinary one.
  */
-import { checksumOf, streamingChecksum } from "../../base/checksum.ts";
-import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
+import { checksumOf, streamingChecksum } from "../../core/base/checksum.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
 
 /** The size of the pieces. An ordinary chunk is one piece, because hashing it at once is several times as fast. */
 export function scanBytesOf(sizeBytes: number): number {

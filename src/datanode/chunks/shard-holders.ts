@@ -2,18 +2,18 @@
  * The requests from a replica to the DataNodes that hold its shards. It asks them to confirm ("vouch for") shards, sends and
  * fetches shards, and reassembles chunks from them.
  */
-import { checksumOf, sha256 } from "../../base/checksum.ts";
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
-import { chunkPartitionOf, nodeOf } from "../../cluster/map.ts";
-import { requireStoredBy } from "../../cluster/receipts.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
-import { readStripe } from "../../erasure/read-stripe.ts";
-import { CONTROL_CALL_MS } from "../../limits.ts";
-import type { BulkClient, ChunkRequest, Runtime } from "../../ports.ts";
-import { NodeState, type Recheck, Standing, type Stripe, type Vouch } from "../../wire/messages.ts";
-import { checksumOfShard, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
+import { checksumOf, sha256 } from "../../core/base/checksum.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, nodeOf } from "../../core/cluster/map/map.ts";
+import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { readStripe } from "../../core/erasure/read-stripe.ts";
+import { CONTROL_CALL_MS } from "../../core/limits.ts";
+import type { BulkClient, ChunkRequest, Runtime } from "../../core/ports.ts";
+import { NodeState, type Recheck, Standing, type Stripe, type Vouch } from "../../core/wire/messages.ts";
+import { checksumOfShard, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../core/wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 

@@ -5,11 +5,11 @@
  * chunk. So a shard for which a holder has vouched stays until the stripe that names it is on disk. An attempt writes nothing if
  * the chunk's rows or its copy have changed meanwhile, or if this node has joined the chunk's partition anew.
  */
-import type { ChunkId, NodeNumber } from "../../base/ids.ts";
-import { chunkPartitionOf } from "../../cluster/map.ts";
-import type { NodeStore, NodeWrites, StripeRow } from "../../datanode-ports.ts";
-import type { Needed, Needs, Stripe } from "../../wire/messages.ts";
-import { chunkOfShard, NO_HOLDER, type ShardName, shardName } from "../../wire/stripe.ts";
+import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import type { NodeStore, NodeWrites, StripeRow } from "../../core/datanode-ports.ts";
+import type { Needed, Needs, Stripe } from "../../core/wire/messages.ts";
+import { chunkOfShard, NO_HOLDER, type ShardName, shardName } from "../../core/wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Holders } from "./shard-holders.ts";

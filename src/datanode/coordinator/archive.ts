@@ -16,15 +16,15 @@
  * counts as discarded. So a crash in between leaves nothing to clean up.
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import { codeOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { archivedName } from "../../base/register-name.ts";
-import { OPERATION_BUDGET_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { archivedBelow, fromArchive, toArchive } from "../../register/archived.ts";
-import { isInline, isLive } from "../../register/head.ts";
-import type { Discard, Head, Mutate, Mutated, OperationId, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { archivedName } from "../../core/base/register-name.ts";
+import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { archivedBelow, fromArchive, toArchive } from "../../core/register/archived.ts";
+import { isInline, isLive } from "../../core/register/head.ts";
+import type { Discard, Head, Mutate, Mutated, OperationId, Version } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ContentSource } from "./content-source.ts";
 import type { Settler } from "./settler.ts";

@@ -3,12 +3,12 @@
  * is returned only if no replica can have taken an accept of the operation. Otherwise the error is OUTCOME_UNKNOWN.
  */
 
-import { exponentialMs } from "../../base/backoff.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
+import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
 
 /** Backoff after a conflict: random between 0 and base × 2^tries, up to the maximum. */
 const CONFLICT_BACKOFF_BASE_MS = 2;

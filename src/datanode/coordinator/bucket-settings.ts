@@ -4,20 +4,20 @@
  * settings waits that long before answering.
  */
 
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { NO_BYTES } from "../../base/bytes.ts";
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { bucketName, markerOf } from "../../base/register-name.ts";
-import { sleep } from "../../base/sleep.ts";
-import { decodeSettings, type NotificationRule, rulesInForce } from "../../buckets/settings.ts";
-import type { LifecycleRule } from "../../cluster/lifecycle.ts";
-import { configurationOf, partitionOf } from "../../cluster/map.ts";
-import { type Keep, keptPeriods } from "../../cluster/mirror-keep.ts";
-import type { Periods } from "../../cluster/versioning.ts";
-import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, SETTINGS_KNOWN_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { isInline, isLive } from "../../register/head.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { bucketName, markerOf } from "../../core/base/register-name.ts";
+import { decodeSettings, type NotificationRule, rulesInForce } from "../../core/bucket-settings/settings.ts";
+import { configurationOf, partitionOf } from "../../core/cluster/map/map.ts";
+import type { LifecycleRule } from "../../core/cluster/retention/lifecycle.ts";
+import { type Keep, keptPeriods } from "../../core/cluster/retention/mirror-keep.ts";
+import type { Periods } from "../../core/cluster/retention/versioning.ts";
+import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isInline, isLive } from "../../core/register/head.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ContentSource } from "./content-source.ts";
 import type { Settler } from "./settler.ts";

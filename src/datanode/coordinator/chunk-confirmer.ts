@@ -4,15 +4,15 @@
  * this file an owner, too. A chunk is confirmed in the configuration of its own partition (P16). If fewer than W stores hold a
  * chunk, those that lack it are asked to fetch it from the others. They may have been slow, or have just joined.
  */
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { chunkPartitionOf, configurationOf } from "../../cluster/map.ts";
-import { isStaleMapError } from "../../cluster/stale.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { confirmsOf } from "../../register/holdings.ts";
-import { fullCode, Tally, writeNeed } from "../../register/quorum.ts";
-import { chunkId, chunksOf, type NamedChunk } from "../../wire/extents.ts";
-import type { Configuration, Confirm, Version } from "../../wire/messages.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { chunkPartitionOf, configurationOf } from "../../core/cluster/map/map.ts";
+import { isStaleMapError } from "../../core/cluster/map/stale.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { confirmsOf } from "../../core/register/holdings.ts";
+import { fullCode, Tally, writeNeed } from "../../core/register/quorum.ts";
+import { chunkId, chunksOf, type NamedChunk } from "../../core/wire/extents.ts";
+import type { Configuration, Confirm, Version } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 

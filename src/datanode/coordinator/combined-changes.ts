@@ -3,11 +3,11 @@
  * wait behind it. Each is applied to the head that results from the previous one. They become chosen together, or not at all.
  */
 
-import type { NodeNumber } from "../../base/ids.ts";
-import { KIB } from "../../limits.ts";
-import { type Decision, isInline } from "../../register/head.ts";
-import type { Proposed } from "../../register/proposer.ts";
-import type { Head } from "../../wire/messages.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { KIB } from "../../core/limits.ts";
+import { type Decision, isInline } from "../../core/register/head.ts";
+import type { Proposed } from "../../core/register/proposer.ts";
+import type { Head } from "../../core/wire/messages.ts";
 import type { Attempt } from "./attempt.ts";
 
 /** Inline bytes of combined changes (P38) in one accept, not counting those of the first. */

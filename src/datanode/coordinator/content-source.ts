@@ -1,12 +1,12 @@
 /** Finds the inline bytes that a proposal must contain: on this replica, or on the next one that holds them. */
-import { NO_BYTES } from "../../base/bytes.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { Tally } from "../../register/quorum.ts";
-import type { Configuration, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { Tally } from "../../core/register/quorum.ts";
+import type { Configuration, Version } from "../../core/wire/messages.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 

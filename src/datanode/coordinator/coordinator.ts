@@ -4,22 +4,22 @@
  * the same queues and phases (settler.ts).
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { unlocked } from "../../cluster/locks.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
-import type { Runtime } from "../../ports.ts";
-import { newestArchived } from "../../register/archived.ts";
-import type { BallotCounter } from "../../register/counter.ts";
-import { asNewFile, claimIdOf, fileIdOf } from "../../register/file-id.ts";
-import { isInline, keptVersion, mustStay } from "../../register/head.ts";
-import { versionsOf } from "../../register/holdings.ts";
-import { leasesOfCurrent } from "../../register/leases.ts";
-import type { NextPromise } from "../../register/next-promise.ts";
-import type { Copy, Head, Lease, Mutate, Mutated, Precondition, Put, Settled, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { unlocked } from "../../core/cluster/retention/locks.ts";
+import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { newestArchived } from "../../core/register/archived.ts";
+import type { BallotCounter } from "../../core/register/counter.ts";
+import { asNewFile, claimIdOf, fileIdOf } from "../../core/register/file-id.ts";
+import { isInline, keptVersion, mustStay } from "../../core/register/head.ts";
+import { versionsOf } from "../../core/register/holdings.ts";
+import { leasesOfCurrent } from "../../core/register/leases.ts";
+import type { NextPromise } from "../../core/register/next-promise.ts";
+import type { Copy, Head, Lease, Mutate, Mutated, Precondition, Put, Settled, Version } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";

@@ -3,15 +3,15 @@
  * of the file's bucket, or on the archive (P37).
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { isArchivedName, isMultipart, USERS } from "../../base/register-name.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { keptSinceMs } from "../../cluster/retention.ts";
-import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
-import { HEAD_BYTES_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { fromArchive } from "../../register/archived.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isArchivedName, isMultipart, USERS } from "../../core/base/register-name.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { keptSinceMs } from "../../core/cluster/retention/retention.ts";
+import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
+import { HEAD_BYTES_MAX } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { fromArchive } from "../../core/register/archived.ts";
 import {
   archiving,
   type Decision,
@@ -19,10 +19,10 @@ import {
   type ExternalLookups,
   keptVersion,
   versionsBeyondRetention,
-} from "../../register/head.ts";
-import { versionsOf } from "../../register/holdings.ts";
-import { headCodec } from "../../wire/codec.ts";
-import type { Discard, Head, Mutate, Version } from "../../wire/messages.ts";
+} from "../../core/register/head.ts";
+import { versionsOf } from "../../core/register/holdings.ts";
+import { headCodec } from "../../core/wire/codec.ts";
+import type { Discard, Head, Mutate, Version } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Archive, Archived } from "./archive.ts";
 import type { BucketSettings } from "./bucket-settings.ts";

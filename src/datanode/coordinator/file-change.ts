@@ -3,22 +3,22 @@
  * if it is not known to be chosen. Then the change is computed from it and proposed.
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import type { DetailsOf } from "../../base/error-details.ts";
-import { QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { archivedName, isWritableWhenFull } from "../../base/register-name.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Cancel } from "../../ports.ts";
-import type { BallotCounter } from "../../register/counter.ts";
-import { mayFold } from "../../register/folded.ts";
-import type { Decision } from "../../register/head.ts";
-import type { NextPromise } from "../../register/next-promise.ts";
-import type { Folding, OnAccept } from "../../register/proposer.ts";
-import { mostNeeded, writeNeed } from "../../register/quorum.ts";
-import type { AnswerBody, Ballot, Configuration, Head, Mutate, Mutated, Version } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import type { DetailsOf } from "../../core/base/error-details.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { archivedName, isWritableWhenFull } from "../../core/base/register-name.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Cancel } from "../../core/ports.ts";
+import type { BallotCounter } from "../../core/register/counter.ts";
+import { mayFold } from "../../core/register/folded.ts";
+import type { Decision } from "../../core/register/head.ts";
+import type { NextPromise } from "../../core/register/next-promise.ts";
+import type { Folding, OnAccept } from "../../core/register/proposer.ts";
+import { mostNeeded, writeNeed } from "../../core/register/quorum.ts";
+import type { AnswerBody, Ballot, Configuration, Head, Mutate, Mutated, Version } from "../../core/wire/messages.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Attempt } from "./attempt.ts";

@@ -2,9 +2,9 @@
  * One queue per file at the coordinator. Writers of one file wait here instead of competing with ballots. Each file runs one task
  * at a time, in order of arrival. The queues are bounded, individually and in total.
  */
-import { assert, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { FILE_QUEUE_MAX, KIB } from "../../limits.ts";
+import { assert, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { FILE_QUEUE_MAX, KIB } from "../../core/limits.ts";
 
 /** The maximum number of queued and running operations at one coordinator. */
 const COORDINATOR_OPERATIONS_MAX = 16 * KIB;

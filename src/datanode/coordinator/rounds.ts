@@ -2,18 +2,19 @@
  * The two phases of the protocol, as every operation of the coordinator uses them: new ballots, promises, accepts, and what to do
  * when they fail. A step that did not succeed returns "retry": it must be repeated with a new ballot.
  */
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { NO_BYTES } from "../../base/bytes.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { nodeOf, replicasOf } from "../../cluster/map.ts";
-import { HEAD_BYTES_MAX, MIB, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { isAbsent, sameBallot } from "../../register/ballot.ts";
-import { broughtBy } from "../../register/combined.ts";
-import type { BallotCounter } from "../../register/counter.ts";
-import { stillHolds } from "../../register/erased.ts";
-import { absentHead, isInline } from "../../register/head.ts";
+
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { HEAD_BYTES_MAX, MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import { broughtBy } from "../../core/register/combined.ts";
+import type { BallotCounter } from "../../core/register/counter.ts";
+import { stillHolds } from "../../core/register/erased.ts";
+import { absentHead, isInline } from "../../core/register/head.ts";
 import {
   type Folding,
   type OnAccept,
@@ -22,10 +23,10 @@ import {
   prepare,
   propose,
   type Round,
-} from "../../register/proposer.ts";
-import { Tally, writeNeed } from "../../register/quorum.ts";
-import { headCodec } from "../../wire/codec.ts";
-import type { Accept, Ballot, Configuration, Head, RequestBody, Version } from "../../wire/messages.ts";
+} from "../../core/register/proposer.ts";
+import { Tally, writeNeed } from "../../core/register/quorum.ts";
+import { headCodec } from "../../core/wire/codec.ts";
+import type { Accept, Ballot, Configuration, Head, RequestBody, Version } from "../../core/wire/messages.ts";
 import { NO_ROOM } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

@@ -2,17 +2,17 @@
  * Settles files (P11), on this node or through another replica. To settle a file is to make sure that W replicas hold its current
  * value. The coordinator also uses this to read other files, such as a bucket's settings, while it changes one.
  */
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { isAbsent } from "../../register/ballot.ts";
-import { absentHead } from "../../register/head.ts";
-import type { NextPromise } from "../../register/next-promise.ts";
-import { decodeHeld } from "../../register/reader.ts";
-import { headCodec } from "../../wire/codec.ts";
-import { type Head, type Settled, Want } from "../../wire/messages.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isAbsent } from "../../core/register/ballot.ts";
+import { absentHead } from "../../core/register/head.ts";
+import type { NextPromise } from "../../core/register/next-promise.ts";
+import { decodeHeld } from "../../core/register/reader.ts";
+import { headCodec } from "../../core/wire/codec.ts";
+import { type Head, type Settled, Want } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import { Attempt } from "./attempt.ts";

@@ -4,15 +4,16 @@
  * If that is not enough, it has the oldest candidates of a scan (candidate-scan.ts) purged by their coordinators
  * (reclaim-service.ts). Chunks are deleted by P22.
  */
-import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
-import { FREE_INODES_MIN, inodeGoalOf } from "../../base/inodes.ts";
-import { several } from "../../base/parallel.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { tombstoneGraceMs } from "../../cluster/retention.ts";
-import type { ChunkFiles } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, FREE_BYTES_MIN, FREEING_WAIT_MS, MIB, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Reclaimed } from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
+
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { FREE_INODES_MIN, inodeGoalOf } from "../../core/base/inodes.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
+import type { ChunkFiles } from "../../core/datanode-ports.ts";
+import { CONTROL_CALL_MS, FREE_BYTES_MIN, FREEING_WAIT_MS, MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Reclaimed } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
 import { type Candidate, CandidateScan, type ScanParts, type Target } from "./candidate-scan.ts";
 import { DroppedChunks } from "./dropped-chunks.ts";
 import { databaseBytesOf, type Space, spaceOf } from "./low-space.ts";

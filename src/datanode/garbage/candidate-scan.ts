@@ -1,20 +1,21 @@
 /** Scans a low disk once for the old versions whose purge would free space on it (P60). */
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { ignoreFailure } from "../../base/errors.ts";
-import type { ChunkId, NodeNumber, Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { isUpload } from "../../base/register-name.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import { orphanAgeMs } from "../../cluster/retention.ts";
-import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
-import { headAlone, isInline, isLive } from "../../register/head.ts";
-import { historyBytes } from "../../register/history-room.ts";
-import { namedIn, roleForChunk, versionsOf } from "../../register/holdings.ts";
-import { readableHead } from "../../wire/codec.ts";
-import type { Head, OldVersion, Version } from "../../wire/messages.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { chunkOfShard } from "../../wire/stripe.ts";
-import type { Worker } from "../../workers/worker.ts";
+
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { isUpload } from "../../core/base/register-name.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
+import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
+import { headAlone, isInline, isLive } from "../../core/register/head.ts";
+import { historyBytes } from "../../core/register/history-room.ts";
+import { namedIn, roleForChunk, versionsOf } from "../../core/register/holdings.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import type { Head, OldVersion, Version } from "../../core/wire/messages.ts";
+import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
+import { chunkOfShard } from "../../core/wire/stripe.ts";
+import type { Worker } from "../../core/workers/worker.ts";
 import { anyHead } from "../coordinator/settler.ts";
 import { chunkPages, pathPages, shardPages } from "../replica/store-pages.ts";
 import { addTo, type Group } from "./chunk-collector.ts";

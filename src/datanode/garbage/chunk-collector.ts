@@ -31,23 +31,23 @@
  * again after a put had spared it, and the first would delete it on the strength of its earlier settle.
  */
 
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { isUpload } from "../../base/register-name.ts";
-import { chunkPartitionOf } from "../../cluster/map.ts";
-import { orphanAgeMs } from "../../cluster/retention.ts";
-import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
-import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
-import { GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { ownedIn } from "../../register/holdings.ts";
-import { partsOfId } from "../../wire/extents.ts";
-import type { Head } from "../../wire/messages.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { shardBytesOf } from "../../wire/stripe.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isUpload } from "../../core/base/register-name.ts";
+import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
+import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
+import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
+import { GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { ownedIn } from "../../core/register/holdings.ts";
+import { partsOfId } from "../../core/wire/extents.ts";
+import type { Head } from "../../core/wire/messages.ts";
+import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
+import { shardBytesOf } from "../../core/wire/stripe.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { anyHead } from "../coordinator/settler.ts";

@@ -3,16 +3,17 @@
  * the versions tells the stores of their chunks. That is only a hint: each store collects them by P22, so a wrong hint deletes
  * nothing, and a lost one leaves the chunks to the regular rounds (chunk-collector.ts).
  */
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { NO_BYTES } from "../../base/bytes.ts";
-import { codeOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { fileOf, partsPrefixOf } from "../../base/register-name.ts";
-import { orphanAgeMs } from "../../cluster/retention.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { confirmsOf } from "../../register/holdings.ts";
-import { readableHead } from "../../wire/codec.ts";
-import type { Release, Version } from "../../wire/messages.ts";
+
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { fileOf, partsPrefixOf } from "../../core/base/register-name.ts";
+import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { confirmsOf } from "../../core/register/holdings.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import type { Release, Version } from "../../core/wire/messages.ts";
 import { pathPages } from "../replica/store-pages.ts";
 import type { ChunkCollector, ChunkCollectorParts } from "./chunk-collector.ts";
 import type { CleanupQueue } from "./scheduling.ts";

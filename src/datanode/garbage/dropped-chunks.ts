@@ -4,13 +4,13 @@
  * A put counts as failed when its writer has long been silent. Older clients send no keep-alives, so such remains are collected
  * only if writes would fail otherwise.
  */
-import { fileOf, isUpload } from "../../base/register-name.ts";
-import { PUT_KEEP_ALIVE_MS } from "../../cluster/retention.ts";
-import { S3_SILENT_MS } from "../../limits.ts";
-import { lastNumber } from "../../register/archived.ts";
-import { versionsOf } from "../../register/holdings.ts";
-import { partsOfId } from "../../wire/extents.ts";
-import type { Head } from "../../wire/messages.ts";
+import { fileOf, isUpload } from "../../core/base/register-name.ts";
+import { PUT_KEEP_ALIVE_MS } from "../../core/cluster/retention/retention.ts";
+import { S3_SILENT_MS } from "../../core/limits.ts";
+import { lastNumber } from "../../core/register/archived.ts";
+import { versionsOf } from "../../core/register/holdings.ts";
+import { partsOfId } from "../../core/wire/extents.ts";
+import type { Head } from "../../core/wire/messages.ts";
 import type { Group } from "./chunk-collector.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
 import { ACCEPT_MS, type PurgeParts } from "./purge.ts";

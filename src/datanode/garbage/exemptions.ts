@@ -1,14 +1,15 @@
 /** The versions that automatic purging never touches (P60). undelivered.ts adds the changes that wait for a webhook. */
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import type { Path } from "../../base/ids.ts";
-import { isInternalName, mirrorName } from "../../base/register-name.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { isLocked } from "../../cluster/locks.ts";
-import { isKept, type Periods } from "../../cluster/versioning.ts";
-import { SETTINGS_KNOWN_MS } from "../../limits.ts";
-import { newestArchived } from "../../register/archived.ts";
-import { isLive } from "../../register/head.ts";
-import type { Head, Version } from "../../wire/messages.ts";
+
+import type { Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { isInternalName, mirrorName } from "../../core/base/register-name.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { isLocked } from "../../core/cluster/retention/locks.ts";
+import { isKept, type Periods } from "../../core/cluster/retention/versioning.ts";
+import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import { newestArchived } from "../../core/register/archived.ts";
+import { isLive } from "../../core/register/head.ts";
+import type { Head, Version } from "../../core/wire/messages.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 

@@ -4,7 +4,7 @@
  * wait for these: what is purged (purge.ts), discarded (chunk-release.ts), or in a bucket without a trash
  * (no-trash-collector.ts), and what has to make room on a low disk (auto-purge.ts).
  */
-import type { Garbage } from "../../wire/messages.ts";
+import type { Garbage } from "../../core/wire/messages.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { AutoPurge } from "./auto-purge.ts";
 import { ChunkCollector } from "./chunk-collector.ts";

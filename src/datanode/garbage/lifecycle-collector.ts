@@ -5,25 +5,32 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { fileOf, isMultipart } from "../../base/register-name.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { DAY_MS, hasPassed, isExpired, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../cluster/lifecycle.ts";
-import { isLocked } from "../../cluster/locks.ts";
-import { isCovered, keptUntilMs } from "../../cluster/mirror-keep.ts";
-import { keptSinceMs, tombstoneGraceMs } from "../../cluster/retention.ts";
-import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { archivedAt, archivedCount, newestArchived } from "../../register/archived.ts";
-import { mustStay } from "../../register/head.ts";
-import { readableHead } from "../../wire/codec.ts";
-import type { Head, Version } from "../../wire/messages.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { fileOf, isMultipart } from "../../core/base/register-name.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import {
+  DAY_MS,
+  hasPassed,
+  isExpired,
+  isOldVersionExpired,
+  type LifecycleRule,
+  ruleApplies,
+} from "../../core/cluster/retention/lifecycle.ts";
+import { isLocked } from "../../core/cluster/retention/locks.ts";
+import { isCovered, keptUntilMs } from "../../core/cluster/retention/mirror-keep.ts";
+import { keptSinceMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
+import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { archivedAt, archivedCount, newestArchived } from "../../core/register/archived.ts";
+import { mustStay } from "../../core/register/head.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import type { Head, Version } from "../../core/wire/messages.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import { bucketOf, type Settings } from "../coordinator/bucket-settings.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -1,6 +1,6 @@
 /** When a disk counts as low, and how much automatic purging has to free on it (P60). Pure. */
-import type { NodeStore } from "../../datanode-ports.ts";
-import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../limits.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../core/limits.ts";
 
 export interface Space {
   /** What the DataNode could hold. Data of other programs on the same disk does not count. */

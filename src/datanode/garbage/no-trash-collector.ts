@@ -3,10 +3,10 @@
  * only tombstones are left to erase. A sweep finds the rest: what the bucket had before, and what a coordinator has kept because
  * it did not know the settings, or has an older version of qdfs.
  */
-import type { Path } from "../../base/ids.ts";
-import { OPERATION_BUDGET_MS } from "../../limits.ts";
-import { newestArchived } from "../../register/archived.ts";
-import type { Workers } from "../../workers/workers.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import { newestArchived } from "../../core/register/archived.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
 import { type CleanupQueue, cleanupQueue } from "./scheduling.ts";
 

@@ -1,11 +1,11 @@
 /** Finds the files in which a purge may have something to delete. Scans bypass the cache of heads, which clients need. */
-import { codeOf, ignoreFailure } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { isInternalName, markerOf } from "../../base/register-name.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { MIB } from "../../limits.ts";
-import { newestArchived } from "../../register/archived.ts";
-import { readableHead } from "../../wire/codec.ts";
+import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isInternalName, markerOf } from "../../core/base/register-name.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { MIB } from "../../core/limits.ts";
+import { newestArchived } from "../../core/register/archived.ts";
+import { readableHead } from "../../core/wire/codec.ts";
 import type { Replica } from "../replica/replica.ts";
 import { pathPages } from "../replica/store-pages.ts";
 

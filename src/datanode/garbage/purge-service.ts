@@ -1,10 +1,11 @@
 /** Answers the requests of `qdfs purge`. A step continues between requests, and is abandoned when the client stops polling. */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { checkedName, isInternalName, markerOf } from "../../base/register-name.ts";
-import { Pauses } from "../../base/sleep.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+
+import { Pauses } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { checkedName, isInternalName, markerOf } from "../../core/base/register-name.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
 import type { CleanupQueue } from "./scheduling.ts";
 

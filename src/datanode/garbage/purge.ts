@@ -6,20 +6,21 @@
  * 2. CHUNKS: each store collects the chunks that no version names. Most have gone by then (chunk-release.ts).
  * 3. TOMBSTONES: the home erases them. This comes last, because collecting a chunk settles its owner, even an erased one.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { inParallel } from "../../base/parallel.ts";
-import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, uploadOfPart } from "../../base/register-name.ts";
-import { sleep } from "../../base/sleep.ts";
-import { isLocked } from "../../cluster/locks.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { orphanAgeMs } from "../../cluster/retention.ts";
-import { OPERATION_BUDGET_MS } from "../../limits.ts";
-import { archivedAt, archivedCount, newestArchived } from "../../register/archived.ts";
-import { isLive } from "../../register/head.ts";
-import { readableHead } from "../../wire/codec.ts";
-import type { Head, Version } from "../../wire/messages.ts";
-import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../wire/purge.ts";
+
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, uploadOfPart } from "../../core/base/register-name.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { isLocked } from "../../core/cluster/retention/locks.ts";
+import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
+import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import { archivedAt, archivedCount, newestArchived } from "../../core/register/archived.ts";
+import { isLive } from "../../core/register/head.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import type { Head, Version } from "../../core/wire/messages.ts";
+import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../core/wire/purge.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { pathPages } from "../replica/store-pages.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";

@@ -1,8 +1,8 @@
 /** When clients last began to read each file at this replica. A file that nobody has read has no download under way (P60). */
-import type { Path } from "../../base/ids.ts";
-import { xxHash32 } from "../../base/xxhash.ts";
-import type { Clock } from "../../ports.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { xxHash32 } from "../../core/base/xxhash.ts";
+import type { Clock } from "../../core/ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 
 /** Files share the slots of a hash table. So a time can be too late, but is never too early. */
 const SLOTS = 65_536;

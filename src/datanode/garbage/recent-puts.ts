@@ -2,7 +2,7 @@
  * The puts whose chunks have lately arrived at this store, or were confirmed by it (P21). No head names the chunks of a put that
  * is under way, so they look like garbage. A purge would not lose data by collecting them (P22), but the put would fail.
  */
-import type { Clock } from "../../ports.ts";
+import type { Clock } from "../../core/ports.ts";
 
 const KNOWN_MAX = 32_768;
 

@@ -1,13 +1,14 @@
 /** Answers the requests of a DataNode whose disk is low (P60). That may be this DataNode itself. */
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { ignoreFailure, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { orphanAgeMs } from "../../cluster/retention.ts";
-import { CONTROL_CALL_MS, MIB, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { historyBytes } from "../../register/history-room.ts";
-import { confirmsOf } from "../../register/holdings.ts";
-import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../wire/messages.ts";
+
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
+import { CONTROL_CALL_MS, MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { historyBytes } from "../../core/register/history-room.ts";
+import { confirmsOf } from "../../core/register/holdings.ts";
+import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../core/wire/messages.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
 import { type ExemptBuckets, purgeableVersions } from "./exemptions.ts";
 import type { NoTrashCollector } from "./no-trash-collector.ts";

@@ -1,7 +1,7 @@
 /** When garbage is collected: in periodic rounds, and sooner through queues of delayed clean-up tasks. */
-import { messageOf } from "../../base/errors.ts";
-import { WorkQueue } from "../../workers/work-queue.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import { WorkQueue } from "../../core/workers/work-queue.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 
 const ROUND_INTERVAL_MS_MIN = 200;
 export const ROUND_INTERVAL_MS_MAX = 600_000;

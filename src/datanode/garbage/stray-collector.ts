@@ -14,20 +14,20 @@
  * The search runs after each start, and once a day.
  */
 
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { configurationOf, isReplica, partitionOf } from "../../cluster/map.ts";
-import { orphanAgeMs } from "../../cluster/retention.ts";
-import type { ChunkFiles, ChunkRow } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../limits.ts";
-import { isAbsent } from "../../register/ballot.ts";
-import { versionsOf } from "../../register/holdings.ts";
-import { readableHead } from "../../wire/codec.ts";
-import { chunksOf, type NamedChunk } from "../../wire/extents.ts";
-import { type ClusterMap, Want } from "../../wire/messages.ts";
-import { isShardName } from "../../wire/stripe.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
+import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
+import type { ChunkFiles, ChunkRow } from "../../core/datanode-ports.ts";
+import { CONTROL_CALL_MS, GARBAGE_OWNERS_PER_SEC, KIB, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { isAbsent } from "../../core/register/ballot.ts";
+import { versionsOf } from "../../core/register/holdings.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import { chunksOf, type NamedChunk } from "../../core/wire/extents.ts";
+import { type ClusterMap, Want } from "../../core/wire/messages.ts";
+import { isShardName } from "../../core/wire/stripe.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import type { Stripes } from "../stripes/stripes.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";

@@ -19,24 +19,24 @@
  * cluster time (P59). It is never due before this node has watched it for a while.
  */
 
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { fileOf, isUpload } from "../../base/register-name.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { tombstoneGraceMs } from "../../cluster/retention.ts";
-import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
-import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
-import { CATCH_UP_BATCH, COMPLETE_MS, KIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { isAbsent, sameBallot } from "../../register/ballot.ts";
-import { newestStamp, sameOperation } from "../../register/head.ts";
-import { headCodec } from "../../wire/codec.ts";
-import { operationsNamed, summarizeHead } from "../../wire/head-summary.ts";
-import type { Ballot, Configuration, Head } from "../../wire/messages.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { fileOf, isUpload } from "../../core/base/register-name.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
+import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
+import type { NodeStore, StoredChange } from "../../core/datanode-ports.ts";
+import { CATCH_UP_BATCH, COMPLETE_MS, KIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import { newestStamp, sameOperation } from "../../core/register/head.ts";
+import { headCodec } from "../../core/wire/codec.ts";
+import { operationsNamed, summarizeHead } from "../../core/wire/head-summary.ts";
+import type { Ballot, Configuration, Head } from "../../core/wire/messages.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

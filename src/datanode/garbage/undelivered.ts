@@ -3,19 +3,19 @@
  * as a gateway would that took over now. No clock is involved.
  */
 import * as v from "valibot";
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { parseJson } from "../../base/json.ts";
-import { ROOT } from "../../base/path.ts";
-import { isAtOrBelow, webhookName } from "../../base/register-name.ts";
-import { isAboutKey, webhookIn } from "../../buckets/notification-rules.ts";
-import type { NotificationRule } from "../../buckets/settings.ts";
-import { continuedProgress, resumePoint, StoredLease } from "../../buckets/webhook-progress.ts";
-import { parsePosition } from "../../cluster/position.ts";
-import { CONTROL_CALL_MS } from "../../limits.ts";
-import type { SuperNodeApi } from "../../ports.ts";
-import { isLive } from "../../register/head.ts";
-import { ListKind } from "../../wire/messages.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { parseJson } from "../../core/base/json.ts";
+import { ROOT } from "../../core/base/path.ts";
+import { isAtOrBelow, webhookName } from "../../core/base/register-name.ts";
+import { isAboutKey, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import type { NotificationRule } from "../../core/bucket-settings/settings.ts";
+import { continuedProgress, resumePoint, StoredLease } from "../../core/bucket-settings/webhook-progress.ts";
+import { parsePosition } from "../../core/cluster/map/position.ts";
+import { CONTROL_CALL_MS } from "../../core/limits.ts";
+import type { SuperNodeApi } from "../../core/ports.ts";
+import { isLive } from "../../core/register/head.ts";
+import { ListKind } from "../../core/wire/messages.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import type { SuperNodes } from "../membership/supernodes.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";

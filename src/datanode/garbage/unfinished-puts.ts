@@ -2,7 +2,7 @@
  * The puts that have stored chunks here, and that no coordinator has confirmed yet. Automatic purging must not take their chunks
  * for those of a dropped version (P60). The list is committed together with each new chunk, so it survives a restart.
  */
-import type { Clock } from "../../ports.ts";
+import type { Clock } from "../../core/ports.ts";
 
 /** Further puts are listed as ANY, which stands for all puts. That only delays the collection of chunks. */
 const LISTED_MAX = 256;

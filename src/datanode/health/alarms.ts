@@ -2,13 +2,13 @@
  * The alarms of this node. They are sent with every heartbeat, and appear in `qdfs status`, /metrics and the log. An alarm has a
  * kind (cluster/alarm.ts) and the items that it is about, each with its own key. It ends when no item is left.
  */
-import { QdfsError } from "../../base/errors.ts";
-import { FREE_INODES_MIN } from "../../base/inodes.ts";
-import { formatSize } from "../../base/units.ts";
-import type { AlarmKind } from "../../cluster/alarm.ts";
-import { FREE_BYTES_MIN } from "../../limits.ts";
-import type { Log } from "../../ports.ts";
-import type { Alarm } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { FREE_INODES_MIN } from "../../core/base/inodes.ts";
+import { formatSize } from "../../core/base/units.ts";
+import type { AlarmKind } from "../../core/cluster/health/alarm.ts";
+import { FREE_BYTES_MIN } from "../../core/limits.ts";
+import type { Log } from "../../core/ports.ts";
+import type { Alarm } from "../../core/wire/messages.ts";
 
 /** The maximum number of items that an alarm lists individually. */
 export const ALARMS_MAX = 20;

@@ -1,8 +1,8 @@
 /** Reads the clocks of the other machines for the cluster time (P59), stores that time, and raises the alarms about clocks. */
-import { ignoreFailure, QdfsError } from "../../base/errors.ts";
-import { formatDuration, isoTime } from "../../base/units.ts";
-import { DAY_MS } from "../../cluster/lifecycle.ts";
-import { nodeOf } from "../../cluster/map.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { formatDuration, isoTime } from "../../core/base/units.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import { DAY_MS } from "../../core/cluster/retention/lifecycle.ts";
 import {
   isPossibleTime,
   looksLikePauses,
@@ -10,15 +10,15 @@ import {
   machinesOf,
   middleOf,
   VOTING_MACHINES_MIN,
-} from "../../cluster/time/agreement.ts";
-import type { ClusterTime } from "../../cluster/time/cluster-time.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { CLOCK_AGREEMENT_MS, CLOCK_CHECK_MS, PROBE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { EventQueue } from "../../routing/event-queue.ts";
-import { type ClockReport, ClockState, type ConfirmClockReply, type Node } from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+} from "../../core/cluster/time/agreement.ts";
+import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { CLOCK_AGREEMENT_MS, CLOCK_CHECK_MS, PROBE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { EventQueue } from "../../core/routing/event-queue.ts";
+import { type ClockReport, ClockState, type ConfirmClockReply, type Node } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { SuperNodes } from "../membership/supernodes.ts";

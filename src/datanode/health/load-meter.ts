@@ -1,6 +1,6 @@
 /** Operations per second, smoothed over a few seconds. Heartbeats report this value. */
-import { KIB } from "../../limits.ts";
-import type { Clock } from "../../ports.ts";
+import { KIB } from "../../core/limits.ts";
+import type { Clock } from "../../core/ports.ts";
 
 const WINDOW_MS = 1_000;
 const WEIGHT_OF_NEW = 0.5;

@@ -3,15 +3,15 @@
  * passes here. Only operations are timed: the other requests are their steps, which `Peers` and `Replica` measure.
  */
 
-import { type ChangeKind, changeIn } from "../../access/table.ts";
-import { isFault } from "../../base/errors.ts";
-import { durations, metric } from "../../base/exposition.ts";
-import { addCounts, BUCKETS, Histogram } from "../../base/histogram.ts";
-import { LineLimit } from "../../base/line-limit.ts";
-import { parseTraceContext } from "../../base/trace-context.ts";
-import type { Caller, Clock, Runtime } from "../../ports.ts";
-import { errorOf } from "../../wire/failure.ts";
-import { type AnswerBody, type RequestBody, Want } from "../../wire/messages.ts";
+import { type ChangeKind, changeIn } from "../../core/access/table.ts";
+import { isFault } from "../../core/base/errors.ts";
+import { LineLimit } from "../../core/base/line-limit.ts";
+import { durations, metric } from "../../core/base/metrics/exposition.ts";
+import { addCounts, BUCKETS, Histogram } from "../../core/base/metrics/histogram.ts";
+import { parseTraceContext } from "../../core/base/trace-context.ts";
+import type { Caller, Clock, Runtime } from "../../core/ports.ts";
+import { errorOf } from "../../core/wire/failure.ts";
+import { type AnswerBody, type RequestBody, Want } from "../../core/wire/messages.ts";
 import type { Reply } from "../replica/commit-batch.ts";
 
 const SLOW_OPERATION_MS = 1_000;

@@ -2,9 +2,9 @@
  * Keeps catch-up, migrations and the rebuilding of shards out of the disk's headroom (cluster/headroom.ts). They ask here before
  * they store bytes that this node has never had. Replacing a damaged copy needs no permission.
  */
-import { QdfsError } from "../../base/errors.ts";
-import { ENCODING_HEADROOM, formatHeadroom, REPAIR_HEADROOM, spareBytes } from "../../cluster/headroom.ts";
-import type { ChunkFiles, NodeStore } from "../../datanode-ports.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { ENCODING_HEADROOM, formatHeadroom, REPAIR_HEADROOM, spareBytes } from "../../core/cluster/capacity/headroom.ts";
+import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
 import type { Alarms } from "./alarms.ts";
 
 const WAITING = `missing copies or shards are not stored here for now: ${formatHeadroom(REPAIR_HEADROOM)}`;

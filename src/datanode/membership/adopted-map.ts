@@ -17,19 +17,25 @@
  * cluster/generation.ts.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { checkedMap } from "../../cluster/check-map.ts";
-import { formatDiskRefusal, heardOf, isAnotherIncarnation, type LineageError, validateLineage } from "../../cluster/lineage.ts";
-import { configurationOf, isNewerMap, isReplica, joinedWith, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { START_AS_NEW } from "../../cluster/new-directory.ts";
-import { areOfTwoRestores } from "../../cluster/snapshot.ts";
-import { staleError } from "../../cluster/stale.ts";
-import { refuseOlderServer, STORE_LEVEL, storeLevelOf } from "../../cluster/store-level.ts";
-import type { Followed } from "../../datanode-ports.ts";
-import type { Credentials } from "../../ports.ts";
-import { mapCodec } from "../../wire/codec.ts";
-import type { ClusterMap, Configuration, Run } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { checkedMap } from "../../core/cluster/levels/check-map.ts";
+import { refuseOlderServer, STORE_LEVEL, storeLevelOf } from "../../core/cluster/levels/store-level.ts";
+import {
+  formatDiskRefusal,
+  heardOf,
+  isAnotherIncarnation,
+  type LineageError,
+  validateLineage,
+} from "../../core/cluster/map/lineage.ts";
+import { configurationOf, isNewerMap, isReplica, joinedWith, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { areOfTwoRestores } from "../../core/cluster/map/snapshot.ts";
+import { staleError } from "../../core/cluster/map/stale.ts";
+import { START_AS_NEW } from "../../core/cluster/new-directory.ts";
+import type { Followed } from "../../core/datanode-ports.ts";
+import type { Credentials } from "../../core/ports.ts";
+import { mapCodec } from "../../core/wire/codec.ts";
+import type { ClusterMap, Configuration, Run } from "../../core/wire/messages.ts";
 
 /** Writes the adopted map and the followed generation to disk. */
 export interface MapDisk {

@@ -1,8 +1,16 @@
 /** A DataNode gets its name and its keys from a secure cluster, before it joins. */
-import { newMemberKey, newTlsKey, pemOf, publicPartOf, type ServerKeys, signatureOf, textForTlsKey } from "../../access/keys.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Runtime, SuperNodeApi } from "../../ports.ts";
-import type { EnrollReply, EnrollRequest } from "../../wire/messages.ts";
+import {
+  newMemberKey,
+  newTlsKey,
+  pemOf,
+  publicPartOf,
+  type ServerKeys,
+  signatureOf,
+  textForTlsKey,
+} from "../../core/access/keys.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
+import type { EnrollReply, EnrollRequest } from "../../core/wire/messages.ts";
 import { retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
 
 /**

@@ -3,14 +3,14 @@
  * do not depend on them: a member serves even if no SuperNode answers.
  */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { storeLevelOf } from "../../cluster/store-level.ts";
-import { HEARTBEAT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { SUPERNODE_HEDGE_MS } from "../../routing/inquiry.ts";
-import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../wire/messages.ts";
-import { Worker } from "../../workers/worker.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
+import { HEARTBEAT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { SUPERNODE_HEDGE_MS } from "../../core/routing/inquiry.ts";
+import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../core/wire/messages.ts";
+import { Worker } from "../../core/workers/worker.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import { withOperatorAdvice } from "./enrollment.ts";
 import { isForeignServer, type SuperNodes } from "./supernodes.ts";

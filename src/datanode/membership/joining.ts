@@ -1,16 +1,16 @@
 /** How a DataNode is admitted to its cluster. */
 
-import { isAwaitingFence } from "../../base/error-details.ts";
-import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../base/errors.ts";
-import { type Again, again, deadline, retry } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import { formatDiskRefusal, lineageErrorIn } from "../../cluster/lineage.ts";
-import { isUntouched } from "../../cluster/snapshot.ts";
-import { hasSeveral, SUPERNODES_MAX } from "../../cluster/supernodes.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS } from "../../limits.ts";
-import type { Runtime, SuperNodeApi } from "../../ports.ts";
-import type { ClusterMap, HeartbeatRequest, JoinReply, JoinRequest, Node } from "../../wire/messages.ts";
+import { type Again, again, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { isAwaitingFence } from "../../core/base/error-details.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { formatDiskRefusal, lineageErrorIn } from "../../core/cluster/map/lineage.ts";
+import { isUntouched } from "../../core/cluster/map/snapshot.ts";
+import { hasSeveral, SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { CONTROL_CALL_MS } from "../../core/limits.ts";
+import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
+import type { ClusterMap, HeartbeatRequest, JoinReply, JoinRequest, Node } from "../../core/wire/messages.ts";
 import { isAway, retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
 
 /** How long a refused DataNode waits for a SuperNode, which may just be starting with a restore, and how often it asks. */

@@ -2,14 +2,14 @@
  * Looks for a newer map when a request uses one. It asks the SuperNode and every peer that answers, because a DataNode gives its
  * map to nodes with an older one (P5). So a change that has begun reaches all nodes even while the SuperNode is away.
  */
-import { NO_BYTES } from "../../base/bytes.ts";
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { PROBE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { mapCodec } from "../../wire/codec.ts";
-import type { MapAsk, MapAt } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { PROBE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { mapCodec } from "../../core/wire/codec.ts";
+import type { MapAsk, MapAt } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import type { Peers } from "./peers.ts";
 

@@ -1,11 +1,11 @@
 /**
  * Chooses the host name or IP address that a DataNode advertises. Other servers and all clients must be able to reach it there.
  */
-import { ignoreFailure, QdfsError } from "../../base/errors.ts";
-import { isLoopback } from "../../base/units.ts";
-import { candidatesFor, hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
-import { NO_ADDRESS } from "../../cluster/map.ts";
-import type { OwnHosts, Route, Runtime } from "../../ports.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { isLoopback } from "../../core/base/units.ts";
+import { candidatesFor, hostOf, isLocalOnly, isWildcard } from "../../core/cluster/map/hosts.ts";
+import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import type { OwnHosts, Route, Runtime } from "../../core/ports.ts";
 import { retryUntilAnswered } from "./supernodes.ts";
 
 export interface AddressOptions {

@@ -1,16 +1,16 @@
 /** How this node reaches the replicas of a configuration: itself by a function call, the others over their sessions. */
-import { QdfsError } from "../../base/errors.ts";
-import { durations } from "../../base/exposition.ts";
-import { Histogram } from "../../base/histogram.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { nodeOf } from "../../cluster/map.ts";
-import { PREPARE_HEDGE_MS } from "../../limits.ts";
-import type { Clock, Runtime, Session, SessionDialer } from "../../ports.ts";
-import type { Hedging, Replicas } from "../../register/proposer.ts";
-import { ReplicaChoice } from "../../routing/replica-choice.ts";
-import { Smoothed } from "../../routing/smoothed.ts";
-import { errorOf } from "../../wire/failure.ts";
-import type { AnswerBody, Chosen, PeerTimes, RequestBody } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { durations } from "../../core/base/metrics/exposition.ts";
+import { Histogram } from "../../core/base/metrics/histogram.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import { PREPARE_HEDGE_MS } from "../../core/limits.ts";
+import type { Clock, Runtime, Session, SessionDialer } from "../../core/ports.ts";
+import type { Hedging, Replicas } from "../../core/register/proposer.ts";
+import { ReplicaChoice } from "../../core/routing/replica-choice.ts";
+import { Smoothed } from "../../core/routing/smoothed.ts";
+import { errorOf } from "../../core/wire/failure.ts";
+import type { AnswerBody, Chosen, PeerTimes, RequestBody } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 
 /** This node's own replica, called without a session or serialisation. */

@@ -1,17 +1,17 @@
 /** How a DataNode calls a SuperNode. There may be several, and one may have moved or been rebuilt elsewhere. */
 
-import { exponentialMs } from "../../base/backoff.ts";
-import { detailsOf, isAwaitingFence } from "../../base/error-details.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { NEVER_GIVE_UP, retry } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
-import type { ControlConnection, ControlDialer, Runtime, SuperNodeApi } from "../../ports.ts";
-import { Inquiry } from "../../routing/inquiry.ts";
-import type { ClusterMap, MapReply, Node } from "../../wire/messages.ts";
+import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
+import { NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { detailsOf, isAwaitingFence } from "../../core/base/error-details.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../core/limits.ts";
+import type { ControlConnection, ControlDialer, Runtime, SuperNodeApi } from "../../core/ports.ts";
+import { Inquiry } from "../../core/routing/inquiry.ts";
+import type { ClusterMap, MapReply, Node } from "../../core/wire/messages.ts";
 import { isAhead } from "./adopted-map.ts";
 
 /** How often a DataNode logs that it is still waiting to be admitted. */

@@ -2,10 +2,10 @@
  * What a migration asks of a replica that joins a partition: to copy files, chunks, and what the old replicas remember of
  * absent files. A change of configurations counts the replica only once it has answered all of it (P16).
  */
-import { partitionOf } from "../../cluster/map.ts";
-import { TAKE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Complete, Completed, Remember, Take, Taken } from "../../wire/messages.ts";
+import { partitionOf } from "../../core/cluster/map/map.ts";
+import { TAKE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Complete, Completed, Remember, Take, Taken } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";

@@ -3,13 +3,13 @@
  * So everything that it accepted or confirmed in an older configuration came before the answer and is in it. This is true for
  * every page. Data that arrives after the adoption counts in the new configuration, and need not be listed.
  */
-import { QdfsError } from "../../base/errors.ts";
-import { chunkPartitionOf, partitionOf } from "../../cluster/map.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { BATCH_BYTES_MAX, PARTITIONS, SCAN_PAGE_MAX } from "../../limits.ts";
-import { failureAnswer } from "../../wire/failure.ts";
-import type { AnswerBody, Memory, Moving, Scan } from "../../wire/messages.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { chunkPartitionOf, partitionOf } from "../../core/cluster/map/map.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { BATCH_BYTES_MAX, PARTITIONS, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { failureAnswer } from "../../core/wire/failure.ts";
+import type { AnswerBody, Memory, Moving, Scan } from "../../core/wire/messages.ts";
+import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "../replica/commit-batch.ts";
 import type { Replica } from "../replica/replica.ts";

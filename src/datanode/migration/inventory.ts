@@ -10,15 +10,15 @@
  * and R=3, a read may return a file that only one replica holds. Scanning one of the others alone would lose it. A replica is
  * scanned only after it has adopted the new configuration, so whatever it accepted in the old one came before its scan.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { chunkPartitionOf, isNewerMap, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { joiningIn } from "../../cluster/moves.ts";
-import { mustCopy } from "../../cluster/must-copy.ts";
-import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS, SCAN_PAGE_MAX } from "../../limits.ts";
-import { barrierNeed, reachesIn, scanNeed } from "../../register/quorum.ts";
-import type { ChunkAt, ClusterMap, Configuration, Moving, ReplicaSet, Scan, Scanned } from "../../wire/messages.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { chunkPartitionOf, isNewerMap, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { joiningIn } from "../../core/cluster/map/moves.ts";
+import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS, SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { barrierNeed, reachesIn, scanNeed } from "../../core/register/quorum.ts";
+import type { ChunkAt, ClusterMap, Configuration, Moving, ReplicaSet, Scan, Scanned } from "../../core/wire/messages.ts";
+import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 

@@ -10,9 +10,9 @@
  * While no client keeps a DataNode busy, slow settles are caused by the migration itself, and nobody gains from slowing it down.
  * Only the limit on bytes applies then, as soon as the first window has measured the baseline.
  */
-import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../limits.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
+import { MIB, MIGRATION_BYTES_PER_SEC, MIGRATION_FILES_PER_SEC } from "../../core/limits.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
 
 /**
  * The share of MIGRATION_FILES_PER_SEC at which copying begins, and its minimum however slow everything is. These 50 files per

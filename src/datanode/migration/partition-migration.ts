@@ -22,17 +22,18 @@
  * that they share messages and commits. A settle does the same work as a strong read, so while clients are active, the copying
  * slows down when settles take twice their shortest time. A replica that has left deletes its data a minute later.
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { inParallel } from "../../base/parallel.ts";
-import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { ballotIn, isAbsent } from "../../register/ballot.ts";
-import { reachesIn, writeNeed } from "../../register/quorum.ts";
-import type { AnswerBody, Carried, ChunkAt, Moving, RequestBody, Rescanned } from "../../wire/messages.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, TAKE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { ballotIn, isAbsent } from "../../core/register/ballot.ts";
+import { reachesIn, writeNeed } from "../../core/register/quorum.ts";
+import type { AnswerBody, Carried, ChunkAt, Moving, RequestBody, Rescanned } from "../../core/wire/messages.ts";
+import { rowName } from "../../core/wire/owned-chunk.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

@@ -4,16 +4,16 @@
  * old map any more.
  */
 
-import { messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { chunkPartitionOf, isReplica, partitionOf } from "../../cluster/map.ts";
-import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
-import { LEFT_PARTITION_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { chunkPartitionOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
+import type { NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
+import { LEFT_PARTITION_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -15,15 +15,15 @@
  * A chunk is fetched only if the settled head of its owner names it, and with the checksum from there. A chunk that no version
  * names belongs to an upload under way, or is garbage.
  */
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, Path } from "../../base/ids.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { compareBallots } from "../../register/ballot.ts";
-import { namedIn, roleIn } from "../../register/holdings.ts";
-import { decodeHeld } from "../../register/reader.ts";
-import { type Ballot, type Configuration, type Version, Want } from "../../wire/messages.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { compareBallots } from "../../core/register/ballot.ts";
+import { namedIn, roleIn } from "../../core/register/holdings.ts";
+import { decodeHeld } from "../../core/register/reader.ts";
+import { type Ballot, type Configuration, type Version, Want } from "../../core/wire/messages.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

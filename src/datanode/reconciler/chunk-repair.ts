@@ -6,20 +6,20 @@
  * * `want`: the chunk is queued. This is for the chunks of a head that is about to be learned.
  * * `check`: the copy here is examined first, and queued if it is bad. `replaceNow` waits for its turn in that queue.
  */
-import { once } from "../../base/bytes.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import { budgeted } from "../../base/memory-budget.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
-import type { ChunkRow, NodeStore } from "../../datanode-ports.ts";
-import { CHUNK_BYTES_DEFAULT, MIB } from "../../limits.ts";
-import type { BulkClient, Runtime } from "../../ports.ts";
-import { ownedIn, roleForChunk } from "../../register/holdings.ts";
-import type { ChunkAt } from "../../wire/messages.ts";
-import { WorkQueue } from "../../workers/work-queue.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { once } from "../../core/base/bytes.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
+import type { BulkClient, Runtime } from "../../core/ports.ts";
+import { ownedIn, roleForChunk } from "../../core/register/holdings.ts";
+import type { ChunkAt } from "../../core/wire/messages.ts";
+import { WorkQueue } from "../../core/workers/work-queue.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders } from "../chunks/shard-holders.ts";

@@ -1,11 +1,11 @@
 /** Distinguishes files that a replica lacks from files that it has erased. */
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { newestArchived } from "../../register/archived.ts";
-import { compareBallots, isAbsent } from "../../register/ballot.ts";
-import { decodeHeld } from "../../register/reader.ts";
-import { type Ballot, Want } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { newestArchived } from "../../core/register/archived.ts";
+import { compareBallots, isAbsent } from "../../core/register/ballot.ts";
+import { decodeHeld } from "../../core/register/reader.ts";
+import { type Ballot, Want } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";

@@ -4,17 +4,18 @@
  *
  * If this node has left the file's partition, it will drop the register. Then that is not checked, and its alarms end.
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { ChunkId, Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { isReplica, partitionOf } from "../../cluster/map.ts";
-import { CATCH_UP_GRACE_MS, SUSPECTED_FILES_MAX } from "../../limits.ts";
-import { holdingsOf, roleIn, versionsOf } from "../../register/holdings.ts";
-import { readableHead } from "../../wire/codec.ts";
-import { chunksOf } from "../../wire/extents.ts";
-import { type Configuration, type Head, type Version, Want } from "../../wire/messages.ts";
-import { WorkQueue } from "../../workers/work-queue.ts";
-import type { Workers } from "../../workers/workers.ts";
+
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../core/base/ids.ts";
+import { isReplica, partitionOf } from "../../core/cluster/map/map.ts";
+import { CATCH_UP_GRACE_MS, SUSPECTED_FILES_MAX } from "../../core/limits.ts";
+import { holdingsOf, roleIn, versionsOf } from "../../core/register/holdings.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import { chunksOf } from "../../core/wire/extents.ts";
+import { type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
+import { WorkQueue } from "../../core/workers/work-queue.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { CopyFault } from "../health/copy-faults.ts";
 import type { ChunkRepair } from "./chunk-repair.ts";
 import { otherCopies } from "./other-copies.ts";

@@ -1,10 +1,10 @@
 /** What the other replicas of a file hold, to compare it with our own copy. */
-import { codeOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { compareBallots, sameBallot } from "../../register/ballot.ts";
-import type { Ballot, Configuration, Want } from "../../wire/messages.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { compareBallots, sameBallot } from "../../core/register/ballot.ts";
+import type { Ballot, Configuration, Want } from "../../core/wire/messages.ts";
 import type { Peers } from "../membership/peers.ts";
 
 export interface OtherCopy {

@@ -10,17 +10,17 @@
  * Inline bytes are written only if they match the checksum in the head. Every write names the configuration that was in force
  * when the work began, and the replica refuses it if another one is in force by then (P5, P15).
  */
-import { checksumOf } from "../../base/checksum.ts";
-import { assert, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { CONTROL_CALL_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import { ballotIn, compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
-import { headAlone, isInline } from "../../register/head.ts";
-import { holdingsOf } from "../../register/holdings.ts";
-import { decodeHeld } from "../../register/reader.ts";
-import { headCodec, readableHead } from "../../wire/codec.ts";
-import type { Complete, Completed } from "../../wire/messages.ts";
-import { type Ballot, type Configuration, type Head, type Settled, type Version, Want } from "../../wire/messages.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { assert, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { CONTROL_CALL_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import { ballotIn, compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import { headAlone, isInline } from "../../core/register/head.ts";
+import { holdingsOf } from "../../core/register/holdings.ts";
+import { decodeHeld } from "../../core/register/reader.ts";
+import { headCodec, readableHead } from "../../core/wire/codec.ts";
+import type { Complete, Completed } from "../../core/wire/messages.ts";
+import { type Ballot, type Configuration, type Head, type Settled, type Version, Want } from "../../core/wire/messages.ts";
 import type { ContentSource } from "../coordinator/content-source.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { RepairSpace } from "../health/repair-space.ts";

@@ -12,18 +12,18 @@
  * A replica that *joins* lacks what the migration has not copied yet. That is not a fault: before the replica counts alone, the
  * migration brings everything, verified (P16). Only damaged data that it already holds is repaired.
  */
-import { checksumOf } from "../../base/checksum.ts";
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import type { NodeStore, StoredRow } from "../../datanode-ports.ts";
-import { CATCH_UP_GRACE_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { compareBallots, sameBallot } from "../../register/ballot.ts";
-import { roleIn } from "../../register/holdings.ts";
-import { readableHead } from "../../wire/codec.ts";
-import { type Configuration, type Version, Want } from "../../wire/messages.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import type { NodeStore, StoredRow } from "../../core/datanode-ports.ts";
+import { CATCH_UP_GRACE_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { compareBallots, sameBallot } from "../../core/register/ballot.ts";
+import { roleIn } from "../../core/register/holdings.ts";
+import { readableHead } from "../../core/wire/codec.ts";
+import { type Configuration, type Version, Want } from "../../core/wire/messages.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -1,6 +1,6 @@
 /** The results of comparisons with other replicas, for the log, /metrics and the alarms of `qdfs status`. */
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import type { Log } from "../../ports.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import type { Log } from "../../core/ports.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { Repaired } from "../reconciler/anti-entropy-repair.ts";
 

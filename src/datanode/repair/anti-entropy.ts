@@ -27,19 +27,19 @@
  * cluster has no bursts of CPU time. A failed repair is retried up to ten times, and then with each whole comparison.
  */
 
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { nodeOf } from "../../cluster/map.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, KIB, MIB } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { ABSENT, ballotIn } from "../../register/ballot.ts";
-import type { Compared, HeldRange } from "../../wire/messages.ts";
-import { parseRowName } from "../../wire/owned-chunk.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { CONTROL_CALL_MS, KIB, MIB } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { ABSENT, ballotIn } from "../../core/register/ballot.ts";
+import type { Compared, HeldRange } from "../../core/wire/messages.ts";
+import { parseRowName } from "../../core/wire/owned-chunk.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

@@ -10,23 +10,23 @@
  * bytes between DataNodes for a write of 100 bytes (catch-up-cost.test.ts).
  */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { isRegisterName } from "../../base/register-name.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { sleep } from "../../base/sleep.ts";
-import { isReplica, nodeOf, partitionOf } from "../../cluster/map.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { CATCH_UP_BATCH, CATCH_UP_GRACE_MS, CONTROL_CALL_MS, RECONNECT_BASE_MS, SUSPECTED_FILES_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { compareBallots, isAbsent } from "../../register/ballot.ts";
-import { reachesIn, readNeed } from "../../register/quorum.ts";
-import { mapCodec } from "../../wire/codec.ts";
-import type { Change, ReplicaSet } from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { isRegisterName } from "../../core/base/register-name.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { isReplica, nodeOf, partitionOf } from "../../core/cluster/map/map.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { CATCH_UP_BATCH, CATCH_UP_GRACE_MS, CONTROL_CALL_MS, RECONNECT_BASE_MS, SUSPECTED_FILES_MAX } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { compareBallots, isAbsent } from "../../core/register/ballot.ts";
+import { reachesIn, readNeed } from "../../core/register/quorum.ts";
+import { mapCodec } from "../../core/wire/codec.ts";
+import type { Change, ReplicaSet } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";

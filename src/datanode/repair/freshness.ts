@@ -6,10 +6,10 @@
  * before it asked them is here, or something newer is. CatchUp reports when it asked.
  */
 
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { joinedWith, partitionOf } from "../../cluster/map.ts";
-import type { Clock } from "../../ports.ts";
-import { chosenNeed, upToDateSince } from "../../register/quorum.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { joinedWith, partitionOf } from "../../core/cluster/map/map.ts";
+import type { Clock } from "../../core/ports.ts";
+import { chosenNeed, upToDateSince } from "../../core/register/quorum.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 
 export class Freshness {

@@ -8,9 +8,9 @@
  *
  * The digest of a chunk covers its index row: name, owner, size and checksum.
  */
-import { codeOf } from "../../base/errors.ts";
-import type { ChunkRow, HeldFile } from "../../datanode-ports.ts";
-import { operationsNamed } from "../../wire/head-summary.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { ChunkRow, HeldFile } from "../../core/datanode-ports.ts";
+import { operationsNamed } from "../../core/wire/head-summary.ts";
 
 export function fileDigest({ path, ballot, head, contents }: HeldFile): bigint {
   const { configuration, counter, node } = ballot;

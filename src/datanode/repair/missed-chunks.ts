@@ -2,10 +2,10 @@
  * Notices that this node may have missed chunks, so that anti-entropy compares them soon. Catch-up cannot find all of them: it
  * follows only the files of which this node is a replica, and it passes over a file whose head has arrived without its chunks.
  */
-import type { ChunkId } from "../../base/ids.ts";
-import { isReplica } from "../../cluster/map.ts";
-import { roleForChunk } from "../../register/holdings.ts";
-import { chunkId } from "../../wire/extents.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { isReplica } from "../../core/cluster/map/map.ts";
+import { roleForChunk } from "../../core/register/holdings.ts";
+import { chunkId } from "../../core/wire/extents.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

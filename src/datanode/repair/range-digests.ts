@@ -9,17 +9,17 @@
  * in memory, and a comparison may begin and end anywhere. The data is read from the disk, a page at a time, between commits.
  */
 
-import { codeOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { compareUtf8 } from "../../base/utf8-order.ts";
-import { chunkPartitionOf, isNewerMap, partitionOf } from "../../cluster/map.ts";
-import { staleError } from "../../cluster/stale.ts";
-import type { ChunkRow, HeldFile, NodeStore } from "../../datanode-ports.ts";
-import { BATCH_BYTES_MAX, KIB } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Compare, Compared, HeldRange } from "../../wire/messages.ts";
-import type { OwnedChunk } from "../../wire/owned-chunk.ts";
-import { parseRowName, rowName } from "../../wire/owned-chunk.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { compareUtf8 } from "../../core/base/utf8-order.ts";
+import { chunkPartitionOf, isNewerMap, partitionOf } from "../../core/cluster/map/map.ts";
+import { staleError } from "../../core/cluster/map/stale.ts";
+import type { ChunkRow, HeldFile, NodeStore } from "../../core/datanode-ports.ts";
+import { BATCH_BYTES_MAX, KIB } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Compare, Compared, HeldRange } from "../../core/wire/messages.ts";
+import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
+import { parseRowName, rowName } from "../../core/wire/owned-chunk.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";
 import { chunkDigest, DigestSum, fileDigest } from "./held-digest.ts";

@@ -1,9 +1,9 @@
 /** The position of a DataNode's scrub. It is stored in the database as JSON, so that a restart continues there. */
 
 import * as v from "valibot";
-import type { ChunkId } from "../../base/ids.ts";
-import { parseJson } from "../../base/json.ts";
-import { BEFORE_ALL_ROWS } from "../../datanode-ports.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { parseJson } from "../../core/base/json.ts";
+import { BEFORE_ALL_ROWS } from "../../core/datanode-ports.ts";
 
 export interface ScrubState {
   /** Counts the passes of this disk, from 1. */

@@ -12,21 +12,21 @@
  * time even under constant load. The position is stored, so a restart loses at most ten seconds of work.
  */
 
-import { messageOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { formatDuration } from "../../base/units.ts";
-import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { isJoining } from "../../cluster/moves.ts";
-import type { ChunkFiles, NodeStore, StoredRow } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, MIB } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { isInline } from "../../register/head.ts";
-import { confirmsOf, versionsOf } from "../../register/holdings.ts";
-import { headCodec, readableHead } from "../../wire/codec.ts";
-import type { Confirm } from "../../wire/messages.ts";
-import { parseRowName, rowName } from "../../wire/owned-chunk.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { isJoining } from "../../core/cluster/map/moves.ts";
+import type { ChunkFiles, NodeStore, StoredRow } from "../../core/datanode-ports.ts";
+import { CONTROL_CALL_MS, MIB } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isInline } from "../../core/register/head.ts";
+import { confirmsOf, versionsOf } from "../../core/register/holdings.ts";
+import { headCodec, readableHead } from "../../core/wire/codec.ts";
+import type { Confirm } from "../../core/wire/messages.ts";
+import { parseRowName, rowName } from "../../core/wire/owned-chunk.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Alarms } from "../health/alarms.ts";
 import type { CopyFaults } from "../health/copy-faults.ts";

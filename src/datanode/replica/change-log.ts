@@ -3,13 +3,13 @@
  * accept, so it never needs trimming. It shows only committed changes. A request that finds nothing new waits for the next
  * commit.
  */
-import { NO_BYTES } from "../../base/bytes.ts";
-import { QdfsError } from "../../base/errors.ts";
-import type { NodeStore, StoredChange } from "../../datanode-ports.ts";
-import { BATCH_BYTES_MAX, CHANGES_MAX, CHANGES_WAIT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { failureAnswer } from "../../wire/failure.ts";
-import type { AnswerBody, Change, Changes, ClockReport, HeardDisk, NodeHealth } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { NodeStore, StoredChange } from "../../core/datanode-ports.ts";
+import { BATCH_BYTES_MAX, CHANGES_MAX, CHANGES_WAIT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { failureAnswer } from "../../core/wire/failure.ts";
+import type { AnswerBody, Change, Changes, ClockReport, HeardDisk, NodeHealth } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "./commit-batch.ts";
 import type { Replica } from "./replica.ts";

@@ -1,10 +1,10 @@
 /** The types of the requests in a replica's commit queue, and the batch that collects their writes for one commit. */
-import { NO_BYTES } from "../../base/bytes.ts";
-import type { Path } from "../../base/ids.ts";
-import type { AcceptWrite, ContentWrite, ErasedFile, ErasureWrite, NodeWrites, Trim } from "../../datanode-ports.ts";
-import { ABSENT } from "../../register/ballot.ts";
-import type { BallotCounter } from "../../register/counter.ts";
-import type { Accept, AnswerBody, Ballot, Erase, Fetch, Prepare, Read, RequestBody } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { AcceptWrite, ContentWrite, ErasedFile, ErasureWrite, NodeWrites, Trim } from "../../core/datanode-ports.ts";
+import { ABSENT } from "../../core/register/ballot.ts";
+import type { BallotCounter } from "../../core/register/counter.ts";
+import type { Accept, AnswerBody, Ballot, Erase, Fetch, Prepare, Read, RequestBody } from "../../core/wire/messages.ts";
 
 const OPERATIONS_LOGGED_MAX = 20;
 

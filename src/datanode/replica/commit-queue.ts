@@ -2,11 +2,11 @@
  * The entries that wait for a replica's next batches (replica.ts), in order of arrival. Their number and their bytes are bounded.
  */
 
-import { assert } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { budgeted } from "../../base/memory-budget.ts";
-import { COMMIT_REQUESTS_MAX, KIB, MIB } from "../../limits.ts";
-import { storedBytes } from "../../wire/stored-bytes.ts";
+import { assert } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import { COMMIT_REQUESTS_MAX, KIB, MIB } from "../../core/limits.ts";
+import { storedBytes } from "../../core/wire/stored-bytes.ts";
 import { type Entry, writtenBy } from "./commit-batch.ts";
 
 /** The maximum number of requests that wait for a commit. Further requests are refused with OVERLOADED. */

@@ -2,12 +2,12 @@
  * What a replica does when a tombstone is erased (P14), as part of a batch. tombstone-collector.ts decides when to erase, and
  * asks the replicas.
  */
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { ABSENT, ballotIn, isAbsent, sameBallot } from "../../register/ballot.ts";
-import type { Erasures } from "../../register/erased.ts";
-import { newestStamp } from "../../register/head.ts";
-import { headCodec } from "../../wire/codec.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ABSENT, ballotIn, isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import type { Erasures } from "../../core/register/erased.ts";
+import { newestStamp } from "../../core/register/head.ts";
+import { headCodec } from "../../core/wire/codec.ts";
 import { type Accepted, type CommitBatch, type Entry, type Erasing, type ForgottenFloor, NOTHING } from "./commit-batch.ts";
 
 /** The parts of the adopted map that a replica needs. */

@@ -3,19 +3,19 @@
  * staged. What it writes is staged, too, and an answer that depends on a staged write waits for the commit (replica.ts).
  */
 
-import { NO_BYTES } from "../../base/bytes.ts";
-import { assert, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import type { AcceptWrite, Erasure, NodeStore, VersionBytes } from "../../datanode-ports.ts";
-import { Acceptor } from "../../register/acceptor.ts";
-import { compareBallots, isAbsent, sameBallot } from "../../register/ballot.ts";
-import { broughtBy } from "../../register/combined.ts";
-import type { BallotCounter } from "../../register/counter.ts";
-import { Erasures } from "../../register/erased.ts";
-import { headAlone, keptVersion } from "../../register/head.ts";
-import { headCodec } from "../../wire/codec.ts";
-import { failureAnswer } from "../../wire/failure.ts";
-import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../wire/messages.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { assert, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { AcceptWrite, Erasure, NodeStore, VersionBytes } from "../../core/datanode-ports.ts";
+import { Acceptor } from "../../core/register/acceptor.ts";
+import { compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
+import { broughtBy } from "../../core/register/combined.ts";
+import type { BallotCounter } from "../../core/register/counter.ts";
+import { Erasures } from "../../core/register/erased.ts";
+import { headAlone, keptVersion } from "../../core/register/head.ts";
+import { headCodec } from "../../core/wire/codec.ts";
+import { failureAnswer } from "../../core/wire/failure.ts";
+import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../core/wire/messages.ts";
 import {
   type Accepted,
   type CommitBatch,

@@ -7,15 +7,15 @@
  * committed. Then it waits behind it. A prepare also waits if it needs a higher ceiling on disk (P3). So uncommitted data is
  * never shown, the promise check and the write are one step, and no request waits for the fsync of another file.
  */
-import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { Histogram } from "../../base/histogram.ts";
-import type { Path } from "../../base/ids.ts";
-import type { Erasure, NodeStore, NodeWrites } from "../../datanode-ports.ts";
-import { COMMIT_REQUESTS_MAX } from "../../limits.ts";
-import type { Runtime, Span, Tracer } from "../../ports.ts";
-import type { BallotCounter } from "../../register/counter.ts";
-import { errorOf, failureAnswer } from "../../wire/failure.ts";
-import type { Chosen, RequestBody } from "../../wire/messages.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { Histogram } from "../../core/base/metrics/histogram.ts";
+import type { Erasure, NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
+import { COMMIT_REQUESTS_MAX } from "../../core/limits.ts";
+import type { Runtime, Span, Tracer } from "../../core/ports.ts";
+import type { BallotCounter } from "../../core/register/counter.ts";
+import { errorOf, failureAnswer } from "../../core/wire/failure.ts";
+import type { Chosen, RequestBody } from "../../core/wire/messages.ts";
 import {
   type Accepted,
   CommitBatch,

@@ -1,8 +1,8 @@
 /** Iterates over a table of the DataNode's store in pages. Pages are read between commits, so a scan never blocks writes. */
-import type { Path } from "../../base/ids.ts";
-import type { ChunkRow, NodeStore, ShardRow } from "../../datanode-ports.ts";
-import { SCAN_PAGE_MAX } from "../../limits.ts";
-import { rowName } from "../../wire/owned-chunk.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { ChunkRow, NodeStore, ShardRow } from "../../core/datanode-ports.ts";
+import { SCAN_PAGE_MAX } from "../../core/limits.ts";
+import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Replica } from "./replica.ts";
 
 interface Source {

@@ -3,12 +3,12 @@
  * remembers files whose new value may name fewer versions than the one before. Once that value is known to be chosen, the next
  * commit can delete the bytes.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import type { NodeStore, Trim } from "../../datanode-ports.ts";
-import { KIB } from "../../limits.ts";
-import type { Log } from "../../ports.ts";
-import { operationsNamed, versionsNamed } from "../../wire/head-summary.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { NodeStore, Trim } from "../../core/datanode-ports.ts";
+import { KIB } from "../../core/limits.ts";
+import type { Log } from "../../core/ports.ts";
+import { operationsNamed, versionsNamed } from "../../core/wire/head-summary.ts";
 
 /** The maximum number of overwritten files that a replica remembers until their new value is known to be chosen. */
 const SUPERSEDED_MAX = 64 * KIB;

@@ -6,14 +6,21 @@
  * A refused disk serves again only after a restore (P39). In a secure cluster, one compromised DataNode could stop all the others
  * this way. So there a refusal needs a proof that the refused DataNode itself signed earlier (access/signed-count.ts).
  */
-import { type CountKey, countIn, isSignedCount, signedCount } from "../../access/signed-count.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { areIncarnations, formatDiskRefusal, heardOf, isId, lineageErrorIn, validateLineage } from "../../cluster/lineage.ts";
-import { nodeOf } from "../../cluster/map.ts";
-import type { NodeStore, NodeWrites } from "../../datanode-ports.ts";
-import type { DiskWitness, Runtime } from "../../ports.ts";
-import type { ClusterMap, HeardDisk, Hello, Run } from "../../wire/messages.ts";
+import { type CountKey, countIn, isSignedCount, signedCount } from "../../core/access/signed-count.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import {
+  areIncarnations,
+  formatDiskRefusal,
+  heardOf,
+  isId,
+  lineageErrorIn,
+  validateLineage,
+} from "../../core/cluster/map/lineage.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import type { NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
+import type { DiskWitness, Runtime } from "../../core/ports.ts";
+import type { ClusterMap, HeardDisk, Hello, Run } from "../../core/wire/messages.ts";
 
 /**
  * The minimum interval between commits that also store the records of other disks. Each of those writes one more database page.

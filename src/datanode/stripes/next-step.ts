@@ -1,12 +1,12 @@
 /** Decides the next step that brings a chunk to the storage form (copies or shards) that the cluster map asks for. Pure. */
 
-import type { ChunkId, NodeNumber } from "../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import { codeFor, isSameCode, shardHoldersOf } from "../../cluster/storage.ts";
-import type { StripeRow } from "../../datanode-ports.ts";
-import { roleForChunk } from "../../register/holdings.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
-import { NO_HOLDER } from "../../wire/stripe.ts";
+import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import { codeFor, isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import type { StripeRow } from "../../core/datanode-ports.ts";
+import { roleForChunk } from "../../core/register/holdings.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
+import { NO_HOLDER } from "../../core/wire/stripe.ts";
 
 /** The kinds of step, ordered from the most to the least urgent. */
 export const STEPS = ["rebuild", "drop-copy", "move", "check", "code", "restore-copy"] as const;

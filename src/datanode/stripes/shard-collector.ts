@@ -11,19 +11,19 @@
  * newer configuration: it takes the stripe over from such a replica, or it has finished joining. That one does not say no.
  */
 
-import { messageOf } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import { orphanAgeMs } from "../../cluster/retention.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { type Configuration, Standing } from "../../wire/messages.ts";
-import { chunkOfShard, type ShardName } from "../../wire/stripe.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { type Configuration, Standing } from "../../core/wire/messages.ts";
+import { chunkOfShard, type ShardName } from "../../core/wire/stripe.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";

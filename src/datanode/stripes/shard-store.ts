@@ -5,21 +5,21 @@
  * A shard that is damaged, missing or unreadable keeps its row, and is not held until it proves intact or is sent again.
  */
 
-import type { AllocateBytes } from "../../base/buffer-pool.ts";
-import { once } from "../../base/bytes.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
-import { chunkPartitionOf } from "../../cluster/map.ts";
-import { staleError } from "../../cluster/stale.ts";
-import { shardHoldersOf } from "../../cluster/storage.ts";
-import type { ChunkFiles, NodeStore } from "../../datanode-ports.ts";
-import { CHUNK_BYTES_MAX } from "../../limits.ts";
-import type { OpenedChunk, Receipt, Runtime } from "../../ports.ts";
-import type { Vouch } from "../../wire/messages.ts";
-import { checksumOfShard, chunkOfShard, type ShardName } from "../../wire/stripe.ts";
-import { WorkQueue } from "../../workers/work-queue.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { once } from "../../core/base/bytes.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
+import { shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import { staleError } from "../../core/cluster/map/stale.ts";
+import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
+import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
+import type { OpenedChunk, Receipt, Runtime } from "../../core/ports.ts";
+import type { Vouch } from "../../core/wire/messages.ts";
+import { checksumOfShard, chunkOfShard, type ShardName } from "../../core/wire/stripe.ts";
+import { WorkQueue } from "../../core/workers/work-queue.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import { FileChecks, type FileFault } from "../chunks/file-checks.ts";
 import type { Alarms } from "../health/alarms.ts";

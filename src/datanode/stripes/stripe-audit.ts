@@ -4,16 +4,17 @@
  * cannot notice a shard that was lost together with its index row. So all stripes are also audited after a start, when a DataNode
  * returns, with `qdfs scrub`, and every hour.
  */
-import type { ChunkId, NodeNumber } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { chunkPartitionOf } from "../../cluster/map.ts";
-import type { NodeStore, StripeRow } from "../../datanode-ports.ts";
-import { SHARDS_ASKED_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { shardName } from "../../wire/stripe.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+
+import { several } from "../../core/base/concurrency/parallel.ts";
+import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import type { NodeStore, StripeRow } from "../../core/datanode-ports.ts";
+import { SHARDS_ASKED_MAX } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { shardName } from "../../core/wire/stripe.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Replica } from "../replica/replica.ts";

@@ -7,20 +7,20 @@
  * the others a little later, and from the other end.
  */
 
-import { exponentialMs } from "../../base/backoff.ts";
-import { messageOf } from "../../base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import { roomToKeepBytes } from "../../cluster/storage.ts";
-import type { ChunkFiles, ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
-import { MIGRATION_BYTES_PER_SEC } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { StorageReport } from "../../wire/messages.ts";
-import { NO_HOLDER } from "../../wire/stripe.ts";
-import { RateLimit } from "../../workers/rate-limit.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { roomToKeepBytes } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import type { ChunkFiles, ChunkRow, NodeStore, StripeRow } from "../../core/datanode-ports.ts";
+import { MIGRATION_BYTES_PER_SEC } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { StorageReport } from "../../core/wire/messages.ts";
+import { NO_HOLDER } from "../../core/wire/stripe.ts";
+import { RateLimit } from "../../core/workers/rate-limit.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { StripeRecords } from "../chunks/stripe-records.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

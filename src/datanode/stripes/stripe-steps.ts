@@ -5,18 +5,19 @@
  *     copy  --code-->  copy and stripe  --drop-copy-->  stripe  --rebuild, move-->  stripe  --restore-copy-->  copy
  *                            a writer's stripe  --check-->  stripe or copy
  */
-import type { AllocateBytes } from "../../base/buffer-pool.ts";
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import { isSameCode } from "../../cluster/storage.ts";
-import type { ChunkRow, NodeStore, StripeRow } from "../../datanode-ports.ts";
-import { type EncodedStripe, encodeStripe } from "../../erasure/encode-stripe.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { partsOfId } from "../../wire/extents.ts";
-import type { ChunkAt, Stripe } from "../../wire/messages.ts";
+
+import { checksumOf } from "../../core/base/checksum.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
+import { isSameCode } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import type { ChunkRow, NodeStore, StripeRow } from "../../core/datanode-ports.ts";
+import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { partsOfId } from "../../core/wire/extents.ts";
+import type { ChunkAt, Stripe } from "../../core/wire/messages.ts";
 import {
   checksumOfShard,
   isValidStripe,
@@ -25,7 +26,7 @@ import {
   type ShardName,
   shardBytesOf,
   shardName,
-} from "../../wire/stripe.ts";
+} from "../../core/wire/stripe.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { Holders, ShardSpace, Vouched } from "../chunks/shard-holders.ts";

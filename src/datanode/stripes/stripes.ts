@@ -3,13 +3,13 @@
  * stripe: which shards it has, and who holds them. As a *holder*, it stores shards for replicas. Without a code, all of it is
  * idle.
  */
-import { codeOf } from "../../base/errors.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import type { ChunkRow } from "../../datanode-ports.ts";
-import type { BulkHandler } from "../../ports.ts";
-import type { Recheck, StorageReport } from "../../wire/messages.ts";
-import { chunkOfShard, isShardName, NO_HOLDER } from "../../wire/stripe.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import type { ChunkRow } from "../../core/datanode-ports.ts";
+import type { BulkHandler } from "../../core/ports.ts";
+import type { Recheck, StorageReport } from "../../core/wire/messages.ts";
+import { chunkOfShard, isShardName, NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { LoadMeter } from "../health/load-meter.ts";
 import { ShardCollector, type ShardCollectorParts } from "./shard-collector.ts";

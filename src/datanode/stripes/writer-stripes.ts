@@ -2,20 +2,21 @@
  * A replica's side of direct shards: it records the stripes that writers have made (P57), and checks them later (P58). A writer
  * may be faulty, so nothing that it says is believed. The stripe keeper schedules the checks (next-step.ts).
  */
-import type { AllocateBytes } from "../../base/buffer-pool.ts";
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { type ChunkId, type NodeNumber, nodeName } from "../../base/ids.ts";
-import { Semaphore } from "../../base/semaphore.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../cluster/map.ts";
-import { staleError } from "../../cluster/stale.ts";
-import { codeFor, isSameCode } from "../../cluster/storage.ts";
-import type { NodeStore } from "../../datanode-ports.ts";
-import { encodeStripe } from "../../erasure/encode-stripe.ts";
-import { CONTROL_CALL_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { roleForChunk } from "../../register/holdings.ts";
-import type { Inspected, RecordStripe, Stripe } from "../../wire/messages.ts";
-import { hasSameShards, isWritersStripe, shardBytesOf, shardName } from "../../wire/stripe.ts";
+
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
+import { codeFor, isSameCode } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { staleError } from "../../core/cluster/map/stale.ts";
+import type { NodeStore } from "../../core/datanode-ports.ts";
+import { encodeStripe } from "../../core/erasure/encode-stripe.ts";
+import { CONTROL_CALL_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { roleForChunk } from "../../core/register/holdings.ts";
+import type { Inspected, RecordStripe, Stripe } from "../../core/wire/messages.ts";
+import { hasSameShards, isWritersStripe, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
 import type { ChunkBuffers } from "../chunks/chunk-buffers.ts";
 import { type ChunkStore, otherBytes } from "../chunks/chunk-store.ts";
 import type { Holders } from "../chunks/shard-holders.ts";

@@ -1,9 +1,9 @@
 /** Builds the components with which a SuperNode serves listings and `watch`. They are the same on the leader and on a standby. */
-import type { NodeNumber } from "../../base/ids.ts";
-import type { ControlDialer, Runtime } from "../../ports.ts";
-import type { CatalogueStore } from "../../supernode-ports.ts";
-import type { ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
-import type { Workers } from "../../workers/workers.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import type { ControlDialer, Runtime } from "../../core/ports.ts";
+import type { CatalogueStore } from "../../core/supernode-ports.ts";
+import type { ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import { Bookmarks } from "./bookmarks.ts";

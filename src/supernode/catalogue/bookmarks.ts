@@ -3,11 +3,12 @@
  * makes our catalogue complete. The other one had listed only chosen heads, and a complete catalogue has these or later ones
  * (P20). So from then on, whoever reads our log to its end has seen all that the other log had at that time.
  */
-import { ignoreFailure } from "../../base/errors.ts";
-import { ROOT } from "../../base/path.ts";
-import { pause } from "../../base/sleep.ts";
-import { type Bookmark, bookmarkAt, findBookmark, type Position, parsePosition } from "../../cluster/position.ts";
-import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
+
+import { pause } from "../../core/base/concurrency/sleep.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import { ROOT } from "../../core/base/path.ts";
+import { type Bookmark, bookmarkAt, findBookmark, type Position, parsePosition } from "../../core/cluster/map/position.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ListingWait } from "./listing-wait.ts";
 

@@ -10,13 +10,13 @@
  * a value that only a former replica accepted, which nobody else will ever hold.
  */
 
-import { exponentialMs } from "../../base/backoff.ts";
-import { codeOf, ignoreFailure } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { configurationOf, replicasOf } from "../../cluster/map.ts";
-import { QUORUM_TIMEOUT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { type Configuration, Want } from "../../wire/messages.ts";
+import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
+import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { type Configuration, Want } from "../../core/wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Candidate, PendingFile } from "./pending-file.ts";

@@ -8,19 +8,19 @@
  * the entries. So a restart loses nothing (I11).
  */
 
-import { BoundedCache } from "../../base/bounded-cache.ts";
-import { codeOf } from "../../base/errors.ts";
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { isInternalName, isMultipart, isRegisterName } from "../../base/register-name.ts";
-import { configurationOf, isReplica, partitionOf } from "../../cluster/map.ts";
-import { deadOf } from "../../cluster/standing.ts";
-import { hasSeveral } from "../../cluster/supernodes.ts";
-import { CHANGES_MAX, ERASED_KEPT_MAX, KIB } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { compareBallots, formatBallot, isAbsent } from "../../register/ballot.ts";
-import type { CatalogueStore, CatalogueWrites, Heard, ListedFile } from "../../supernode-ports.ts";
-import { type HeadSummary, summarizeHead } from "../../wire/head-summary.ts";
-import { type Ballot, type ChangeBatch, type ClusterMap, Kind } from "../../wire/messages.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { isInternalName, isMultipart, isRegisterName } from "../../core/base/register-name.ts";
+import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
+import { deadOf } from "../../core/cluster/map/standing.ts";
+import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
+import { CHANGES_MAX, ERASED_KEPT_MAX, KIB } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { compareBallots, formatBallot, isAbsent } from "../../core/register/ballot.ts";
+import type { CatalogueStore, CatalogueWrites, Heard, ListedFile } from "../../core/supernode-ports.ts";
+import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts";
+import { type Ballot, type ChangeBatch, type ClusterMap, Kind } from "../../core/wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
 import { Revisions } from "./revisions.ts";

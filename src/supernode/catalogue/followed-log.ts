@@ -8,8 +8,8 @@
  *   this. A log lists each file once, at its latest sequence number. So while there is more to read, a file may have moved
  *   from 90 to 130, and an answer that ends at 120 lacks it. An answer that reaches the end of the log lacks nothing.
  */
-import type { Path } from "../../base/ids.ts";
-import type { Ballot } from "../../wire/messages.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { Ballot } from "../../core/wire/messages.ts";
 
 interface Waiting {
   readonly sequence: number;

@@ -1,11 +1,11 @@
 /** How far the catalogue is behind the DataNodes. */
 
-import type { NodeNumber } from "../../base/ids.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import { CATALOGUE_BEHIND_MS } from "../../limits.ts";
-import type { Clock } from "../../ports.ts";
-import { chosenNeed, upToDateSince } from "../../register/quorum.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { CATALOGUE_BEHIND_MS } from "../../core/limits.ts";
+import type { Clock } from "../../core/ports.ts";
+import { chosenNeed, upToDateSince } from "../../core/register/quorum.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 
 export class Freshness {

@@ -1,10 +1,10 @@
 /** The regular work of a SuperNode: it lists what the change logs reported, has old changes settled, and stores the progress. */
-import { messageOf } from "../../base/errors.ts";
+import { messageOf } from "../../core/base/errors.ts";
 
-import type { Runtime } from "../../ports.ts";
-import type { CatalogueStore } from "../../supernode-ports.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { CatalogueStore } from "../../core/supernode-ports.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { CatalogueSettler } from "./catalogue-settler.ts";
 import type { ListingWait } from "./listing-wait.ts";

@@ -15,18 +15,18 @@
  * and begins again if the sets differ (P30).
  */
 
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { andList } from "../../base/text.ts";
-import { followNeed } from "../../cluster/generation.ts";
-import { isAnotherIncarnation } from "../../cluster/lineage.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { distinctSets, haveSameSets } from "../../cluster/replica-sets.ts";
-import { hasSeveral } from "../../cluster/supernodes.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { followNeed } from "../../core/cluster/map/generation.ts";
+import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { distinctSets, haveSameSets } from "../../core/cluster/map/replica-sets.ts";
+import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 
-import type { Cancel, Runtime } from "../../ports.ts";
-import { chosenNeed, type QuorumRule } from "../../register/quorum.ts";
-import type { ClusterMap, ReplicaSet, SequenceAt } from "../../wire/messages.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import { chosenNeed, type QuorumRule } from "../../core/register/quorum.ts";
+import type { ClusterMap, ReplicaSet, SequenceAt } from "../../core/wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 

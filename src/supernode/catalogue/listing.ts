@@ -1,12 +1,12 @@
 /** `ls`, `trash` and `du`: pages of the catalogue. They wait until it shows every put that returned before (P20). */
 
-import type { Path } from "../../base/ids.ts";
-import { checkedDirectory, isMarker } from "../../base/register-name.ts";
-import { partitionsOf, requireMember } from "../../cluster/leave.ts";
-import { hasSeveral } from "../../cluster/supernodes.ts";
-import { LIST_PAGE_MAX } from "../../limits.ts";
-import type { CatalogueFile, CatalogueStore, FoundNames } from "../../supernode-ports.ts";
-import type { Garbage, NamePage, NamesRequest } from "../../wire/messages.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { checkedDirectory, isMarker } from "../../core/base/register-name.ts";
+import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
+import { partitionsOf, requireMember } from "../../core/cluster/membership/leave.ts";
+import { LIST_PAGE_MAX } from "../../core/limits.ts";
+import type { CatalogueFile, CatalogueStore, FoundNames } from "../../core/supernode-ports.ts";
+import type { Garbage, NamePage, NamesRequest } from "../../core/wire/messages.ts";
 import {
   type ClusterMap,
   Kind,
@@ -16,7 +16,7 @@ import {
   type ListRequest,
   type UsageReply,
   type UsageRequest,
-} from "../../wire/messages.ts";
+} from "../../core/wire/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ListingWait } from "./listing-wait.ts";

@@ -4,14 +4,14 @@
  * FOLLOW_PAUSE_MS, so that a loaded cluster sends a few large batches instead of many small ones.
  */
 
-import { exponentialMs } from "../../base/backoff.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { Pauses } from "../../base/sleep.ts";
-import { isAnotherIncarnation } from "../../cluster/lineage.ts";
-import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Node, NodeHealth } from "../../wire/messages.ts";
+import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
+import { Pauses } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
+import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Node, NodeHealth } from "../../core/wire/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 

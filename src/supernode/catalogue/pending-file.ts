@@ -3,12 +3,12 @@
  * when W replicas of each set have reported it (P10), or when a replica that holds it knows that it is chosen. Reports
  * never become invalid: a replica that later reports a higher ballot has still accepted the lower one.
  */
-import type { NodeNumber, Path } from "../../base/ids.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
 
-import { compareBallots } from "../../register/ballot.ts";
-import { reaches, writeNeed } from "../../register/quorum.ts";
-import type { ListedFile } from "../../supernode-ports.ts";
-import type { Ballot, Configuration } from "../../wire/messages.ts";
+import { compareBallots } from "../../core/register/ballot.ts";
+import { reaches, writeNeed } from "../../core/register/quorum.ts";
+import type { ListedFile } from "../../core/supernode-ports.ts";
+import type { Ballot, Configuration } from "../../core/wire/messages.ts";
 
 /** Ballots of one file that wait to be listed. The lowest is dropped first, because a higher one will supersede it. */
 const CANDIDATES_MAX = 16;

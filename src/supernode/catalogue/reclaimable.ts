@@ -1,9 +1,9 @@
 /** `qdfs du --reclaimable`: bytes of all copies that are only kept for a while or are about to be freed, and why. Pure. */
-import { formatDuration } from "../../base/units.ts";
-import { orphanAgeMs, tombstoneGraceMs } from "../../cluster/retention.ts";
-import { UPLOAD_KEPT_MS } from "../../limits.ts";
-import type { CatalogueTotals, CatalogueUsage } from "../../supernode-ports.ts";
-import type { Garbage, Policy, Reclaimable } from "../../wire/messages.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import { orphanAgeMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
+import { UPLOAD_KEPT_MS } from "../../core/limits.ts";
+import type { CatalogueTotals, CatalogueUsage } from "../../core/supernode-ports.ts";
+import type { Garbage, Policy, Reclaimable } from "../../core/wire/messages.ts";
 
 export interface ReclaimableInput {
   readonly policy: Policy;

@@ -7,14 +7,14 @@
  * catalogue's format does not know them. A reader whose position is unknown is told of a gap, and compares everything. That
  * happens after a restart or a change of the leader, and so also after every restore from a snapshot.
  */
-import { sha256 } from "../../base/checksum.ts";
-import { QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { budgeted } from "../../base/memory-budget.ts";
-import { checkedDirectory } from "../../base/register-name.ts";
-import { MIB } from "../../limits.ts";
-import type { Random } from "../../ports.ts";
-import type { RevisionsReply, RevisionsRequest } from "../../wire/messages.ts";
+import { sha256 } from "../../core/base/checksum.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import { checkedDirectory } from "../../core/base/register-name.ts";
+import { MIB } from "../../core/limits.ts";
+import type { Random } from "../../core/ports.ts";
+import type { RevisionsReply, RevisionsRequest } from "../../core/wire/messages.ts";
 
 /** Files in one answer. A gateway reads the head of each. */
 const PAGE_MAX = 200;

@@ -13,14 +13,21 @@
  * it.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { checkedDirectory, isAtOrBelow } from "../../base/register-name.ts";
-import { bookmarkAt, caughtUp, findBookmark, formatPosition, type Position, parsePosition } from "../../cluster/position.ts";
-import { WATCH_WAIT_MS } from "../../limits.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
-import type { CatalogueFile, CatalogueStore, ListedChange } from "../../supernode-ports.ts";
-import type { WatchedFile, WatchReply, WatchRequest } from "../../wire/messages.ts";
-import { Kind } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { checkedDirectory, isAtOrBelow } from "../../core/base/register-name.ts";
+import {
+  bookmarkAt,
+  caughtUp,
+  findBookmark,
+  formatPosition,
+  type Position,
+  parsePosition,
+} from "../../core/cluster/map/position.ts";
+import { WATCH_WAIT_MS } from "../../core/limits.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import type { CatalogueFile, CatalogueStore, ListedChange } from "../../core/supernode-ports.ts";
+import type { WatchedFile, WatchReply, WatchRequest } from "../../core/wire/messages.ts";
+import { Kind } from "../../core/wire/messages.ts";
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";

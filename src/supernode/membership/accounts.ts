@@ -7,14 +7,14 @@
  * everything here needs a proof, and all changes need a new one.
  */
 
-import { isMemberKey, isSigned, keyIdOf, textForTlsKey } from "../../access/keys.ts";
-import { type S3Secrets, validateS3Key } from "../../access/s3-keys.ts";
-import { certifiedName } from "../../access/server-names.ts";
-import { ignoreFailure, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
-import { checkedDirectory } from "../../base/register-name.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { andList } from "../../base/text.ts";
+import { isMemberKey, isSigned, keyIdOf, textForTlsKey } from "../../core/access/keys.ts";
+import { type S3Secrets, validateS3Key } from "../../core/access/s3-keys.ts";
+import { certifiedName } from "../../core/access/server-names.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, parseNodeName } from "../../core/base/ids.ts";
+import { checkedDirectory } from "../../core/base/register-name.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { andList } from "../../core/base/text.ts";
 import {
   accountsIn,
   formerNodes,
@@ -25,15 +25,15 @@ import {
   withAccount,
   withoutAccount,
   withoutFormerKey,
-} from "../../cluster/accounts.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { withFeature } from "../../cluster/store-level.ts";
-import { hasSeveral } from "../../cluster/supernodes.ts";
-import { withExpiredMarked } from "../../cluster/time/expired-accounts.ts";
-import { systemTimeMs } from "../../cluster/time/running-time.ts";
-import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../limits.ts";
-import type { Caller, Clock } from "../../ports.ts";
-import type { HeartbeatRequest } from "../../wire/messages.ts";
+} from "../../core/cluster/accounts.ts";
+import { withFeature } from "../../core/cluster/levels/store-level.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
+import { withExpiredMarked } from "../../core/cluster/time/expired-accounts.ts";
+import { systemTimeMs } from "../../core/cluster/time/running-time.ts";
+import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../core/limits.ts";
+import type { Caller, Clock } from "../../core/ports.ts";
+import type { HeartbeatRequest } from "../../core/wire/messages.ts";
 import {
   type Account,
   type AddAccountRequest,
@@ -45,7 +45,7 @@ import {
   SecurityMode,
   type SigningKey,
   Standing,
-} from "../../wire/messages.ts";
+} from "../../core/wire/messages.ts";
 import type { MapInForce } from "./map-in-force.ts";
 
 const ROLES: readonly string[] = ["reader", "writer", "admin", "gateway", "newcomer"];

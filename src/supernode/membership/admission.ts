@@ -6,18 +6,18 @@
  * 4. A map records its address and its incarnation.
  */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { parseAddress } from "../../base/units.ts";
-import { levelOf } from "../../cluster/format-level.ts";
-import { isReplica, NO_ADDRESS } from "../../cluster/map.ts";
-import { isUntouched } from "../../cluster/snapshot.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { storeLevelOf } from "../../cluster/store-level.ts";
-import { weightOfSize } from "../../cluster/weights.ts";
-import { NODE_WEIGHT_MAX } from "../../limits.ts";
-import type { JoinReply, JoinRequest } from "../../wire/messages.ts";
-import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/messages.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { parseAddress } from "../../core/base/units.ts";
+import { weightOfSize } from "../../core/cluster/capacity/weights.ts";
+import { levelOf } from "../../core/cluster/levels/format-level.ts";
+import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
+import { isReplica, NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import { isUntouched } from "../../core/cluster/map/snapshot.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { NODE_WEIGHT_MAX } from "../../core/limits.ts";
+import type { JoinReply, JoinRequest } from "../../core/wire/messages.ts";
+import { type ClusterMap, type Node, NodeState, Standing } from "../../core/wire/messages.ts";
 import { type Applicant, applicantIn } from "./applicant.ts";
 import { renumberedFor } from "./fencing.ts";
 import type { JoinChecks } from "./join-checks.ts";

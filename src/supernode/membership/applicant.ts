@@ -3,19 +3,19 @@
  * node. A node that has a member's number but another disk, or that belongs to another cluster, is refused (I2).
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { isAddress, isZone } from "../../base/units.ts";
-import { refuseUnencrypted } from "../../cluster/encryption.ts";
-import { formatTooOld, levelOf } from "../../cluster/format-level.ts";
-import { areIncarnations, isId } from "../../cluster/lineage.ts";
-import { START_AS_NEW } from "../../cluster/new-directory.ts";
-import { isUntouched, refuseLaterSnapshot } from "../../cluster/snapshot.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { refuseOlderServer, storeLevelOf } from "../../cluster/store-level.ts";
-import { ZONE_CHARS_MAX } from "../../limits.ts";
-import type { JoinRequest } from "../../wire/messages.ts";
-import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { isAddress, isZone } from "../../core/base/units.ts";
+import { refuseUnencrypted } from "../../core/cluster/levels/encryption.ts";
+import { formatTooOld, levelOf } from "../../core/cluster/levels/format-level.ts";
+import { refuseOlderServer, storeLevelOf } from "../../core/cluster/levels/store-level.ts";
+import { areIncarnations, isId } from "../../core/cluster/map/lineage.ts";
+import { isUntouched, refuseLaterSnapshot } from "../../core/cluster/map/snapshot.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { START_AS_NEW } from "../../core/cluster/new-directory.ts";
+import { ZONE_CHARS_MAX } from "../../core/limits.ts";
+import type { JoinRequest } from "../../core/wire/messages.ts";
+import { type ClusterMap, type Node, Standing } from "../../core/wire/messages.ts";
 import { declaredDead, permanentlyRemoved, requireCluster } from "./membership.ts";
 
 /** An upper bound on the node numbers that a SuperNode can have assigned, unknown to other servers, before losing its disk. */

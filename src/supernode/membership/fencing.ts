@@ -12,16 +12,16 @@
  * needed, because every ballot with a new number is above them.
  */
 
-import type { DetailsOf } from "../../base/error-details.ts";
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { andList } from "../../base/text.ts";
-import { isReplica } from "../../cluster/map.ts";
-import { renumbered } from "../../cluster/moves.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import { barrierNeed, readNeed } from "../../register/quorum.ts";
-import type { ClusterMap, Configuration, Node } from "../../wire/messages.ts";
+import type { DetailsOf } from "../../core/base/error-details.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { andList } from "../../core/base/text.ts";
+import { isReplica } from "../../core/cluster/map/map.ts";
+import { renumbered } from "../../core/cluster/map/moves.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { barrierNeed, readNeed } from "../../core/register/quorum.ts";
+import type { ClusterMap, Configuration, Node } from "../../core/wire/messages.ts";
 
 /** The configurations of all partitions, with new numbers for those of the node. */
 export function renumberedFor({ partitions }: ClusterMap, node: NodeNumber): readonly Configuration[] {

@@ -1,10 +1,17 @@
 /** The map with which a SuperNode starts: the stored one, or that of a new cluster. */
-import { ADAPTIVE, formatQuorum, parseQuorumSpec, QUORUM_DEFAULT, type QuorumSpec } from "../../cluster/quorum-spec.ts";
-import { withFeature } from "../../cluster/store-level.ts";
-import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX, KEEP_VERSIONS_DEFAULT } from "../../limits.ts";
-import type { Random } from "../../ports.ts";
-import type { MapStore } from "../../supernode-ports.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+
+import { withFeature } from "../../core/cluster/levels/store-level.ts";
+import {
+  ADAPTIVE,
+  formatQuorum,
+  parseQuorumSpec,
+  QUORUM_DEFAULT,
+  type QuorumSpec,
+} from "../../core/cluster/quorum/quorum-spec.ts";
+import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX, KEEP_VERSIONS_DEFAULT } from "../../core/limits.ts";
+import type { Random } from "../../core/ports.ts";
+import type { MapStore } from "../../core/supernode-ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 
 /** The stored map, or a new one that is not stored yet. `quorum`: for a new cluster; undefined: majority. */
 export function firstMap(store: MapStore, quorum: QuorumSpec | undefined, random: Random, weightsBySize = false): ClusterMap {

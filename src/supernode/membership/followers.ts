@@ -1,10 +1,10 @@
 /** The DataNodes that have promised to follow a SuperNode (P17, P36). */
 
-import { QdfsError } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
-import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import type { ControlConnection } from "../../ports.ts";
-import type { FollowReply, FollowRequest, Node } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import type { ControlConnection } from "../../core/ports.ts";
+import type { FollowReply, FollowRequest, Node } from "../../core/wire/messages.ts";
 
 export class Followers {
   readonly #known = new Set<string>();

@@ -17,19 +17,20 @@
  * signed map proves it. Otherwise this SuperNode goes on if as many DataNodes follow it as a recovery needs, and ends if they do
  * not.
  */
-import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { andList } from "../../base/text.ts";
-import { followNeed, renumberedIncarnation } from "../../cluster/generation.ts";
-import { type LineageError, validateLineage, withIncarnation } from "../../cluster/lineage.ts";
-import { nodeOf } from "../../cluster/map.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import { areOfTwoRestores } from "../../cluster/snapshot.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { PROBE_MS, RECOVERY_RETRY_MS } from "../../limits.ts";
-import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
-import { type ClusterMap, type ReplicaSet, Standing } from "../../wire/messages.ts";
+
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { followNeed, renumberedIncarnation } from "../../core/cluster/map/generation.ts";
+import { type LineageError, validateLineage, withIncarnation } from "../../core/cluster/map/lineage.ts";
+import { nodeOf } from "../../core/cluster/map/map.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { areOfTwoRestores } from "../../core/cluster/map/snapshot.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { PROBE_MS, RECOVERY_RETRY_MS } from "../../core/limits.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
+import { type ClusterMap, type ReplicaSet, Standing } from "../../core/wire/messages.ts";
 import { askToFollow, Followers } from "./followers.ts";
 import { copied, outdated, stillServed, superseded } from "./replaced.ts";
 

@@ -2,17 +2,17 @@
  * Finds reasons to refuse a DataNode that wants to join. Its directory may be a copy, or an old backup (P33, P34).
  * Another DataNode may have its address. The SuperNode remembers some of this, and asks the DataNodes for the rest.
  */
-import { isSigned } from "../../access/keys.ts";
-import { countIn } from "../../access/signed-count.ts";
-import { codeOf, ignoreFailure, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { accountsIn, isOpen } from "../../cluster/accounts.ts";
-import { formatDiskRefusal, heardOf, validateLineage } from "../../cluster/lineage.ts";
-import { PROBE_MS } from "../../limits.ts";
-import type { SessionDialer } from "../../ports.ts";
-import type { CatalogueStore, Heard } from "../../supernode-ports.ts";
-import type { HeardDisk, Run } from "../../wire/messages.ts";
-import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../wire/messages.ts";
+import { isSigned } from "../../core/access/keys.ts";
+import { countIn } from "../../core/access/signed-count.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { accountsIn, isOpen } from "../../core/cluster/accounts.ts";
+import { formatDiskRefusal, heardOf, validateLineage } from "../../core/cluster/map/lineage.ts";
+import { PROBE_MS } from "../../core/limits.ts";
+import type { SessionDialer } from "../../core/ports.ts";
+import type { CatalogueStore, Heard } from "../../core/supernode-ports.ts";
+import type { HeardDisk, Run } from "../../core/wire/messages.ts";
+import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../core/wire/messages.ts";
 import type { Membership } from "./membership.ts";
 
 export class JoinChecks {

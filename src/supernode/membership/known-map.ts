@@ -1,9 +1,9 @@
 /** The newest map that this SuperNode knows to be committed, whether it issued the map itself or received it from the leader. */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import type { Log } from "../../ports.ts";
-import type { MapStore } from "../../supernode-ports.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import type { Log } from "../../core/ports.ts";
+import type { MapStore } from "../../core/supernode-ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 
 export class KnownMap {
   readonly #log: Log;

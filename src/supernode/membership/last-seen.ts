@@ -1,9 +1,9 @@
 /** When accounts were last used, to about the nearest hour. This changes too often to be in the map. */
-import type { Gatekeeper } from "../../access/gatekeeper.ts";
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
-import type { LastSeenFile } from "../../supernode-ports.ts";
-import type { LastSeen } from "../../wire/messages.ts";
+import type { Gatekeeper } from "../../core/access/gatekeeper.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import type { LastSeenFile } from "../../core/supernode-ports.ts";
+import type { LastSeen } from "../../core/wire/messages.ts";
 
 const SAVE_MS = 60_000;
 

@@ -11,16 +11,16 @@
  * The SuperNode of a secure cluster signs each map here, so that DataNodes can pass it on.
  */
 
-import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { withLevel } from "../../cluster/format-level.ts";
-import { withHolders } from "../../cluster/holders.ts";
-import { firstAssignment } from "../../cluster/placement.ts";
-import { withQuorumSince } from "../../cluster/quorum-in-force.ts";
-import { fitWeights } from "../../cluster/weights.ts";
-import type { Log, Runtime } from "../../ports.ts";
-import type { MapStore } from "../../supernode-ports.ts";
-import { type ClusterMap, NodeState } from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { withHolders } from "../../core/cluster/capacity/holders.ts";
+import { fitWeights } from "../../core/cluster/capacity/weights.ts";
+import { withLevel } from "../../core/cluster/levels/format-level.ts";
+import { firstAssignment } from "../../core/cluster/map/placement.ts";
+import { withQuorumSince } from "../../core/cluster/quorum/quorum-in-force.ts";
+import type { Log, Runtime } from "../../core/ports.ts";
+import type { MapStore } from "../../core/supernode-ports.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
 
 /** What a change has decided: the next map, or the same one, and whatever else its caller wants to know. */
 export interface Decided {

@@ -5,24 +5,24 @@
  * A DataNode is its disk: a number belongs to one disk identity for ever, and a wiped disk joins as a new node (I2).
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { formatDuration } from "../../base/units.ts";
-import { canRequireEncryption, withEncryption } from "../../cluster/encryption.ts";
-import type { EventKind } from "../../cluster/event.ts";
-import { levelOf } from "../../cluster/format-level.ts";
-import { requireMember } from "../../cluster/leave.ts";
-import { isNewerMap, NO_ADDRESS } from "../../cluster/map.ts";
-import { START_AS_NEW } from "../../cluster/new-directory.ts";
-import { formatQuorum } from "../../cluster/quorum-spec.ts";
-import { standingOf } from "../../cluster/standing.ts";
-import { STATE_NAMES } from "../../cluster/state-names.ts";
-import { canRaiseStoreLevel, refuseOlderServer, storeLevelOf, withStoreLevel } from "../../cluster/store-level.ts";
-import { HEARTBEAT_MS } from "../../limits.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
-import type { HeartbeatReply, HeartbeatRequest } from "../../wire/messages.ts";
-import { type ClusterMap, type Node, type NodeLoad, NodeState, Standing } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import type { EventKind } from "../../core/cluster/health/event.ts";
+import { STATE_NAMES } from "../../core/cluster/health/state-names.ts";
+import { canRequireEncryption, withEncryption } from "../../core/cluster/levels/encryption.ts";
+import { levelOf } from "../../core/cluster/levels/format-level.ts";
+import { canRaiseStoreLevel, refuseOlderServer, storeLevelOf, withStoreLevel } from "../../core/cluster/levels/store-level.ts";
+import { isNewerMap, NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { requireMember } from "../../core/cluster/membership/leave.ts";
+import { START_AS_NEW } from "../../core/cluster/new-directory.ts";
+import { formatQuorum } from "../../core/cluster/quorum/quorum-spec.ts";
+import { HEARTBEAT_MS } from "../../core/limits.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import type { HeartbeatReply, HeartbeatRequest } from "../../core/wire/messages.ts";
+import { type ClusterMap, type Node, type NodeLoad, NodeState, Standing } from "../../core/wire/messages.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { fenceOf, requireFence } from "./fencing.ts";
 import { type MapInForce, storedOrLogged } from "./map-in-force.ts";

@@ -1,9 +1,9 @@
 /** What the SuperNode knows of a DataNode from its heartbeats: whether it is up, and whether it stays up. Kept in memory only. */
-import { FlapDamping } from "../../cluster/flap-damping.ts";
-import { DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../cluster/phi-detector.ts";
-import { FREE_BYTES_MIN } from "../../limits.ts";
-import type { HeartbeatRequest } from "../../wire/messages.ts";
-import { type Node, NodeState } from "../../wire/messages.ts";
+import { FlapDamping } from "../../core/cluster/health/flap-damping.ts";
+import { DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../core/cluster/health/phi-detector.ts";
+import { FREE_BYTES_MIN } from "../../core/limits.ts";
+import type { HeartbeatRequest } from "../../core/wire/messages.ts";
+import { type Node, NodeState } from "../../core/wire/messages.ts";
 
 export interface NodeLiveness {
   readonly heardMs: number;

@@ -1,16 +1,16 @@
 /** The SuperNode's view of the DataNodes: the map, and a session to each. */
 
-import { codeOf, ignoreFailure } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { deadline, retry } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import { checkedMap } from "../../cluster/check-map.ts";
-import { NO_ADDRESS } from "../../cluster/map.ts";
-import type { ReportedTime } from "../../cluster/time/reported-time.ts";
-import { QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS } from "../../limits.ts";
-import type { Credentials, Runtime, Session, SessionDialer } from "../../ports.ts";
-import { mapCodec } from "../../wire/codec.ts";
-import { type AnswerBody, type ClusterMap, type Node, NodeState, type RequestBody } from "../../wire/messages.ts";
+import { deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { checkedMap } from "../../core/cluster/levels/check-map.ts";
+import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import type { ReportedTime } from "../../core/cluster/time/reported-time.ts";
+import { QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS } from "../../core/limits.ts";
+import type { Credentials, Runtime, Session, SessionDialer } from "../../core/ports.ts";
+import { mapCodec } from "../../core/wire/codec.ts";
+import { type AnswerBody, type ClusterMap, type Node, NodeState, type RequestBody } from "../../core/wire/messages.ts";
 
 export interface Nodes {
   map(): ClusterMap;

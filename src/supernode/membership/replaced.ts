@@ -1,10 +1,10 @@
 /** The errors with which a SuperNode ends because another one has replaced it, or because its directory is an older copy. */
 
-import { QdfsError } from "../../base/errors.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { RESTORE_STEPS } from "../../cluster/lineage.ts";
-import { hasSeveral, superNodeName } from "../../cluster/supernodes.ts";
-import type { ClusterMap, SuperNodeMember } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { RESTORE_STEPS } from "../../core/cluster/map/lineage.ts";
+import { hasSeveral, superNodeName } from "../../core/cluster/map/supernodes.ts";
+import type { ClusterMap, SuperNodeMember } from "../../core/wire/messages.ts";
 
 const HOW = "`qdfs supernode --recover-from HOST:PORT[,…] --data DIR`, with an empty DIR and the addresses of DataNodes";
 

@@ -1,9 +1,9 @@
 /** Writes what happens to the cluster into the log of the process and into a table, which `qdfs events` shows. */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import { EVENT_KINDS, type EventKind } from "../../cluster/event.ts";
-import type { Runtime } from "../../ports.ts";
-import type { EventStore } from "../../supernode-ports.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { EVENT_KINDS, type EventKind } from "../../core/cluster/health/event.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { EventStore } from "../../core/supernode-ports.ts";
 
 export class EventLog {
   readonly #runtime: Runtime;

@@ -2,10 +2,10 @@
  * The ports of the S3 gateways and web consoles, so that `qdfs doctor` can check their HTTPS. Gateways are not members of the
  * cluster. They report their ports every minute, and those of older releases at least once an hour.
  */
-import { withoutMapping } from "../../base/units.ts";
-import { hostOf, isLocalOnly, isWildcard } from "../../cluster/hosts.ts";
-import type { Clock } from "../../ports.ts";
-import type { GatewayPort } from "../../wire/messages.ts";
+import { withoutMapping } from "../../core/base/units.ts";
+import { hostOf, isLocalOnly, isWildcard } from "../../core/cluster/map/hosts.ts";
+import type { Clock } from "../../core/ports.ts";
+import type { GatewayPort } from "../../core/wire/messages.ts";
 
 /** A port that was not reported for this long is assumed to belong to a gateway that has stopped. */
 const REMEMBERED_MS = 65 * 60_000;

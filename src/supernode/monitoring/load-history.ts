@@ -5,10 +5,11 @@
  * Heartbeats bring counts since the start of each DataNode's process. The difference from the previous heartbeat belongs to the
  * current step. When a step ends, only its totals and quantiles are kept.
  */
-import { addCounts, BUCKETS, quantileOf, totalOf } from "../../base/histogram.ts";
-import type { NodeNumber } from "../../base/ids.ts";
-import type { Clock } from "../../ports.ts";
-import type { HeartbeatRequest, HistoryReply, HistoryRequest, Series } from "../../wire/messages.ts";
+
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { addCounts, BUCKETS, quantileOf, totalOf } from "../../core/base/metrics/histogram.ts";
+import type { Clock } from "../../core/ports.ts";
+import type { HeartbeatRequest, HistoryReply, HistoryRequest, Series } from "../../core/wire/messages.ts";
 
 const FINE = { stepMs: 5_000, stepsMax: 180 };
 const COARSE = { stepMs: 60_000, stepsMax: 1_440 };

@@ -1,10 +1,10 @@
 /** The history that a SuperNode keeps: load over time, and the event log. */
-import type { NodeNumber } from "../../base/ids.ts";
-import type { Runtime } from "../../ports.ts";
-import { partitionStates } from "../../register/redundancy.ts";
-import type { EventStore } from "../../supernode-ports.ts";
-import type { EventsReply, EventsRequest, HeartbeatRequest, HistoryReply, HistoryRequest } from "../../wire/messages.ts";
-import { type ClusterMap, NodeState } from "../../wire/messages.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { partitionStates } from "../../core/register/redundancy.ts";
+import type { EventStore } from "../../core/supernode-ports.ts";
+import type { EventsReply, EventsRequest, HeartbeatRequest, HistoryReply, HistoryRequest } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
 import type { EventLog } from "./event-log.ts";
 import { LoadHistory } from "./load-history.ts";
 import { NodeReports } from "./node-reports.ts";

@@ -1,8 +1,9 @@
 /** The SuperNode's erasure-coding metrics. All are 0 if erasure coding is off and no shards are stored. */
-import { metric } from "../../base/exposition.ts";
-import { nodeName } from "../../base/ids.ts";
-import { thinStripes } from "../../cluster/storage.ts";
-import type { NodeStatus, StatusReply } from "../../wire/messages.ts";
+
+import { nodeName } from "../../core/base/ids.ts";
+import { metric } from "../../core/base/metrics/exposition.ts";
+import { thinStripes } from "../../core/cluster/capacity/storage.ts";
+import type { NodeStatus, StatusReply } from "../../core/wire/messages.ts";
 
 export function storageGauges({ storage, nodes }: StatusReply): string {
   const { k = 0, m = 0, copyBytes = 0, shardBytes = 0, waitingBytes = 0, restoringBytes = 0 } = storage ?? {};

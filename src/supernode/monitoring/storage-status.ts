@@ -1,11 +1,11 @@
 /** Sums up what the DataNodes report of shards and stripes. Pure. */
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { formatMany } from "../../base/units.ts";
-import { replicasOf } from "../../cluster/map.ts";
-import { isGone } from "../../cluster/standing.ts";
-import { waitingPlaces } from "../../cluster/storage.ts";
-import type { ClusterMap, HeartbeatRequest, Node, StorageReport, StorageStatus } from "../../wire/messages.ts";
-import { NodeState } from "../../wire/messages.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { formatMany } from "../../core/base/units.ts";
+import { waitingPlaces } from "../../core/cluster/capacity/storage.ts";
+import { replicasOf } from "../../core/cluster/map/map.ts";
+import { isGone } from "../../core/cluster/map/standing.ts";
+import type { ClusterMap, HeartbeatRequest, Node, StorageReport, StorageStatus } from "../../core/wire/messages.ts";
+import { NodeState } from "../../core/wire/messages.ts";
 
 /** The most reasons that a status names. */
 const REASONS_MAX = 10;

@@ -4,17 +4,24 @@
  * the map has to survive a restart.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { shellCommand } from "../../base/shell.ts";
-import { andList } from "../../base/text.ts";
-import { whyNotReplaceable } from "../../cluster/auto-replacement.ts";
-import { leavePlan, requireMember, type Transfer, withNodeRemoved, withoutEmptyDead, withStanding } from "../../cluster/leave.ts";
-import { partitionsLosingWrites, withoutVacated, withVacated } from "../../cluster/replacement.ts";
-import { placeable, standingOf } from "../../cluster/standing.ts";
-import { REPLACE_AFTER_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { CatalogueTotals } from "../../supernode-ports.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { andList } from "../../core/base/text.ts";
+import { placeable, standingOf } from "../../core/cluster/map/standing.ts";
+import { whyNotReplaceable } from "../../core/cluster/membership/auto-replacement.ts";
+import {
+  leavePlan,
+  requireMember,
+  type Transfer,
+  withNodeRemoved,
+  withoutEmptyDead,
+  withStanding,
+} from "../../core/cluster/membership/leave.ts";
+import { partitionsLosingWrites, withoutVacated, withVacated } from "../../core/cluster/membership/replacement.ts";
+import { REPLACE_AFTER_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { CatalogueTotals } from "../../core/supernode-ports.ts";
 import {
   type ClusterMap,
   type LeaveReply,
@@ -26,9 +33,9 @@ import {
   Standing,
   type VacateReply,
   type VacateRequest,
-} from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+} from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LiveStorage } from "./live-storage.ts";

@@ -9,21 +9,21 @@
  * moved for QUORUM_CHANGE_TIMEOUT_MS.
  */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { sleep } from "../../base/sleep.ts";
-import type { QuorumSize } from "../../cluster/adaptive-quorum.ts";
-import { joiningIn, movesOf, withChangesEnded } from "../../cluster/moves.ts";
-import { mustCopy } from "../../cluster/must-copy.ts";
-import { isInForce } from "../../cluster/quorum-in-force.ts";
-import { ADAPTIVE, checkedQuorum, formatQuorum, type QuorumSpec } from "../../cluster/quorum-spec.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import { placeable } from "../../cluster/standing.ts";
-import { requireCodeFits } from "../../cluster/storage-plan.ts";
-import { REBALANCE_LOOK_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
-import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../wire/messages.ts";
-import { type ClusterMap, NodeState, type Policy } from "../../wire/messages.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { requireCodeFits } from "../../core/cluster/capacity/storage-plan.ts";
+import { joiningIn, movesOf, withChangesEnded } from "../../core/cluster/map/moves.ts";
+import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { placeable } from "../../core/cluster/map/standing.ts";
+import type { QuorumSize } from "../../core/cluster/quorum/adaptive-quorum.ts";
+import { isInForce } from "../../core/cluster/quorum/quorum-in-force.ts";
+import { ADAPTIVE, checkedQuorum, formatQuorum, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { REBALANCE_LOOK_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../core/supernode-ports.ts";
+import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState, type Policy } from "../../core/wire/messages.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import { typicalMs } from "./move-rates.ts";
 

@@ -4,20 +4,26 @@
  * DataNode may leave.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { formatMany, formatSize } from "../../base/units.ts";
-import { hasFeature } from "../../cluster/features.ts";
-import { isGone } from "../../cluster/standing.ts";
-import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../cluster/storage.ts";
-import { riskOf, schemeOf, withStorage } from "../../cluster/storage-plan.ts";
-import { HEARTBEAT_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import type { CatalogueTotals } from "../../supernode-ports.ts";
-import type { ClusterMap, HeartbeatRequest, SetStorageReply, SetStorageRequest, StorageStatus } from "../../wire/messages.ts";
-import { NodeState } from "../../wire/messages.ts";
-import { NO_HOLDER } from "../../wire/stripe.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { formatMany, formatSize } from "../../core/base/units.ts";
+import { formatCode, isSameCode, roomToKeepBytes, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { riskOf, schemeOf, withStorage } from "../../core/cluster/capacity/storage-plan.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { isGone } from "../../core/cluster/map/standing.ts";
+import { HEARTBEAT_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { CatalogueTotals } from "../../core/supernode-ports.ts";
+import type {
+  ClusterMap,
+  HeartbeatRequest,
+  SetStorageReply,
+  SetStorageRequest,
+  StorageStatus,
+} from "../../core/wire/messages.ts";
+import { NodeState } from "../../core/wire/messages.ts";
+import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { copyBytesOf, type Heard, storageStatus } from "../monitoring/storage-status.ts";

@@ -1,11 +1,11 @@
 /** Sets the weights of a running cluster (cluster/weights.ts). The rebalancer then moves the partitions. */
-import { QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { andList } from "../../base/text.ts";
-import { deadOf, placeable } from "../../cluster/standing.ts";
-import { withFeature } from "../../cluster/store-level.ts";
-import { fillingOf, fitWeights, type PerNode, weightOfSize, withWeights } from "../../cluster/weights.ts";
-import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../wire/messages.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { fillingOf, fitWeights, type PerNode, weightOfSize, withWeights } from "../../core/cluster/capacity/weights.ts";
+import { withFeature } from "../../core/cluster/levels/store-level.ts";
+import { deadOf, placeable } from "../../core/cluster/map/standing.ts";
+import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../core/wire/messages.ts";
 import { type LiveQuorumParts, planOf } from "./live-quorum.ts";
 
 export interface LiveWeightsParts extends Pick<LiveQuorumParts, "maps" | "totals" | "partitionBytes"> {

@@ -2,12 +2,12 @@
  * Estimates which further partitions fit on the DataNodes outside their headroom (cluster/headroom.ts). A hash spreads files and
  * chunks over the partitions, so each is taken to have the average size. If that is wrong, the DataNode itself stops the copying.
  */
-import type { NodeNumber } from "../../base/ids.ts";
-import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "../../cluster/headroom.ts";
-import { joiningIn } from "../../cluster/moves.ts";
-import { averagePartitionBytes } from "../../cluster/room.ts";
-import { deadOf } from "../../cluster/standing.ts";
-import type { ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { MOVE_HEADROOM, REPAIR_HEADROOM, spareBytes } from "../../core/cluster/capacity/headroom.ts";
+import { averagePartitionBytes } from "../../core/cluster/capacity/room.ts";
+import { joiningIn } from "../../core/cluster/map/moves.ts";
+import { deadOf } from "../../core/cluster/map/standing.ts";
+import type { ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
 
 export type LastHeartbeat = (node: NodeNumber) => HeartbeatRequest | undefined;
 

@@ -1,5 +1,5 @@
 /** Estimates how long a move of partitions takes. */
-import { MIB, MIGRATION_FILES_PER_SEC, PARTITIONS_CHANGING_MAX } from "../../limits.ts";
+import { MIB, MIGRATION_FILES_PER_SEC, PARTITIONS_CHANGING_MAX } from "../../core/limits.ts";
 
 /** Partitions that change, files that are copied, and bytes. */
 export interface Work {

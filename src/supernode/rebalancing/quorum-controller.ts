@@ -8,8 +8,10 @@
  *
  * States: resting → (a lasting reason) → changing → resting. Nothing is decided during a change.
  */
-import type { NodeNumber } from "../../base/ids.ts";
-import { isOpen } from "../../cluster/accounts.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import { isOpen } from "../../core/cluster/accounts.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { upIn } from "../../core/cluster/map/up-nodes.ts";
 import {
   ADAPTIVE_CALM_MS,
   ADAPTIVE_DWELL_MS,
@@ -17,17 +19,15 @@ import {
   type Load,
   type QuorumSize,
   safeQuorums,
-} from "../../cluster/adaptive-quorum.ts";
-import { isInForce } from "../../cluster/quorum-in-force.ts";
-import { ADAPTIVE } from "../../cluster/quorum-spec.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import { upIn } from "../../cluster/up-nodes.ts";
+} from "../../core/cluster/quorum/adaptive-quorum.ts";
+import { isInForce } from "../../core/cluster/quorum/quorum-in-force.ts";
+import { ADAPTIVE } from "../../core/cluster/quorum/quorum-spec.ts";
 
-import type { Runtime } from "../../ports.ts";
-import type { QuorumChangeEnd, QuorumChanger } from "../../supernode-ports.ts";
-import type { AdaptiveStatus, ClusterMap, HeartbeatRequest } from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { QuorumChangeEnd, QuorumChanger } from "../../core/supernode-ports.ts";
+import type { AdaptiveStatus, ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 
 /** How often the controller checks the load, and the half-life of the shares of reads and writes that it uses. */
 const ADAPTIVE_REVIEW_MS = 1_000;

@@ -13,23 +13,32 @@
  * For this, the SuperNode need not know who has adopted which configuration: the scan takes care of its own barrier.
  */
 
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { andList } from "../../base/text.ts";
-import { formatMany } from "../../base/units.ts";
-import { formatHeadroom, MOVE_HEADROOM } from "../../cluster/headroom.ts";
-import { configurationOf, isReplica, replicasOf } from "../../cluster/map.ts";
-import { begun, finished, joiningIn, type Move, movesOf, type Redirect, redirectsOf, takenBack } from "../../cluster/moves.ts";
-import { mustCopy } from "../../cluster/must-copy.ts";
-import { deadOf, isGone, placeable } from "../../cluster/standing.ts";
-import { steadyIn, upIn, writableIn } from "../../cluster/up-nodes.ts";
-import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
-import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../register/quorum.ts";
-import type { CatalogueTotals } from "../../supernode-ports.ts";
-import type { Carried, ClusterMap, Configuration, NodeAlarm, Rebalance, ReplicaSet } from "../../wire/messages.ts";
-import type { Worker } from "../../workers/worker.ts";
-import type { Workers } from "../../workers/workers.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { formatMany } from "../../core/base/units.ts";
+import { formatHeadroom, MOVE_HEADROOM } from "../../core/cluster/capacity/headroom.ts";
+import { configurationOf, isReplica, replicasOf } from "../../core/cluster/map/map.ts";
+import {
+  begun,
+  finished,
+  joiningIn,
+  type Move,
+  movesOf,
+  type Redirect,
+  redirectsOf,
+  takenBack,
+} from "../../core/cluster/map/moves.ts";
+import { mustCopy } from "../../core/cluster/map/must-copy.ts";
+import { deadOf, isGone, placeable } from "../../core/cluster/map/standing.ts";
+import { steadyIn, upIn, writableIn } from "../../core/cluster/map/up-nodes.ts";
+import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../core/register/quorum.ts";
+import type { CatalogueTotals } from "../../core/supernode-ports.ts";
+import type { Carried, ClusterMap, Configuration, NodeAlarm, Rebalance, ReplicaSet } from "../../core/wire/messages.ts";
+import type { Worker } from "../../core/workers/worker.ts";
+import type { Workers } from "../../core/workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import { type LastHeartbeat, MoveBudget } from "./move-budget.ts";

@@ -3,13 +3,11 @@
  * backup, that of the cluster which it joins, or a new cluster's.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import { andList } from "../../base/text.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import type { QuorumSpec } from "../../cluster/quorum-spec.ts";
-import type { Retention } from "../../cluster/retention.ts";
-import { openSnapshot } from "../../cluster/snapshot.ts";
-import { refuseOlderServer, STORE_LEVEL } from "../../cluster/store-level.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { andList } from "../../core/base/text.ts";
+import { refuseOlderServer, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { openSnapshot } from "../../core/cluster/map/snapshot.ts";
 import {
   hasSeveral,
   isSoleVoter,
@@ -19,11 +17,13 @@ import {
   superNodesOf,
   withLeader,
   withoutOthers,
-} from "../../cluster/supernodes.ts";
-import { baseOf, promisedBy, termOf } from "../../cluster/votes.ts";
-import type { ControlDialer, Runtime } from "../../ports.ts";
-import type { MapStore } from "../../supernode-ports.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+} from "../../core/cluster/map/supernodes.ts";
+import { baseOf, promisedBy, termOf } from "../../core/cluster/map/votes.ts";
+import type { QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import type { Retention } from "../../core/cluster/retention/retention.ts";
+import type { ControlDialer, Runtime } from "../../core/ports.ts";
+import type { MapStore } from "../../core/supernode-ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 import { firstMap } from "../membership/first-map.ts";
 import { type EarlyCalls, requireEnded, takeOver, withNewIncarnation } from "../membership/incarnations.ts";
 import { moved, removed, superseded } from "../membership/replaced.ts";

@@ -17,18 +17,18 @@
  * this one takes it (P26).
  */
 
-import { codeOf, QdfsError } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { andList } from "../../base/text.ts";
-import { isAnotherIncarnation } from "../../cluster/lineage.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { olderServerError, STORE_LEVEL } from "../../cluster/store-level.ts";
-import { hasSeveral, isRemovedMember, memberWith } from "../../cluster/supernodes.ts";
-import { continues } from "../../cluster/votes.ts";
-import { PROBE_MS } from "../../limits.ts";
-import type { ControlDialer, Runtime } from "../../ports.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { olderServerError, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { hasSeveral, isRemovedMember, memberWith } from "../../core/cluster/map/supernodes.ts";
+import { continues } from "../../core/cluster/map/votes.ts";
+import { PROBE_MS } from "../../core/limits.ts";
+import type { ControlDialer, Runtime } from "../../core/ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 import { replacedBy, validateOwnIncarnation } from "../membership/incarnations.ts";
 import { copied, outdated, removed, superseded } from "../membership/replaced.ts";
 

@@ -13,17 +13,17 @@
  * higher generation.
  */
 
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import { again, backoff, deadline, retry } from "../../base/retry.ts";
-import { andList } from "../../base/text.ts";
-import { followNeed, GENERATION_MAX, openGeneration } from "../../cluster/generation.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { distinctSets } from "../../cluster/replica-sets.ts";
-import { refuseOlderServer, STORE_LEVEL } from "../../cluster/store-level.ts";
-import { GENERATION_LEAP_MAX, RECOVERY_RETRY_MS } from "../../limits.ts";
-import type { Cancel, ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
-import type { ClusterMap, FollowReply, ReplicaSet } from "../../wire/messages.ts";
+import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { refuseOlderServer, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import { followNeed, GENERATION_MAX, openGeneration } from "../../core/cluster/map/generation.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
+import { GENERATION_LEAP_MAX, RECOVERY_RETRY_MS } from "../../core/limits.ts";
+import type { Cancel, ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
+import type { ClusterMap, FollowReply, ReplicaSet } from "../../core/wire/messages.ts";
 import { askToFollow, Followers } from "../membership/followers.ts";
 import { requireEnded } from "../membership/incarnations.ts";
 

@@ -6,12 +6,13 @@
  *
  * A member that does not vote takes the first step, too. The answers tell it who is up, and whether it was removed.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { sleep } from "../../base/sleep.ts";
-import { isMajority, isVoter, withLeader } from "../../cluster/supernodes.ts";
-import { baseOf, compareTerms, termOf } from "../../cluster/votes.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
-import type { ClusterMap, Term } from "../../wire/messages.ts";
+
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { isMajority, isVoter, withLeader } from "../../core/cluster/map/supernodes.ts";
+import { baseOf, compareTerms, termOf } from "../../core/cluster/map/votes.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import type { ClusterMap, Term } from "../../core/wire/messages.ts";
 import { INCARNATION_DIGITS, withNewIncarnation } from "../membership/incarnations.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import { LEAD_MS, type Peers } from "./peers.ts";

@@ -1,13 +1,14 @@
 /** How a SuperNode asks to be a member of a cluster. Any member passes the request on to the leader (members.ts). */
-import { detailsOf } from "../../base/error-details.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { again, deadline, retry } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
-import { KEEP_VERSIONS_MAX, type Retention } from "../../cluster/retention.ts";
-import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import type { ControlDialer, Runtime } from "../../ports.ts";
-import type { JoinSuperNodeReply, RetentionFlags, SuperNodeMember } from "../../wire/messages.ts";
+
+import { again, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import { KEEP_VERSIONS_MAX, type Retention } from "../../core/cluster/retention/retention.ts";
+import type { ControlDialer, Runtime } from "../../core/ports.ts";
+import type { JoinSuperNodeReply, RetentionFlags, SuperNodeMember } from "../../core/wire/messages.ts";
 import { LEAD_MS } from "./peers.ts";
 
 /** Error codes which mean that no SuperNode has accepted or refused the request yet, so the request is retried. */

@@ -1,6 +1,6 @@
 /** The connection from a standby SuperNode to the leader. Pending calls fail as soon as the leader is considered down. */
-import { messageOf, QdfsError } from "../../base/errors.ts";
-import type { ControlConnection, ControlDialer } from "../../ports.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { ControlConnection, ControlDialer } from "../../core/ports.ts";
 
 /** Error codes which mean that the leader itself is unavailable. */
 const AWAY: ReadonlySet<string> = new Set(["CLUSTER_UNREACHABLE", "SHUTTING_DOWN"]);

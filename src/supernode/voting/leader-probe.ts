@@ -2,9 +2,9 @@
  * Checks that a standby can call the leader (P26). Heartbeats do not show that: behind a firewall that blocks its inbound ports,
  * a leader still reaches everybody, but no DataNode and no command reaches it.
  */
-import { memberWith, superNodeName } from "../../cluster/supernodes.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Sender } from "../../wire/messages.ts";
+import { memberWith, superNodeName } from "../../core/cluster/map/supernodes.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Sender } from "../../core/wire/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import type { Peers } from "./peers.ts";
 

@@ -4,13 +4,14 @@
  * serial number, and is satisfied once a majority has acknowledged a heartbeat sent after the request. Concurrent requests
  * therefore share heartbeats. The only SuperNode of a cluster sends no heartbeats and has no timer.
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { Pauses, sleep } from "../../base/sleep.ts";
-import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../cluster/supernodes.ts";
-import { compareTerms } from "../../cluster/votes.ts";
-import { PROBE_MS } from "../../limits.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
-import type { ClusterMap, LeadRequest, SuperNodeMember, Term, VoteReply } from "../../wire/messages.ts";
+
+import { Pauses, sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../core/cluster/map/supernodes.ts";
+import { compareTerms } from "../../core/cluster/map/votes.ts";
+import { PROBE_MS } from "../../core/limits.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import type { ClusterMap, LeadRequest, SuperNodeMember, Term, VoteReply } from "../../core/wire/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import type { Majority } from "../membership/map-in-force.ts";
 import { LEAD_MS, type Peers } from "./peers.ts";

@@ -1,17 +1,16 @@
 /** The leader admits and removes SuperNodes, and changes the voters to match (P29). */
 
-import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { deadline } from "../../base/retry.ts";
-import { sleep } from "../../base/sleep.ts";
-import { andList } from "../../base/text.ts";
-import { parseAddress } from "../../base/units.ts";
-import { levelFor } from "../../cluster/features.ts";
-import { FORMAT_LEVEL, levelOf } from "../../cluster/format-level.ts";
-import { hostOf, isWildcard } from "../../cluster/hosts.ts";
-import { isId } from "../../cluster/lineage.ts";
-import { withRetention } from "../../cluster/retention.ts";
-import { requireMembersKnow, STORE_LEVEL, storeLevelOf, withFeature } from "../../cluster/store-level.ts";
+import { deadline } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { type DetailsOf, detailsOf } from "../../core/base/error-details.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { andList } from "../../core/base/text.ts";
+import { parseAddress } from "../../core/base/units.ts";
+import { levelFor } from "../../core/cluster/levels/features.ts";
+import { FORMAT_LEVEL, levelOf } from "../../core/cluster/levels/format-level.ts";
+import { requireMembersKnow, STORE_LEVEL, storeLevelOf, withFeature } from "../../core/cluster/levels/store-level.ts";
+import { hostOf, isWildcard } from "../../core/cluster/map/hosts.ts";
+import { isId } from "../../core/cluster/map/lineage.ts";
 import {
   isMajority,
   isVoter,
@@ -24,8 +23,9 @@ import {
   withLeader,
   withMembers,
   withNextVoters,
-} from "../../cluster/supernodes.ts";
-import type { ControlDialer, Runtime } from "../../ports.ts";
+} from "../../core/cluster/map/supernodes.ts";
+import { withRetention } from "../../core/cluster/retention/retention.ts";
+import type { ControlDialer, Runtime } from "../../core/ports.ts";
 import {
   type ClusterMap,
   type JoinSuperNodeReply,
@@ -34,7 +34,7 @@ import {
   type RemoveSuperNodeRequest,
   SecurityMode,
   type SuperNodeMember,
-} from "../../wire/messages.ts";
+} from "../../core/wire/messages.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { retentionIn } from "./join.ts";

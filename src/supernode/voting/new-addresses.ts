@@ -3,9 +3,9 @@
  * members dial the new addresses, elect a leader as usual, and that leader stores the addresses in the map. Votes are tied to
  * disk IDs, so a wrong address can delay an election, but cannot forge a majority.
  */
-import { withMembers } from "../../cluster/supernodes.ts";
-import type { ControlDialer } from "../../ports.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import { withMembers } from "../../core/cluster/map/supernodes.ts";
+import type { ControlDialer } from "../../core/ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 
 export class NewAddresses {
   readonly #pending: Map<string, string>;

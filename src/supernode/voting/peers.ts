@@ -1,10 +1,10 @@
 /** This SuperNode's view of the other SuperNodes: a connection to each, and the last reply from each. */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { checkedMap } from "../../cluster/check-map.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { FIRST_SUPERNODE, memberWith, superNodeName } from "../../cluster/supernodes.ts";
-import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
-import type { ClusterMap, Sender, SuperNodeMember, VoteReply } from "../../wire/messages.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { checkedMap } from "../../core/cluster/levels/check-map.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { FIRST_SUPERNODE, memberWith, superNodeName } from "../../core/cluster/map/supernodes.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
+import type { ClusterMap, Sender, SuperNodeMember, VoteReply } from "../../core/wire/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 
 /** The interval between the leader's heartbeats. */

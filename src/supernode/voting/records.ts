@@ -3,11 +3,11 @@
  * hashes of audit logs. These records travel with the leader's heartbeats and the replies. They do not go through consensus, so a
  * failover can lose the last half second of them.
  */
-import type { AuditLog } from "../../access/audit-log.ts";
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Log } from "../../ports.ts";
-import type { BackupSource, EventStore } from "../../supernode-ports.ts";
-import type { LeadRequest, VoteReply } from "../../wire/messages.ts";
+import type { AuditLog } from "../../core/access/audit-log.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Log } from "../../core/ports.ts";
+import type { BackupSource, EventStore } from "../../core/supernode-ports.ts";
+import type { LeadRequest, VoteReply } from "../../core/wire/messages.ts";
 import type { LastSeenAccounts } from "../membership/last-seen.ts";
 
 /** A new leader resends this many events, because an earlier leader may have used their serial numbers for other events. */

@@ -1,9 +1,9 @@
 /** What `qdfs status` says about the SuperNodes. */
-import { andList } from "../../base/text.ts";
-import { formatDuration } from "../../base/units.ts";
-import { VERSION } from "../../base/version.ts";
-import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } from "../../cluster/supernodes.ts";
-import type { ClusterMap, StatusReply, SuperNodeStatus, WorkerReport } from "../../wire/messages.ts";
+import { andList } from "../../core/base/text.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import { VERSION } from "../../core/base/version.ts";
+import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
+import type { ClusterMap, StatusReply, SuperNodeStatus, WorkerReport } from "../../core/wire/messages.ts";
 import type { Peers } from "./peers.ts";
 
 /**

@@ -1,10 +1,10 @@
 /**
  * The persistent vote of this SuperNode (P25). Each change is checked and written atomically, and is durable before the reply.
  */
-import { codeOf } from "../../base/errors.ts";
-import { promisedBy, withAccepted, withPromise } from "../../cluster/votes.ts";
-import type { MapStore } from "../../supernode-ports.ts";
-import type { ClusterMap, StoredVote, Term } from "../../wire/messages.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import { promisedBy, withAccepted, withPromise } from "../../core/cluster/map/votes.ts";
+import type { MapStore } from "../../core/supernode-ports.ts";
+import type { ClusterMap, StoredVote, Term } from "../../core/wire/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 
 export class Voter {

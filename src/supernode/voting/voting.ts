@@ -2,16 +2,23 @@
  * Tracks whether this SuperNode is the leader or a standby, and answers the other members. A SuperNode leads from when the first
  * map of its term is committed until it learns of a later term or loses its majority. A sole voter leads from startup (P36).
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { VERSION } from "../../base/version.ts";
-import { checkedMap } from "../../cluster/check-map.ts";
-import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import { hasSeveral, isRemovedMember, isSoleVoter, leaderOf, memberWith, superNodeName } from "../../cluster/supernodes.ts";
-import { baseOf, compareTerms, continues, termOf } from "../../cluster/votes.ts";
-import type { ControlConnection, ControlDialer, Runtime } from "../../ports.ts";
-import type { MapStore } from "../../supernode-ports.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { VERSION } from "../../core/base/version.ts";
+import { checkedMap } from "../../core/cluster/levels/check-map.ts";
+import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import {
+  hasSeveral,
+  isRemovedMember,
+  isSoleVoter,
+  leaderOf,
+  memberWith,
+  superNodeName,
+} from "../../core/cluster/map/supernodes.ts";
+import { baseOf, compareTerms, continues, termOf } from "../../core/cluster/map/votes.ts";
+import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
+import type { MapStore } from "../../core/supernode-ports.ts";
 import type {
   ClusterMap,
   ConfirmReply,
@@ -21,7 +28,7 @@ import type {
   Term,
   VoteReply,
   VoteRequest,
-} from "../../wire/messages.ts";
+} from "../../core/wire/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import { removed } from "../membership/replaced.ts";
 import { Election } from "./election.ts";

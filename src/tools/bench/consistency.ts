@@ -1,8 +1,8 @@
 /** `npm run bench:consistency`: runs `qdfs bench --check` against qdfs and other stores, and writes the manual's table. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatCount } from "../../base/units.ts";
-import { VERSION } from "../../base/version.ts";
+import { formatCount } from "../../core/base/units.ts";
+import { VERSION } from "../../core/base/version.ts";
 import type { S3CheckResult } from "../../verify/s3/check.ts";
 import { s3CheckLines } from "../../verify/s3/check-report.ts";
 import { FEATURES, MIXED } from "../../verify/s3/features.ts";

@@ -2,8 +2,8 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../base/errors.ts";
-import { Child } from "../../supervisor/child.ts";
+import { assert } from "../../core/base/errors.ts";
+import { Child } from "../../host/supervisor/child.ts";
 import { endWithThisProcess } from "../children.ts";
 import { freePort } from "../free-port.ts";
 import type { Setup, StorageNode } from "./store.ts";

@@ -1,5 +1,5 @@
 /** The part of docs/reference/performance.md about large objects. No sentence here may assume a result. */
-import { formatRoundSize } from "../../base/units.ts";
+import { formatRoundSize } from "../../core/base/units.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { type LargeFigure, type LargeObjects, MEDIUM_IN_FLIGHT } from "./large-objects.ts";
 import { PART_BYTES, PARTS_IN_FLIGHT } from "./s3-client.ts";

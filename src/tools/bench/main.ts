@@ -3,9 +3,9 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { Exit, messageOf } from "../../base/errors.ts";
-import { parseCount } from "../../base/units.ts";
-import { VERSION } from "../../base/version.ts";
+import { Exit, messageOf } from "../../core/base/errors.ts";
+import { parseCount } from "../../core/base/units.ts";
+import { VERSION } from "../../core/base/version.ts";
 import { joinBlocks, partOf, withPart } from "../markdown.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { type LargeObjects, type LargeSettings, measureLargeObjects } from "./large-objects.ts";

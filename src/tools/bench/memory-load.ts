@@ -1,8 +1,8 @@
 /** One server in a small container: its memory under many slow transfers, and how long another client waits meanwhile. */
 import { randomBytes } from "node:crypto";
-import { assert } from "../../base/errors.ts";
-import { formatCount, formatRoundSize } from "../../base/units.ts";
-import { MIB } from "../../limits.ts";
+import { assert } from "../../core/base/errors.ts";
+import { formatCount, formatRoundSize } from "../../core/base/units.ts";
+import { MIB } from "../../core/limits.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { contentsOf, percentile } from "./load.ts";
 import { memoryMib } from "./machine.ts";

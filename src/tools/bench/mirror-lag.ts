@@ -2,10 +2,11 @@
  * How far a mirror is behind. A client writes small objects to one cluster at a fixed rate, and a second cluster mirrors them.
  * The lag of a write is the time from its acknowledgement until the stored status of the mirror first covers it.
  */
-import { formatCount } from "../../base/units.ts";
-import { completeAtMs, Mirrors } from "../../buckets/mirrors.ts";
+
+import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import { connect } from "../../client/connect.ts";
-import { realRuntime } from "../../runtime/runtime.ts";
+import { formatCount } from "../../core/base/units.ts";
+import { completeAtMs, Mirrors } from "../../frontends/buckets/mirrors.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { Daemon } from "./daemon.ts";
 import { ACCESS, BUCKET } from "./s3-client.ts";

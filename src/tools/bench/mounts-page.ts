@@ -1,5 +1,5 @@
 /** The part of docs/reference/performance.md about mounts. No sentence here may assume a result. */
-import { formatRoundSize } from "../../base/units.ts";
+import { formatRoundSize } from "../../core/base/units.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { type MountTimes, SQLITE_COMMITS, type Workload } from "./mounts.ts";
 

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { MIB } from "../../limits.ts";
+import { MIB } from "../../core/limits.ts";
 import { Daemon } from "./daemon.ts";
 import { median } from "./load.ts";
 import { eventually, type Setup } from "./store.ts";

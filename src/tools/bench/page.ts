@@ -1,6 +1,6 @@
 /** docs/reference/performance.md and the figures of the README, from one run. No sentence here may assume a result. */
 
-import { formatRoundSize } from "../../base/units.ts";
+import { formatRoundSize } from "../../core/base/units.ts";
 import { type Block, emptyPart, joinBlocks, markdownTable, wrap } from "../markdown.ts";
 import type { LargeObjects } from "./large-objects.ts";
 import { largeObjectBlocks } from "./large-objects-page.ts";

@@ -1,5 +1,5 @@
 /** The part of docs/reference/performance.md about ranged reads by DuckDB. No sentence here may assume a result. */
-import { MIB } from "../../limits.ts";
+import { MIB } from "../../core/limits.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import type { ParquetQuery, ParquetTimes } from "./parquet.ts";
 

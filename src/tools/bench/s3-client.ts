@@ -1,6 +1,6 @@
 /** Any S3 service, through the client of the runtime. */
 import { sign } from "aws4";
-import { freeBytes } from "../../base/free-bytes.ts";
+import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { type Client, eventually } from "./store.ts";
 
 export const BUCKET = "bench";

@@ -1,7 +1,7 @@
 /** The directories in which the compared stores run. */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../../base/errors.ts";
+import { Exit } from "../../core/base/errors.ts";
 import { ROOT } from "../repository.ts";
 import type { Setup } from "./store.ts";
 

@@ -1,9 +1,9 @@
 /** Many S3 clients that send or read slowly, on plain TCP connections. */
 import { randomBytes } from "node:crypto";
 import { connect, type Socket } from "node:net";
-import { parseAddress } from "../../base/units.ts";
-import { KIB } from "../../limits.ts";
-import { limitSocketBuffer } from "../../transport/descriptors.ts";
+import { limitSocketBuffer } from "../../adapters/transport/descriptors.ts";
+import { parseAddress } from "../../core/base/units.ts";
+import { KIB } from "../../core/limits.ts";
 import { signedUrl } from "./s3-client.ts";
 
 export const DOWNLOAD_BYTES_PER_SEC: number = 16 * KIB;

@@ -1,5 +1,5 @@
 /** The part of docs/reference/performance.md about take-overs. No sentence here may assume a result. */
-import { formatCount } from "../../base/units.ts";
+import { formatCount } from "../../core/base/units.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { FAULTS, median } from "./load.ts";
 import type { Counts, TakeOvers } from "./take-overs.ts";

@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import { sign } from "aws4";
+import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import { type Client, connect } from "../../client/connect.ts";
-import { realRuntime } from "../../runtime/runtime.ts";
 import { freePort } from "../free-port.ts";
 import { LocalCluster } from "../local-cluster.ts";
 import type { ServerProcess } from "../server-process.ts";

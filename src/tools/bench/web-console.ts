@@ -2,11 +2,11 @@
 import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { chromium, type Page } from "playwright-core";
-import { medianOf } from "../../base/median.ts";
-import { several } from "../../base/parallel.ts";
-import { formatCount, formatRoundSize } from "../../base/units.ts";
 import { connect } from "../../client/connect.ts";
-import { FILES_IN_FLIGHT, KIB, MIB } from "../../limits.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { medianOf } from "../../core/base/metrics/median.ts";
+import { formatCount, formatRoundSize } from "../../core/base/units.ts";
+import { FILES_IN_FLIGHT, KIB, MIB } from "../../core/limits.ts";
 import { LocalCluster } from "../local-cluster.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 import { memoryMib } from "./machine.ts";

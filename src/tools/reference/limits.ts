@@ -1,5 +1,5 @@
 /** The limits that users meet, with the values of the source. Most others only bound queues and caches. */
-import { formatCount, formatDuration, formatRoundSize } from "../../base/units.ts";
+import { formatCount, formatDuration, formatRoundSize } from "../../core/base/units.ts";
 import {
   ACCOUNTS_MAX,
   ARCHIVED_RANGES_MAX,
@@ -30,8 +30,8 @@ import {
   USERS_BYTES_MAX,
   USERS_MAX,
   ZONE_CHARS_MAX,
-} from "../../limits.ts";
-import { S3_HEADERS_MAX } from "../../s3/connections.ts";
+} from "../../core/limits.ts";
+import { S3_HEADERS_MAX } from "../../frontends/s3/connections.ts";
 import { type Block, markdownTable, wrap } from "../markdown.ts";
 
 const [count, size] = [formatCount, formatRoundSize];

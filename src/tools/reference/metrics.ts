@@ -10,8 +10,8 @@ const HISTOGRAMS = ["durations", "amounts"];
 const SERVERS = [
   { title: "SuperNode", folder: "src/supernode/" },
   { title: "DataNode", folder: "src/datanode/" },
-  { title: "SuperNode and DataNode", folder: "src/workers/" },
-  { title: "S3 gateway", folder: "src/s3/" },
+  { title: "SuperNode and DataNode", folder: "src/core/workers/" },
+  { title: "S3 gateway", folder: "src/frontends/s3/" },
 ];
 
 interface Metric {

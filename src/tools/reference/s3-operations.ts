@@ -1,6 +1,6 @@
 /** The operations of S3: those in the gateway's table, and the others that Amazon's SDK knows. */
 import * as sdk from "@aws-sdk/client-s3";
-import { OPERATIONS } from "../../s3/gateway/operations.ts";
+import { OPERATIONS } from "../../frontends/s3/gateway/operations.ts";
 import { type Block, code, markdownTable, wrap } from "../markdown.ts";
 
 const [GET, PUT] = [OPERATIONS.GetObject, OPERATIONS.PutObject];

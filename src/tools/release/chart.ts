@@ -1,8 +1,8 @@
 /** The Helm chart of a release. */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../base/errors.ts";
-import { VERSION } from "../../base/version.ts";
+import { assert } from "../../core/base/errors.ts";
+import { VERSION } from "../../core/base/version.ts";
 import { ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";
 

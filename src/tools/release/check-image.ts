@@ -4,7 +4,7 @@
  */
 import { randomBytes, randomUUID } from "node:crypto";
 import { join } from "node:path";
-import { again, retry } from "../../base/retry.ts";
+import { again, retry } from "../../core/base/concurrency/retry.ts";
 import { run, runCommand } from "../run-command.ts";
 import { isThisMachine, LINUX_PLATFORMS } from "./executables.ts";
 import { imageFile } from "./files.ts";

@@ -1,7 +1,7 @@
 /** The Debian package, from the files in deploy/debian. */
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { VERSION } from "../../base/version.ts";
+import { VERSION } from "../../core/base/version.ts";
 import { LICENSES_FILE } from "../licenses.ts";
 import { DIST, ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";

@@ -1,7 +1,7 @@
 /** The executables of a release. Bun compiles for another platform with that platform's binary, which comes from npm. */
 import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../base/errors.ts";
+import { assert } from "../../core/base/errors.ts";
 import { BYTECODE, compile, MACHINE_CODE } from "../executable.ts";
 import { ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";

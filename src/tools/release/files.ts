@@ -1,7 +1,7 @@
 /** The names of a release's files, and their checksums. */
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
-import { VERSION } from "../../base/version.ts";
+import { VERSION } from "../../core/base/version.ts";
 import { LICENSES_FILE } from "../licenses.ts";
 import { LINUX_PLATFORMS, PLATFORMS, type Platform } from "./executables.ts";
 

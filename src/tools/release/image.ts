@@ -4,7 +4,7 @@
  */
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { VERSION } from "../../base/version.ts";
+import { VERSION } from "../../core/base/version.ts";
 import { currentCommit } from "../executable.ts";
 import { LICENSES_FILE } from "../licenses.ts";
 import { DIST, ROOT } from "../repository.ts";

@@ -1,10 +1,11 @@
 /** The man page qdfs(1). It is generated from the command classes, like `qdfs help` and docs/reference. */
-import { ERRORS } from "../../base/errors.ts";
-import { VERSION } from "../../base/version.ts";
+
 import { syntaxOf } from "../../cli/entry/help.ts";
 import type { Term } from "../../cli/entry/layout.ts";
 import { runnablesOf } from "../../cli/entry/subcommands.ts";
 import { CATEGORIES, VERBS } from "../../cli/entry/verbs.ts";
+import { ERRORS } from "../../core/base/errors.ts";
+import { VERSION } from "../../core/base/version.ts";
 
 /** Escapes text for roff, in which a backslash begins an escape, and a line that begins with "." or "'" is a request. */
 function escaped(text: string): string {

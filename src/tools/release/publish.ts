@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { VERSION } from "../../base/version.ts";
+import { VERSION } from "../../core/base/version.ts";
 import { ROOT } from "../repository.ts";
 import { packageChart } from "./chart.ts";
 import { BUILT_FILES, CHECKSUMS_FILE, formatChecksums } from "./files.ts";

@@ -1,9 +1,9 @@
 /**
  * Compares two results: a ratio per figure, and the conditions that differ. Several results on one side count as their median.
  */
-import { medianOf } from "../../base/median.ts";
-import { columnsOf, tableLines } from "../../base/table.ts";
-import { formatCount } from "../../base/units.ts";
+import { medianOf } from "../../core/base/metrics/median.ts";
+import { columnsOf, tableLines } from "../../core/base/table.ts";
+import { formatCount } from "../../core/base/units.ts";
 import type { ResultFigures } from "./result-file.ts";
 
 export interface ComparedFigure {

@@ -1,5 +1,5 @@
 /** The conditions of a run in words. Figures are never shown without them. */
-import { formatCount, formatMany, formatSize } from "../../base/units.ts";
+import { formatCount, formatMany, formatSize } from "../../core/base/units.ts";
 import { hasContent, type OperationKind } from "./mix.ts";
 import type { BenchResult } from "./result.ts";
 import { formatSizes } from "./sizes.ts";

@@ -7,8 +7,8 @@
  * Open loop (a rate): operation i is due at start + i / rate, whatever happens to the others. Its latency counts from then, even
  * if it had to wait for a slot. So a stall shows in every operation that it delayed ("coordinated omission", Tene 2013).
  */
-import { sleep } from "../../base/sleep.ts";
-import type { Clock, Timers } from "../../ports.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import type { Clock, Timers } from "../../core/ports.ts";
 import { ALL, type Share } from "./share.ts";
 
 /** Performs one operation for a logical client. Resolves with false if it failed. */

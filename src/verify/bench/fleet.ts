@@ -1,5 +1,5 @@
 /** The client processes that share the load of a run, as the run sees them. processes/start-fleet.ts implements them. */
-import type { QdfsError } from "../../base/errors.ts";
+import type { QdfsError } from "../../core/base/errors.ts";
 import type { Emit } from "./meter.ts";
 import type { Observer } from "./observer.ts";
 import type { BenchPlan } from "./plan.ts";

@@ -1,6 +1,6 @@
 /** Chooses the file of the next operation. */
-import { unreachable } from "../../base/errors.ts";
-import type { Random } from "../../ports.ts";
+import { unreachable } from "../../core/base/errors.ts";
+import type { Random } from "../../core/ports.ts";
 import { ALL, type Share } from "./share.ts";
 
 export const KEYS = ["uniform", "zipfian", "sequential"] as const;

@@ -1,5 +1,5 @@
 /** Counts per kind of operation and per node. Counts of other processes and intervals can be added. */
-import { type ErrorCode, isErrorCode } from "../../base/errors.ts";
+import { type ErrorCode, isErrorCode } from "../../core/base/errors.ts";
 import { type CurvePoint, Latencies, type LatencySummary } from "./latency.ts";
 import { KINDS, type OperationKind } from "./mix.ts";
 

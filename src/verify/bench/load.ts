@@ -1,6 +1,6 @@
 /** The part of a run's load that one process produces: all of it, or its share. */
-import { sleep } from "../../base/sleep.ts";
-import type { Cancel, Runtime } from "../../ports.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
 
 import { drive } from "./drive.ts";
 import { type Emit, Meter } from "./meter.ts";

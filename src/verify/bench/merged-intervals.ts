@@ -2,7 +2,7 @@
  * Merges the counts of all processes, interval by interval. Histograms are merged bucket by bucket. So a percentile is that of
  * all operations, not a mean of percentiles.
  */
-import { assert } from "../../base/errors.ts";
+import { assert } from "../../core/base/errors.ts";
 import { LoadCounts } from "./load-counts.ts";
 import type { Interval } from "./series.ts";
 import { type Stability, stabilityOf } from "./stability.ts";

@@ -1,7 +1,7 @@
 /** The shares of the kinds of operations. The named mixes are mostly reads, mostly writes, half of each, and listings. */
-import { QdfsError } from "../../base/errors.ts";
-import { parseCount } from "../../base/units.ts";
-import type { Random } from "../../ports.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount } from "../../core/base/units.ts";
+import type { Random } from "../../core/ports.ts";
 
 /** `create` is a put that requires the file to be absent, `replace` one that requires the newest version known to the bench. */
 export const KINDS = ["put", "get", "ls", "rm", "create", "replace", "restore"] as const;

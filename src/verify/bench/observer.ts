@@ -1,5 +1,5 @@
 /** One finished operation, as the trace shows it to people and the history records it for a checker. */
-import type { ErrorCode } from "../../base/errors.ts";
+import type { ErrorCode } from "../../core/base/errors.ts";
 import type { Precondition, RecordedListing, RecordedOperation, Refusal } from "../check/history.ts";
 import type { OperationKind } from "./mix.ts";
 

@@ -1,8 +1,8 @@
 /** Performs single operations of logical clients. Each one is timed, counted, and passed to the observer if there is one. */
-import { codeOf, unreachable } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { ROOT } from "../../base/path.ts";
-import type { Runtime } from "../../ports.ts";
+import { codeOf, unreachable } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ROOT } from "../../core/base/path.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { failedChange } from "../check/failure.ts";
 import { drawerOf } from "./keys.ts";
 import type { Meter } from "./meter.ts";

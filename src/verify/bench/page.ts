@@ -1,6 +1,6 @@
 /** The result as a self-contained HTML page: no scripts, no network, inline plots, light and dark mode. */
-import { formatCount, formatSize } from "../../base/units.ts";
-import { type Chart, COLOURS, chartHtml, escapeHtml, type Line } from "../../views/chart.ts";
+import { formatCount, formatSize } from "../../core/base/units.ts";
+import { type Chart, COLOURS, chartHtml, escapeHtml, type Line } from "../../core/views/chart.ts";
 import { judgementLines } from "../check/format.ts";
 import { conditionLines, nodeTitles, rowConditions } from "./conditions.ts";
 import { hasContent, type OperationKind } from "./mix.ts";

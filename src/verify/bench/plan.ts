@@ -1,7 +1,7 @@
 /** The checked settings of one run. */
-import { QdfsError } from "../../base/errors.ts";
-import { parseCount, parseSeconds } from "../../base/units.ts";
-import { KIB } from "../../limits.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount, parseSeconds } from "../../core/base/units.ts";
+import { KIB } from "../../core/limits.ts";
 import { isKeys, KEYS, type Keys } from "./keys.ts";
 import { isMixName, isSingle, MIXES, type Mix, parseOperations, SINGLES } from "./mix.ts";
 import { minBytesOf, parseSizes, type Sizes } from "./sizes.ts";

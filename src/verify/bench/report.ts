@@ -1,6 +1,6 @@
 /** Formats the result as tables. Every row of figures also shows its conditions, so that it can be quoted. */
-import { columnsOf, tableLines } from "../../base/table.ts";
-import { formatCount, formatSize } from "../../base/units.ts";
+import { columnsOf, tableLines } from "../../core/base/table.ts";
+import { formatCount, formatSize } from "../../core/base/units.ts";
 import { judgementLines } from "../check/format.ts";
 import { conditionLines, nodeTitles, rowConditions } from "./conditions.ts";
 import type { KindResult } from "./load-counts.ts";

@@ -1,5 +1,5 @@
 /** Reads results that `qdfs bench --json` printed. Fields are read by name, so that results of other versions work, too. */
-import { messageOf, QdfsError } from "../../base/errors.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { KINDS } from "./mix.ts";
 
 export interface Figure {

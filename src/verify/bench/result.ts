@@ -1,5 +1,5 @@
 /** The result of a run with all its conditions. This is the JSON output of `qdfs bench`. */
-import type { ErrorCode } from "../../base/errors.ts";
+import type { ErrorCode } from "../../core/base/errors.ts";
 import type { BenchCheck } from "./check.ts";
 import type { Keys } from "./keys.ts";
 import type { KindResult, NodeCounts } from "./load-counts.ts";

@@ -1,8 +1,9 @@
 /** A complete run: write the files, warm up, measure, check, clean up. */
-import { assert, codeOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { several } from "../../base/parallel.ts";
-import type { Runtime } from "../../ports.ts";
+
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { Runtime } from "../../core/ports.ts";
 
 import { KeptHistory } from "./check.ts";
 import type { Fleet, FleetJob, LoadEnd, LoadProcess } from "./fleet.ts";

@@ -1,7 +1,7 @@
 /** Runs the operations of the bench against an S3 service. Paths are keys, and the endpoints take turns as the nodes. */
-import { AssertionFailed, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { brokenListing, parseObjectsPage } from "../../s3/import/listing.ts";
+import { AssertionFailed, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { brokenListing, parseObjectsPage } from "../../frontends/s3/import/listing.ts";
 import type { Precondition } from "../check/history.ts";
 import { failureOfResponse, type RemoteService } from "../s3/remote-service.ts";
 import { documentOf, type S3Request, type S3Response, s3CodeOf } from "../s3/service.ts";

@@ -1,8 +1,8 @@
 /** Sizes of contents: one size, a range, or a mix that resembles real files. */
-import { QdfsError } from "../../base/errors.ts";
-import { formatSize, parseSize } from "../../base/units.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { formatSize, parseSize } from "../../core/base/units.ts";
 
-import { KIB, MIB } from "../../limits.ts";
+import { KIB, MIB } from "../../core/limits.ts";
 
 /** Content size of one operation. Each operation in progress holds its content in memory. */
 const BENCH_SIZE_BYTES_MAX = 64 * MIB;

@@ -3,7 +3,7 @@
  * (verify/bench/processes/target.ts), for S3 (s3-target.ts), and by a fake in tests. Every call rejects with QdfsError;
  * any other error is a bug.
  */
-import type { Path } from "../../base/ids.ts";
+import type { Path } from "../../core/base/ids.ts";
 import type { Precondition } from "../check/history.ts";
 
 /** The new version, and the node that coordinated the change. */

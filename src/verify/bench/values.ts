@@ -3,7 +3,7 @@
  * The size of the content follows from the put's number. So a reader can tell whether it has the complete content of one put,
  * without asking who wrote or stored it. This also works between the processes of a run.
  */
-import type { Random } from "../../ports.ts";
+import type { Random } from "../../core/ports.ts";
 import { ALL, type Share } from "./share.ts";
 import { maxBytesOf, type Sizes, sizeAt } from "./sizes.ts";
 

@@ -1,5 +1,5 @@
 /** Counts how the operations of a run ended. */
-import { type ErrorCode, isDefinite } from "../../base/errors.ts";
+import { type ErrorCode, isDefinite } from "../../core/base/errors.ts";
 
 export const KINDS = ["put", "get", "rm", "ls"] as const;
 export type OperationKind = (typeof KINDS)[number];

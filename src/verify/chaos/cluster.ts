@@ -1,5 +1,5 @@
 /** The cluster of a chaos run: real processes in the executable (the folder `processes`), a fake in tests. */
-import type { Random } from "../../ports.ts";
+import type { Random } from "../../core/ports.ts";
 import type { CLIENT, FaultKind, ServerName } from "./faults.ts";
 
 /** Ends a fault. Called once. */

@@ -1,8 +1,8 @@
 /** The contents that a chaos run writes. They have many sizes, and each one identifies its put. */
 
-import { type Code, SHARD_BYTES_MIN } from "../../cluster/storage.ts";
-import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../limits.ts";
-import type { Clock, Random } from "../../ports.ts";
+import { type Code, SHARD_BYTES_MIN } from "../../core/cluster/capacity/storage.ts";
+import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../core/limits.ts";
+import type { Clock, Random } from "../../core/ports.ts";
 import { contentBlock, VALUE_ID_BYTES, Values } from "../bench/values.ts";
 
 /** Sizes that are stored inline, up to the largest possible one. */

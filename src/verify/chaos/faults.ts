@@ -2,8 +2,8 @@
  * The faults of a chaos run and their plan: when each one happens, on which servers, and for how long. The plan depends only on
  * the seed. The timing of the real processes does not.
  */
-import { assert } from "../../base/errors.ts";
-import type { Random } from "../../ports.ts";
+import { assert } from "../../core/base/errors.ts";
+import type { Random } from "../../core/ports.ts";
 
 /** All kinds of faults, with their lines in `qdfs help chaos`. */
 export const FAULTS = {

@@ -2,12 +2,13 @@
  * Checks at the end of a run, after all faults: the cluster is healthy, reads and the listing agree, and files that were already
  * checked have not changed.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import { isLeaderless } from "../../cluster/supernodes.ts";
-import type { Runtime } from "../../ports.ts";
-import { NodeState } from "../../wire/messages.ts";
+
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isLeaderless } from "../../core/cluster/map/supernodes.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { NodeState } from "../../core/wire/messages.ts";
 import { valueIdOf } from "./contents.ts";
 import type { FileFate } from "./judge.ts";
 import type { ChaosClient } from "./workload.ts";

@@ -3,11 +3,12 @@
  * whether one order of the operations explains all answers. Two checks are added, because the checker cannot make them: an
  * acknowledged put must still be in the history unless retention dropped it, and a put that certainly failed must never be read.
  */
-import { codeOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
-import type { Runtime } from "../../ports.ts";
-import type { Version } from "../../wire/messages.ts";
+
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Version } from "../../core/wire/messages.ts";
 import { operationLine } from "../check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 import { type Judgement, judge } from "../check/judge.ts";

@@ -2,10 +2,11 @@
  * Applies the faults of a plan to a cluster, and reverts every one of them. A process has at most one fault of its own at a time
  * (killed, suspended or damaged). Faults of links, disks and clocks are independent of that.
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { sleep } from "../../base/sleep.ts";
-import { formatDuration } from "../../base/units.ts";
-import type { Random, Runtime } from "../../ports.ts";
+
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { formatDuration } from "../../core/base/units.ts";
+import type { Random, Runtime } from "../../core/ports.ts";
 import type { ClusterUnderTest, Undo } from "./cluster.ts";
 import type { Fault, FaultKind, ServerName } from "./faults.ts";
 

@@ -1,9 +1,9 @@
 /** The checked settings of one chaos run. */
 
-import { QdfsError } from "../../base/errors.ts";
-import { parseCount, parseSeconds } from "../../base/units.ts";
-import type { Code } from "../../cluster/storage.ts";
-import { SUPERNODES_MAX } from "../../cluster/supernodes.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount, parseSeconds } from "../../core/base/units.ts";
+import type { Code } from "../../core/cluster/capacity/storage.ts";
+import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
 import { FAULTS, type FaultKind, isFaultKind } from "./faults.ts";
 
 export interface ChaosPlan {

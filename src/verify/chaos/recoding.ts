@@ -1,9 +1,10 @@
 /** The erasure code of a chaos run. It is set at the start, repeatedly swapped with another scheme, and set again at the end. */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import { sleep } from "../../base/sleep.ts";
+
 import type { Client } from "../../client/client.ts";
-import { type Code, formatCode } from "../../cluster/storage.ts";
-import type { Runtime } from "../../ports.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
+import type { Runtime } from "../../core/ports.ts";
 
 /** The run's code holds for up to this time, and another scheme for up to half of it. */
 const HOLDS_MS_MAX = 16_000;

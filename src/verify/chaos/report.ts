@@ -1,5 +1,5 @@
 /** The result of a run in words. */
-import { formatCount, formatMany, formatSize } from "../../base/units.ts";
+import { formatCount, formatMany, formatSize } from "../../core/base/units.ts";
 import { s3CheckLines } from "../s3/check-report.ts";
 import type { ChaosResult } from "./run.ts";
 

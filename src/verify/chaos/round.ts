@@ -2,7 +2,7 @@
  * A round has a few hot files that exist for some seconds, and all operations on them. Rounds limit the memory of a run: once a
  * round has been checked, only a few words about each of its files are kept.
  */
-import type { Path } from "../../base/ids.ts";
+import type { Path } from "../../core/base/ids.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 
 export type Recorded = RecordedOperation | RecordedListing;

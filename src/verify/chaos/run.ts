@@ -1,8 +1,8 @@
 /** A complete chaos run: load with faults, recovery, checks. */
 
-import { QdfsError } from "../../base/errors.ts";
 import type { Client } from "../../client/client.ts";
-import type { Random, Runtime } from "../../ports.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Random, Runtime } from "../../core/ports.ts";
 import { drive } from "../bench/drive.ts";
 import { COMMANDS } from "../reports/commands.ts";
 import { OUTAGES } from "../reports/outages.ts";

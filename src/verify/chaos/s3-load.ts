@@ -1,6 +1,6 @@
 /** The checked S3 load of a chaos run, which goes through its gateways beside the usual load. */
-import { INLINE_BYTES_MAX } from "../../limits.ts";
-import type { Runtime } from "../../ports.ts";
+import { INLINE_BYTES_MAX } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { runS3Check, type S3CheckResult } from "../s3/check.ts";
 import { probeS3 } from "../s3/probe.ts";
 import type { S3Service } from "../s3/service.ts";

@@ -2,11 +2,12 @@
  * The load of a chaos run, through the client library. Half of it is reads, the other half changes to a few hot files: plain and
  * conditional puts, removals, and files in chunks. There are also some listings. Every call and its result are recorded.
  */
-import { checksumOf } from "../../base/checksum.ts";
-import { assert, codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+
 import type { Client } from "../../client/client.ts";
-import type { Runtime } from "../../ports.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { failedChange } from "../check/failure.ts";
 import type { Precondition, RecordedListing, RecordedOperation } from "../check/history.ts";
 import { ChaosCounts, type OperationKind } from "./chaos-counts.ts";

@@ -1,6 +1,6 @@
 /** What a checker learns from the failure of a change. */
-import { detailsOf } from "../../base/error-details.ts";
-import { codeOf, type ErrorCode, isDefinite } from "../../base/errors.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
+import { codeOf, type ErrorCode, isDefinite } from "../../core/base/errors.ts";
 import type { RecordedOperation, Refusal } from "./history.ts";
 
 const REFUSALS: Partial<Readonly<Record<ErrorCode, Refusal>>> = {

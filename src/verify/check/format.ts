@@ -1,6 +1,6 @@
 /** Describes verdicts and operations in words. */
-import { unreachable } from "../../base/errors.ts";
-import { formatCount } from "../../base/units.ts";
+import { unreachable } from "../../core/base/errors.ts";
+import { formatCount } from "../../core/base/units.ts";
 import type { RecordedListing, RecordedOperation } from "./history.ts";
 import type { Judgement } from "./judge.ts";
 import { foundNothing } from "./model.ts";

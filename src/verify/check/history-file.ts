@@ -2,7 +2,7 @@
  * A history as a file with one JSON object per line, in any order. Operations are written as by `bench --history`, with the
  * additional fields of `history.ts` if they are needed. Listings are `{"client","kind":"ls",…}`.
  */
-import { messageOf, QdfsError } from "../../base/errors.ts";
+import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Precondition, RecordedGuarantee, RecordedListing, RecordedOperation, Refusal } from "./history.ts";
 
 /** Without the line end. */

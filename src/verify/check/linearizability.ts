@@ -2,7 +2,7 @@
  * Decides whether the operations in a history are linearizable. This holds for a history if and only if it holds for each file
  * separately (Herlihy and Wing 1990), so each file is searched on its own.
  */
-import { CHECK_VIOLATIONS_MAX, MIB } from "../../limits.ts";
+import { CHECK_VIOLATIONS_MAX, MIB } from "../../core/limits.ts";
 import { contradictionOf } from "./contradiction.ts";
 import { searchOrder } from "./file-search.ts";
 import type { RecordedOperation } from "./history.ts";

@@ -7,7 +7,7 @@
  *
  * For eventual listings, and for those that report that something may be missing, only the last point counts.
  */
-import { CHECK_VIOLATIONS_MAX } from "../../limits.ts";
+import { CHECK_VIOLATIONS_MAX } from "../../core/limits.ts";
 import { countWhile } from "./count-while.ts";
 import { FileChanges } from "./file-changes.ts";
 import type { RecordedListing, RecordedOperation } from "./history.ts";

@@ -1,4 +1,4 @@
-import { QdfsError, unreachable } from "../../base/errors.ts";
+import { QdfsError, unreachable } from "../../core/base/errors.ts";
 import type { Judgement } from "./judge.ts";
 
 /** The failure that ends a command after it has printed the judgement; undefined: no violation. */

@@ -1,10 +1,10 @@
 /** Asks every kind of report about the cluster, and reads its answer as a script or an operator would. */
-import { codeOf } from "../../base/errors.ts";
-import { statusOf } from "../../console/status.ts";
-import { diagnose, isHealthy } from "../../doctor/diagnose.ts";
-import { headline, statusHeadline } from "../../doctor/headline.ts";
-import { answering } from "../../doctor/observations.ts";
-import { Health } from "../../s3/health.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import { diagnose, isHealthy } from "../../core/doctor/diagnose.ts";
+import { headline, statusHeadline } from "../../core/doctor/headline.ts";
+import { answering } from "../../core/doctor/observations.ts";
+import { statusOf } from "../../frontends/console/cluster/status.ts";
+import { Health } from "../../frontends/s3/health.ts";
 import type { ReportPorts } from "./ports.ts";
 
 /** Each level includes the earlier ones. `nothing`: the report says that something is wrong, or that it does not know. */

@@ -2,14 +2,15 @@
  * Runs the commands that promise to wait, and checks each promise at the moment the wait ends. The commands wait by looking at
  * the status, so the check does not use it: it reads the cluster map, and asks the replicas what they hold.
  */
-import { codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { type NodeNumber, nodeName, nodeNamed } from "../../base/ids.ts";
-import { sleep } from "../../base/sleep.ts";
+
 import { drained, type Goal, isSettled, quorumInForce, replaced, stored, untilReached } from "../../client/admin/goals.ts";
-import { isReplica } from "../../cluster/map.ts";
-import type { QuorumSpec } from "../../cluster/quorum-spec.ts";
-import { type Code, formatCode } from "../../cluster/storage.ts";
-import { type ClusterMap, LeaveStep, NodeState, type StatusReply } from "../../wire/messages.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName, nodeNamed } from "../../core/base/ids.ts";
+import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
+import { isReplica } from "../../core/cluster/map/map.ts";
+import type { QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { type ClusterMap, LeaveStep, NodeState, type StatusReply } from "../../core/wire/messages.ts";
 import type { ReportPorts } from "./ports.ts";
 import type { Probes } from "./probes.ts";
 

@@ -3,8 +3,8 @@
  * really read and written. A report may say that it does not know, but it must not promise what does not work. After the outage,
  * all reports must say that the cluster works again, so that a report which never promises anything does not pass.
  */
-import { sleep } from "../../base/sleep.ts";
-import type { Random } from "../../ports.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import type { Random } from "../../core/ports.ts";
 import { claimsOf, LEVELS, type Level } from "./claims.ts";
 import type { ReportPorts, Undo } from "./ports.ts";
 import { Probes } from "./probes.ts";

@@ -1,6 +1,6 @@
 /** The interfaces that the check of reports needs. The simulator and `qdfs chaos` each implement them. */
 import type { Client } from "../../client/client.ts";
-import type { Random, Runtime } from "../../ports.ts";
+import type { Random, Runtime } from "../../core/ports.ts";
 
 /** Ends a fault. */
 export type Undo = () => void;

@@ -1,9 +1,10 @@
 /** Files that show what really works: a small one for each set of replicas, and two that are stored in chunks. */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
+
 import type { Client } from "../../client/client.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { MIB } from "../../limits.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { MIB } from "../../core/limits.ts";
 
 /** How many names are tried to find one for each set of replicas. */
 const NAMES_MAX = 64;

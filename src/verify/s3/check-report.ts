@@ -1,8 +1,8 @@
 /** Describes the result of the S3 check in words. */
-import { QdfsError } from "../../base/errors.ts";
-import { tableLines } from "../../base/table.ts";
-import { oneLine } from "../../base/text.ts";
-import { formatCount, formatMany } from "../../base/units.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { tableLines } from "../../core/base/table.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatCount, formatMany } from "../../core/base/units.ts";
 import type { FeatureResult, S3CheckResult, S3Violation } from "./check.ts";
 import { type ErrorCount, isRead, type S3Operation } from "./history.ts";
 

@@ -1,5 +1,5 @@
 /** Checks whether an S3 service is linearizable: it probes each feature, runs the load, and judges the histories. */
-import { formatMany } from "../../base/units.ts";
+import { formatMany } from "../../core/base/units.ts";
 import { FEATURES, type Feature, type Finding, MIXED } from "./features.ts";
 import { countErrors, type ErrorCount, type S3Operation } from "./history.ts";
 import { judgeFeature } from "./judge.ts";

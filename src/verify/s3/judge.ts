@@ -1,5 +1,5 @@
 /** Turns the histories of a feature's keys into its verdict. */
-import { formatMany } from "../../base/units.ts";
+import { formatMany } from "../../core/base/units.ts";
 import { isLike } from "./evidence.ts";
 import type { Feature, Finding } from "./features.ts";
 import { countErrors, isChange, isRead, overlap, type S3Operation } from "./history.ts";

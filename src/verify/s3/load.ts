@@ -2,11 +2,12 @@
  * The requests of the S3 check. The load runs in short rounds. In each, all clients use one feature on a few new keys. Short
  * histories keep the search fast, even if many outcomes are unknown. Trials then add the evidence that chance has not given.
  */
-import { assert } from "../../base/errors.ts";
-import { several } from "../../base/parallel.ts";
-import { sleep } from "../../base/sleep.ts";
-import { formatCount, formatDuration } from "../../base/units.ts";
-import type { Runtime } from "../../ports.ts";
+
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { assert } from "../../core/base/errors.ts";
+import { formatCount, formatDuration } from "../../core/base/units.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { EVIDENCE_WANTED, evidenceIn } from "./evidence.ts";
 import { type Feature, GET, type Step, type Trial } from "./features.ts";
 import { isAnswered, type S3Operation } from "./history.ts";

@@ -1,6 +1,6 @@
 /** Tries each feature with one request at a time. What fails here is not supported or ignored, and cannot be a race. */
-import { type ErrorCode, QdfsError } from "../../base/errors.ts";
-import type { Runtime } from "../../ports.ts";
+import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { FEATURES, type Feature, type Finding, PUT_AND_GET } from "./features.ts";
 import { isAnswered, isRead } from "./history.ts";
 import { Recorder, TrackedKey } from "./recorder.ts";

@@ -1,7 +1,7 @@
 /** Sends the requests of the S3 check, each exactly once, and records what their responses claim. */
-import { QdfsError } from "../../base/errors.ts";
-import type { Clock } from "../../ports.ts";
-import { xml } from "../../s3/xml.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Clock } from "../../core/ports.ts";
+import { xml } from "../../frontends/s3-protocol/xml.ts";
 import type { Step } from "./features.ts";
 import type { S3Operation, Value } from "./history.ts";
 import { documentOf, type S3Request, type S3Response, type S3Service, s3CodeOf } from "./service.ts";

@@ -1,12 +1,13 @@
 /** Sends the requests of a run to the endpoints of an S3 service, and afterwards removes what they have written. */
-import { assert, codeOf, messageOf, QdfsError } from "../../base/errors.ts";
-import { inParallel } from "../../base/parallel.ts";
-import { backoff, deadline, retry } from "../../base/retry.ts";
-import { uriEncoded } from "../../base/uri.ts";
-import type { Runtime } from "../../ports.ts";
-import { Connection, type ConnectionOptions, refusalIn, refusalOf, wrongAnswer } from "../../s3/import/connection.ts";
-import type { RemoteObject } from "../../s3/import/listing.ts";
-import { RemoteBucket } from "../../s3/import/remote-bucket.ts";
+
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { assert, codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { uriEncoded } from "../../core/base/uri.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { Connection, type ConnectionOptions, refusalIn, refusalOf, wrongAnswer } from "../../frontends/s3/import/connection.ts";
+import type { RemoteObject } from "../../frontends/s3/import/listing.ts";
+import { RemoteBucket } from "../../frontends/s3/import/remote-bucket.ts";
 import { documentOf, type S3Request, type S3Response, type S3Service } from "./service.ts";
 
 export interface RemoteServiceOptions extends Omit<ConnectionOptions, "endpoint"> {

@@ -1,6 +1,6 @@
 /** A new prefix in a bucket of any S3 service, as the benchmark and the consistency check see it. */
-import { parseXml, type XmlNode } from "../../s3/parse-xml.ts";
-import { S3Error } from "../../s3/s3-error.ts";
+import { parseXml, type XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
+import { S3Error } from "../../frontends/s3-protocol/s3-error.ts";
 
 export interface S3Request {
   readonly method: "GET" | "HEAD" | "PUT" | "POST" | "DELETE";

@@ -2,27 +2,28 @@
  * A complete cluster in one process and in virtual time. It runs the same SuperNode, DataNodes and clients as the executable,
  * over in-memory networks and disks whose behaviour the simulator controls. Processes die and come back; disks stay.
  */
-import { assert, codeOf, messageOf } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
+
+import type { FakeRuntime } from "../../adapters/runtime/fake-runtime.ts";
+import { seededRandom } from "../../adapters/runtime/seeded-random.ts";
+import { MemoryBulkClient } from "../../adapters/transport/memory/bulk.ts";
+import { MemoryControlDialer } from "../../adapters/transport/memory/control.ts";
+import { type MemoryListener, MemoryNetwork } from "../../adapters/transport/memory/network.ts";
+import { MemorySessionDialer } from "../../adapters/transport/memory/session.ts";
+import { SessionBudget } from "../../adapters/transport/session/budget.ts";
 import { assemble } from "../../client/assemble.ts";
 import type { Client } from "../../client/client.ts";
 import { noMapCache } from "../../client/cluster/map-cache.ts";
-import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
-import { isNewerMap } from "../../cluster/map.ts";
-import { hasSeveral } from "../../cluster/supernodes.ts";
+import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
+import { isNewerMap } from "../../core/cluster/map/map.ts";
+import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
+import type { NodeWrites } from "../../core/datanode-ports.ts";
+import type { ChunkCache, Grant, SessionHandler } from "../../core/ports.ts";
+import type { AnswerBody, ClusterMap, Configuration, Request } from "../../core/wire/messages.ts";
 import type { DataNode } from "../../datanode/datanode.ts";
-import type { NodeWrites } from "../../datanode-ports.ts";
-import type { ChunkCache, Grant, SessionHandler } from "../../ports.ts";
-import type { FakeRuntime } from "../../runtime/fake-runtime.ts";
-import { seededRandom } from "../../runtime/seeded-random.ts";
 import { type SuperNodeCalls, SuperNodeFront } from "../../supernode/front.ts";
 import type { SuperNode } from "../../supernode/supernode.ts";
-import { MemoryBulkClient } from "../../transport/memory/bulk.ts";
-import { MemoryControlDialer } from "../../transport/memory/control.ts";
-import { type MemoryListener, MemoryNetwork } from "../../transport/memory/network.ts";
-import { MemorySessionDialer } from "../../transport/memory/session.ts";
-import { SessionBudget } from "../../transport/session/budget.ts";
-import type { AnswerBody, ClusterMap, Configuration, Request } from "../../wire/messages.ts";
 import { Cuts } from "./cuts.ts";
 import { dataNodeOn } from "./data-host.ts";
 import { Disk } from "./disk.ts";

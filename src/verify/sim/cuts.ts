@@ -1,5 +1,5 @@
 /** Keeps track of which links are cut, and why. A link works again when no reason is left. */
-import type { MemoryNetwork } from "../../transport/memory/network.ts";
+import type { MemoryNetwork } from "../../adapters/transport/memory/network.ts";
 
 export class Cuts {
   readonly #network: MemoryNetwork;

@@ -1,15 +1,15 @@
 /** Starts a simulated DataNode on its disk, in the same steps as datanode/serve.ts, but without sockets. */
 
-import { STORE_LEVEL } from "../../cluster/store-level.ts";
+import { MemoryBulkClient } from "../../adapters/transport/memory/bulk.ts";
+import { MemoryControlDialer } from "../../adapters/transport/memory/control.ts";
+import type { MemoryNetwork } from "../../adapters/transport/memory/network.ts";
+import { MemorySessionDialer } from "../../adapters/transport/memory/session.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { DataNode } from "../../datanode/datanode.ts";
 import { followedIncarnation, generationOf } from "../../datanode/membership/adopted-map.ts";
 import { admit } from "../../datanode/membership/joining.ts";
 import { knownSuperNodes, SuperNodes } from "../../datanode/membership/supernodes.ts";
 import { beginIncarnation } from "../../datanode/replica/witness.ts";
-import { MemoryBulkClient } from "../../transport/memory/bulk.ts";
-import { MemoryControlDialer } from "../../transport/memory/control.ts";
-import type { MemoryNetwork } from "../../transport/memory/network.ts";
-import { MemorySessionDialer } from "../../transport/memory/session.ts";
 import { type Disk, filesOf, storeOf } from "./disk.ts";
 import type { ClusterShape } from "./first-map.ts";
 import type { SimProcess } from "./process.ts";

@@ -1,11 +1,11 @@
 /** DataNodes that leave during a run: they are drained, removed, declared dead, or down for so long that they are replaced. */
 
-import { codeOf, ignoreFailure } from "../../base/errors.ts";
-import { nodeName } from "../../base/ids.ts";
-import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
-import { placeable, standingOf } from "../../cluster/standing.ts";
-import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import { LeaveStep, Standing } from "../../wire/messages.ts";
+import { codeOf, ignoreFailure } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import { placeable, standingOf } from "../../core/cluster/map/standing.ts";
+import { LeaveStep, Standing } from "../../core/wire/messages.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { Disk } from "./disk.ts";
 import type { Trace } from "./trace.ts";

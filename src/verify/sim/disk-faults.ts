@@ -1,9 +1,9 @@
 /** Disks that are slow, full, damaged, wiped, copied, or put back to an older state. */
 
-import { assert } from "../../base/errors.ts";
-import { chunkPartitionOf, configurationOf, partitionOf } from "../../cluster/map.ts";
-import type { Configuration } from "../../wire/messages.ts";
-import { isShardName } from "../../wire/stripe.ts";
+import { assert } from "../../core/base/errors.ts";
+import { chunkPartitionOf, configurationOf, partitionOf } from "../../core/cluster/map/map.ts";
+import type { Configuration } from "../../core/wire/messages.ts";
+import { isShardName } from "../../core/wire/stripe.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { CopiedDisks } from "./copied-disks.ts";
 import type { Departures } from "./departures.ts";

@@ -1,9 +1,10 @@
 /** The disk of a simulated DataNode: it outlives its processes. Also the limited view that each process has of it. */
-import type { NodeNumber } from "../../base/ids.ts";
-import type { ChunkFiles, NodeStore, NodeWrites } from "../../datanode-ports.ts";
-import type { Random, Timers } from "../../ports.ts";
-import { MemoryChunkFiles } from "../../storage/memory/memory-chunk-files.ts";
-import { MemoryNodeStore } from "../../storage/memory/memory-node-store.ts";
+
+import { MemoryChunkFiles } from "../../adapters/storage/memory/memory-chunk-files.ts";
+import { MemoryNodeStore } from "../../adapters/storage/memory/memory-node-store.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import type { ChunkFiles, NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
+import type { Random, Timers } from "../../core/ports.ts";
 import { never, type SimProcess } from "./process.ts";
 
 export interface DiskOptions {

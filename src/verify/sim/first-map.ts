@@ -1,11 +1,11 @@
 /** The initial state of a simulated cluster. */
 
-import { nodeName } from "../../base/ids.ts";
-import { FORMAT_LEVEL } from "../../cluster/format-level.ts";
-import { firstAssignment } from "../../cluster/placement.ts";
-import type { Code } from "../../cluster/storage.ts";
-import { STORE_LEVEL } from "../../cluster/store-level.ts";
-import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import type { Code } from "../../core/cluster/capacity/storage.ts";
+import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
+import { firstAssignment } from "../../core/cluster/map/placement.ts";
+import { type ClusterMap, type Node, NodeState } from "../../core/wire/messages.ts";
 import { SECURE } from "./signed-maps.ts";
 
 export interface ClusterShape {

@@ -1,9 +1,9 @@
 /** Describes the actions of disks and processes for a trace. */
 
-import type { NodeWrites } from "../../datanode-ports.ts";
-import { formatBallot } from "../../register/ballot.ts";
-import { headCodec } from "../../wire/codec.ts";
-import { type AnswerBody, type Request, Want } from "../../wire/messages.ts";
+import type { NodeWrites } from "../../core/datanode-ports.ts";
+import { formatBallot } from "../../core/register/ballot.ts";
+import { headCodec } from "../../core/wire/codec.ts";
+import { type AnswerBody, type Request, Want } from "../../core/wire/messages.ts";
 
 function versionOf(head: Uint8Array): string {
   return head.length === 0 ? "" : ` version ${headCodec.decode(head).current.version}`;

@@ -3,14 +3,15 @@
  * the disks shrink, and it writes several times their size, while a server may crash. No write may fail for lack of space, every
  * example must still be there, and what may be purged must have gone in order.
  */
-import { codeOf, messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { bucketName, mirrorName, webhookName } from "../../base/register-name.ts";
-import { sleep } from "../../base/sleep.ts";
+
 import type { Client } from "../../client/client.ts";
-import { LOCK } from "../../cluster/locks.ts";
-import { FREE_BYTES_MIN, HEARTBEAT_MS } from "../../limits.ts";
-import type { Random } from "../../ports.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { bucketName, mirrorName, webhookName } from "../../core/base/register-name.ts";
+import { LOCK } from "../../core/cluster/retention/locks.ts";
+import { FREE_BYTES_MIN, HEARTBEAT_MS } from "../../core/limits.ts";
+import type { Random } from "../../core/ports.ts";
 import type { SimCluster } from "./cluster.ts";
 import { between, pick, stream } from "./plan.ts";
 import type { Trace } from "./trace.ts";

@@ -3,16 +3,16 @@
  * chunks belong to a file that no other client uses. The invariants (invariants/stripes.ts) show whether it is believed.
  */
 
-import { checksumOf } from "../../base/checksum.ts";
-import { codeOf } from "../../base/errors.ts";
-import type { ChunkId, NodeNumber } from "../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cluster/map.ts";
-import { shardHoldersOf } from "../../cluster/storage.ts";
-import { encodeStripe } from "../../erasure/encode-stripe.ts";
-import { CONTROL_CALL_MS } from "../../limits.ts";
-import type { BulkClient, Random, SessionDialer } from "../../ports.ts";
-import type { ClusterMap, Stripe } from "../../wire/messages.ts";
-import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../wire/stripe.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import { shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { encodeStripe } from "../../core/erasure/encode-stripe.ts";
+import { CONTROL_CALL_MS } from "../../core/limits.ts";
+import type { BulkClient, Random, SessionDialer } from "../../core/ports.ts";
+import type { ClusterMap, Stripe } from "../../core/wire/messages.ts";
+import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 
 export const LIES = [
   "wrong-parity",

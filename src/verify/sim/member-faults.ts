@@ -1,7 +1,7 @@
 /** DataNodes that join and leave, and operators who change the quorum. */
 
-import { messageOf } from "../../base/errors.ts";
-import { REPLICAS_MAX } from "../../limits.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import { REPLICAS_MAX } from "../../core/limits.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { Departures } from "./departures.ts";
 import type { DiskFaults } from "./disk-faults.ts";

@@ -1,5 +1,5 @@
 /** Faults of the network: links that are cut in one or both directions, lose messages, or are slow. */
-import type { Link } from "../../transport/memory/network.ts";
+import type { Link } from "../../adapters/transport/memory/network.ts";
 import type { SimCluster } from "./cluster.ts";
 import { type PlannedFault, pick } from "./plan.ts";
 import { GOOD_LINKS, type LinkQuality } from "./recipes.ts";

@@ -3,11 +3,11 @@
  * item has its own random stream, so that leaving some out (shrink.ts) does not change the others.
  */
 
-import { QdfsError } from "../../base/errors.ts";
-import type { Code } from "../../cluster/storage.ts";
-import { REPLICAS_MAX } from "../../limits.ts";
-import type { Random } from "../../ports.ts";
-import { seededRandom } from "../../runtime/seeded-random.ts";
+import { seededRandom } from "../../adapters/runtime/seeded-random.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Code } from "../../core/cluster/capacity/storage.ts";
+import { REPLICAS_MAX } from "../../core/limits.ts";
+import type { Random } from "../../core/ports.ts";
 import type { ClusterShape, Coding, MountShape } from "./first-map.ts";
 import {
   COPY_FAULTS,

@@ -1,6 +1,6 @@
 /** Processes that die, freeze, or come and go, and clocks that are wrong. */
-import { VOTING_MACHINES_MIN } from "../../cluster/time/agreement.ts";
-import type { Clock, Timers } from "../../ports.ts";
+import { VOTING_MACHINES_MIN } from "../../core/cluster/time/agreement.ts";
+import type { Clock, Timers } from "../../core/ports.ts";
 import type { DataHost, Death, Host, SimCluster } from "./cluster.ts";
 import type { Heal, Inject } from "./network-faults.ts";
 import { type PlannedFault, pick } from "./plan.ts";

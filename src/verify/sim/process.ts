@@ -3,7 +3,7 @@
  * messages leave it, and its disk accepts nothing more. All effects that others can see begin at a port. So by ending a process
  * at its k-th use of a port, the simulator can end it at any await.
  */
-import type { Cancel, Clock, Log, Random, Runtime, Timers } from "../../ports.ts";
+import type { Cancel, Clock, Log, Random, Runtime, Timers } from "../../core/ports.ts";
 
 /** The wall clock of a host. It is wrong by `skewMs`, plus `driftShare` of the time that passes. */
 export interface WallClock {

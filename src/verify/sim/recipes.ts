@@ -1,5 +1,5 @@
 /** Named mixes of faults. A recipe says which faults occur, how often, and how bad the links are. */
-import type { Code } from "../../cluster/storage.ts";
+import type { Code } from "../../core/cluster/capacity/storage.ts";
 import type { ClusterShape } from "./first-map.ts";
 
 const FAULT_KINDS = [

@@ -1,5 +1,5 @@
 /** Runs the check of reports (verify/reports) in the simulator. Each seed has either one outage, or some commands that wait. */
-import { messageOf } from "../../base/errors.ts";
+import { messageOf } from "../../core/base/errors.ts";
 import type { Command } from "../reports/commands.ts";
 import { OUTAGES } from "../reports/outages.ts";
 import type { FaultyCluster, Undo } from "../reports/ports.ts";

@@ -11,11 +11,11 @@
  *   had refused before (I2).
  * - Sequences continue as before (P19), and no partition is joint, because a rescan relies on what was scanned.
  */
-import type { NodeNumber, Path } from "../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../cluster/map.ts";
-import { compareBallots } from "../../register/ballot.ts";
-import { isInline } from "../../register/head.ts";
-import { headCodec } from "../../wire/codec.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { compareBallots } from "../../core/register/ballot.ts";
+import { isInline } from "../../core/register/head.ts";
+import { headCodec } from "../../core/wire/codec.ts";
 import type { Disk } from "./disk.ts";
 import type { DiskView } from "./invariants/disk-view.ts";
 

@@ -3,14 +3,14 @@
  * randomness comes from the seed. So the same plan gives exactly the same run.
  */
 
-import { messageOf } from "../../base/errors.ts";
-import type { Path } from "../../base/ids.ts";
-import { bucketName } from "../../base/register-name.ts";
-import { sleep } from "../../base/sleep.ts";
+import { FakeRuntime } from "../../adapters/runtime/fake-runtime.ts";
 import type { Client } from "../../client/client.ts";
-import { FLAP_HOLD_MS_MAX, LEFT_PARTITION_MS } from "../../limits.ts";
-import { lastNumber } from "../../register/archived.ts";
-import { FakeRuntime } from "../../runtime/fake-runtime.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { bucketName } from "../../core/base/register-name.ts";
+import { FLAP_HOLD_MS_MAX, LEFT_PARTITION_MS } from "../../core/limits.ts";
+import { lastNumber } from "../../core/register/archived.ts";
 import type { RecordedOperation } from "../check/history.ts";
 import { judge } from "../check/judge.ts";
 import { SimCluster } from "./cluster.ts";

@@ -1,5 +1,5 @@
 /** Reduces a failing run to fewer operations, faults, clients and nodes, as long as it still breaks the same promise. */
-import { shellCommand } from "../../base/shell.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import type { Plan, PlanOptions } from "./plan.ts";
 import { planOf } from "./plan.ts";
 import type { RunResult } from "./run.ts";

@@ -3,15 +3,15 @@
  * hash is enough for this: nobody in a simulation forges a signature, and a hash is the same in every run.
  */
 import { createHash, createPublicKey } from "node:crypto";
-import { keyFromSeed } from "../../access/keys.ts";
-import { checkSignature, signedMap } from "../../access/map-signature.ts";
-import { S3Secrets } from "../../access/s3-keys.ts";
-import type { CountKey } from "../../access/signed-count.ts";
-import { NO_BYTES } from "../../base/bytes.ts";
-import { QdfsError } from "../../base/errors.ts";
-import type { Random } from "../../ports.ts";
+import { keyFromSeed } from "../../core/access/keys.ts";
+import { checkSignature, signedMap } from "../../core/access/map-signature.ts";
+import { S3Secrets } from "../../core/access/s3-keys.ts";
+import type { CountKey } from "../../core/access/signed-count.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { Random } from "../../core/ports.ts";
+import { type Account, type ClusterMap, SecurityMode } from "../../core/wire/messages.ts";
 import type { ClusterKeyHolder } from "../../supernode/membership/accounts.ts";
-import { type Account, type ClusterMap, SecurityMode } from "../../wire/messages.ts";
 
 /** The key is never used for authentication, so all servers share it. */
 const KEY = keyFromSeed(NO_BYTES);

@@ -1,8 +1,8 @@
 /** Faults of erasure coding: operators who change the code, damaged shards, and failures in the middle of a step. */
-import { codeOf } from "../../base/errors.ts";
-import type { ChunkId } from "../../base/ids.ts";
-import type { Code } from "../../cluster/storage.ts";
-import { chunkOfShard } from "../../wire/stripe.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import type { Code } from "../../core/cluster/capacity/storage.ts";
+import { chunkOfShard } from "../../core/wire/stripe.ts";
 import type { SimCluster } from "./cluster.ts";
 import type { Disk } from "./disk.ts";
 import { LIES, LyingWriter, SPOILING_LIES } from "./lying-writer.ts";

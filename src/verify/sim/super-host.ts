@@ -2,20 +2,21 @@
  * The machine of a simulated SuperNode: the state that outlives its process, and how a SuperNode starts on it. The steps are the
  * same as in serve.ts, but without sockets.
  */
-import { QdfsError } from "../../base/errors.ts";
-import { sleep } from "../../base/sleep.ts";
-import { HeardCounter } from "../../register/heard-counter.ts";
-import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../storage/memory/memory-super-store.ts";
+
+import { MemoryCatalogueStore, MemoryEventStore, MemoryMapStore } from "../../adapters/storage/memory/memory-super-store.ts";
+import { MemoryControlDialer } from "../../adapters/transport/memory/control.ts";
+import type { MemoryNetwork } from "../../adapters/transport/memory/network.ts";
+import { MemorySessionDialer } from "../../adapters/transport/memory/session.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { HeardCounter } from "../../core/register/heard-counter.ts";
+import type { CatalogueStore, MapStore } from "../../core/supernode-ports.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 import type { SuperNodeParts } from "../../supernode/assemble.ts";
 import type { SuperNodeFront } from "../../supernode/front.ts";
 import { firstMap } from "../../supernode/membership/first-map.ts";
 import { beginMap } from "../../supernode/recovery/begin.ts";
 import { SuperNode } from "../../supernode/supernode.ts";
-import type { CatalogueStore, MapStore } from "../../supernode-ports.ts";
-import { MemoryControlDialer } from "../../transport/memory/control.ts";
-import type { MemoryNetwork } from "../../transport/memory/network.ts";
-import { MemorySessionDialer } from "../../transport/memory/session.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
 import type { SimProcess } from "./process.ts";
 import { clusterKey, signed } from "./signed-maps.ts";
 

@@ -1,5 +1,5 @@
 /** A SuperNode that dies, loses its state, runs twice, or goes back to an older state, and what its operator does then. */
-import { ignoreFailure } from "../../base/errors.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Death, SimCluster } from "./cluster.ts";
 import type { CopiedDisks } from "./copied-disks.ts";
 import type { Heal, Inject, NetworkFaults } from "./network-faults.ts";

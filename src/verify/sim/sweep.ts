@@ -1,6 +1,6 @@
 /** Simulates many seeds, one after the other, and sums up the results. */
-import { warmUpChecksums } from "../../base/checksum.ts";
-import type { Clock } from "../../ports.ts";
+import { warmUpChecksums } from "../../core/base/checksum.ts";
+import type { Clock } from "../../core/ports.ts";
 import { type PlanOptions, planOf } from "./plan.ts";
 import { RECIPE_DEFAULT } from "./recipes.ts";
 import { type RunResult, simulate } from "./run.ts";

@@ -1,10 +1,10 @@
 /** A SuperNode as its callers see it, with an observer that learns which DataNodes join and send heartbeats. */
 
-import type { NodeNumber } from "../../base/ids.ts";
-import type { Caller, Clock, Handlers } from "../../ports.ts";
+import type { NodeNumber } from "../../core/base/ids.ts";
+import type { Caller, Clock, Handlers } from "../../core/ports.ts";
+import { forEachCall, type RequestOf } from "../../core/wire/calls.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
 import { SERVED_CALLS, type ServedCall, type SuperNodeCalls } from "../../supernode/front.ts";
-import { forEachCall, type RequestOf } from "../../wire/calls.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
 
 /** Observes from outside the SuperNode whether DataNodes are present. */
 export interface DetectionObserver {

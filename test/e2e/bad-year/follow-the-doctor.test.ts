@@ -5,7 +5,7 @@
  * QDFS_EVENTS is the number of events, or their names with commas between them. QDFS_SEED repeats a run.
  */
 import { expect, test } from "bun:test";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { PATIENCE_MS, until } from "../harness.ts";
 import { CheckingClient } from "./checking-client.ts";
 import { OF_ONE_MACHINE, OF_SEVERAL_MACHINES, REPLACE_AFTER_S, WITHOUT_WRITES } from "./events.ts";

@@ -1,7 +1,7 @@
 /** Everyday events on one machine. Each removes its own cause, and none needs a qdfs command for that. */
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
-import { MIB } from "../../../src/limits.ts";
+import { MIB } from "../../../src/core/limits.ts";
 import { until } from "../harness.ts";
 import { SUBNETS } from "../machines.ts";
 import type { Owner } from "./owner.ts";

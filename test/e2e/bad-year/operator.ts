@@ -1,5 +1,5 @@
 /** An operator who knows no repair commands, and types those that `qdfs doctor` prints. */
-import type { DoctorFinding } from "../../../src/doctor/finding.ts";
+import type { DoctorFinding } from "../../../src/core/doctor/finding.ts";
 import { statusOf } from "../machine-objects.ts";
 import type { Host, Site } from "./site.ts";
 

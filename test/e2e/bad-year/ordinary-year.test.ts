@@ -6,7 +6,7 @@
  */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { run } from "../../../src/tools/run-command.ts";
 import { BINARY, PATIENCE_MS } from "../harness.ts";
 import { TestNetwork } from "../machines.ts";
@@ -52,7 +52,7 @@ test.if(WITH_DISKS)(
   async () => {
     note(`the same events again: QDFS_SEED=${SEED} QDFS_EVENTS='${WANTED}'`);
     if (Bun.which("strace") === null) run(["flock", "/var/lib/apt", "sh", "-c", "apt-get update && apt-get install -y strace"]);
-    const minio = join(run(["bash", join(import.meta.dir, "../../s3/minio/install.sh")]).trim(), "minio");
+    const minio = join(run(["bash", join(import.meta.dir, "../../frontends/s3/minio/install.sh")]).trim(), "minio");
     await using site = new Site(await TestNetwork.create(0), [], {});
     const owners = [await startStore(site, "qdfs", BINARY), await startStore(site, "minio", minio)];
     const compare = async (past: readonly string[]) => {

@@ -2,8 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../../../src/base/errors.ts";
-import { FREE_BYTES_MIN } from "../../../src/limits.ts";
+import { Exit } from "../../../src/core/base/errors.ts";
+import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { run } from "../../../src/tools/run-command.ts";
 import { scratch, until } from "../harness.ts";
 import { ROOT_KEY, SUBNETS, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import { QdfsError } from "../../../src/base/errors.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { type BenchCheck, type HistoryBounds, KeptHistory } from "../../../src/verify/bench/check.ts";
 import type { Operation } from "../../../src/verify/bench/observer.ts";
 import { type PlanFlags, planOf } from "../../../src/verify/bench/plan.ts";
@@ -9,7 +9,7 @@ import { reportOf } from "../../../src/verify/bench/report.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
 import { contentBlock, Values } from "../../../src/verify/bench/values.ts";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 function setUp() {

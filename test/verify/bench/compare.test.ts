@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { codeOf } from "../../../src/base/errors.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { codeOf } from "../../../src/core/base/errors.ts";
 import { compare, comparisonLines } from "../../../src/verify/bench/compare.ts";
 import { type PlanFlags, planOf } from "../../../src/verify/bench/plan.ts";
 import { resultsOf } from "../../../src/verify/bench/result-file.ts";

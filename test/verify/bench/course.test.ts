@@ -1,8 +1,8 @@
 /** The warm-up, the course of a run over time, its early end, and several processes that share a run. */
 
 import { describe, expect, test } from "bun:test";
-import { QdfsError } from "../../../src/base/errors.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import type { Fleet, FleetJob, LoadProcess } from "../../../src/verify/bench/fleet.ts";
 import { runLoad } from "../../../src/verify/bench/load.ts";
 import type { Operation } from "../../../src/verify/bench/observer.ts";
@@ -12,7 +12,7 @@ import { reportOf } from "../../../src/verify/bench/report.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
 import type { SeriesRow } from "../../../src/verify/bench/series.ts";
 import { Values } from "../../../src/verify/bench/values.ts";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 function setUp() {

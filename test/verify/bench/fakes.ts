@@ -1,5 +1,5 @@
-import { QdfsError } from "../../../src/base/errors.ts";
-import type { Timers } from "../../../src/ports.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import type { Timers } from "../../../src/core/ports.ts";
 import type { Origin } from "../../../src/verify/bench/result.ts";
 import type { BenchTarget } from "../../../src/verify/bench/target.ts";
 import type { Precondition } from "../../../src/verify/check/history.ts";

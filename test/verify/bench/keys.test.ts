@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { drawerOf, ZIPFIAN_THETA, zeta } from "../../../src/verify/bench/keys.ts";
 
 const DRAWS = 200_000;

@@ -1,6 +1,6 @@
 /** Merges the figures and times of several processes: histograms, intervals, stability. */
 import { describe, expect, test } from "bun:test";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Latencies } from "../../../src/verify/bench/latency.ts";
 import { LoadCounts } from "../../../src/verify/bench/load-counts.ts";
 import { MergedIntervals } from "../../../src/verify/bench/merged-intervals.ts";

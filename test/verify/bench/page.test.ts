@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { HistogramLogReader } from "hdr-histogram-js";
-import { QdfsError } from "../../../src/base/errors.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { HistogramLog } from "../../../src/verify/bench/histogram-log.ts";
 import { pageOf } from "../../../src/verify/bench/page.ts";
 import { type PlanFlags, planOf } from "../../../src/verify/bench/plan.ts";

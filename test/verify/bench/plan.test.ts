@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { planOf } from "../../../src/verify/bench/plan.ts";
-import { refusalOf } from "../../refusal.ts";
+import { refusalOf } from "../../support/refusal.ts";
 
 describe("a plan", () => {
   test("has defaults for everything", () => {

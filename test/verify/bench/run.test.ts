@@ -1,11 +1,11 @@
 import { describe, expect, test } from "bun:test";
-import { QdfsError } from "../../../src/base/errors.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { type Operation, recordOf, traceLine } from "../../../src/verify/bench/observer.ts";
 import { type PlanFlags, planOf } from "../../../src/verify/bench/plan.ts";
 import { reportOf } from "../../../src/verify/bench/report.ts";
 import { runBench } from "../../../src/verify/bench/run.ts";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import { FakeTarget, ORIGIN } from "./fakes.ts";
 
 function setUp() {

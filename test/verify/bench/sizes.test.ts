@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { codeOf } from "../../../src/base/errors.ts";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
+import { codeOf } from "../../../src/core/base/errors.ts";
 import { MIXED, maxBytesOf, meanBytesOf, minBytesOf, parseSizes, type Sizes, sizeAt } from "../../../src/verify/bench/sizes.ts";
 import { contentBlock, Values } from "../../../src/verify/bench/values.ts";
 

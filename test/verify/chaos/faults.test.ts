@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import {
   FAULTS,
   type Fault,

@@ -1,6 +1,6 @@
 /** namespace-network.test.ts runs this in a network namespace of its own. It breaks links, and prints what still got through. */
 import { connect, type Socket } from "node:net";
-import { parseAddress } from "../../../src/base/units.ts";
+import { parseAddress } from "../../../src/core/base/units.ts";
 import { CLIENT } from "../../../src/verify/chaos/faults.ts";
 import { NamespaceNetwork } from "../../../src/verify/chaos/processes/namespace-network.ts";
 import type { Host } from "../../../src/verify/chaos/processes/network.ts";

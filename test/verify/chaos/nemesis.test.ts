@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../../src/base/errors.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import type { ClusterUnderTest, Undo } from "../../../src/verify/chaos/cluster.ts";
 import { FAULTS, type Fault, type FaultKind, isFaultKind, planFaults } from "../../../src/verify/chaos/faults.ts";
 import { Nemesis } from "../../../src/verify/chaos/nemesis.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { codeOf } from "../../../src/base/errors.ts";
+import { codeOf } from "../../../src/core/base/errors.ts";
 import { chaosPlanOf, type PlanFlags } from "../../../src/verify/chaos/plan.ts";
 
 test("by default a run takes a minute on three nodes, with all faults that have no known problem", () => {

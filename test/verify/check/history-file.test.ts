@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { codeOf, messageOf } from "../../../src/base/errors.ts";
+import { codeOf, messageOf } from "../../../src/core/base/errors.ts";
 import { historyLine, parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import { trueHistory } from "./arbitrary.ts";
 import { failedPut, get, ls, put, restore, unknownPut } from "./write.ts";

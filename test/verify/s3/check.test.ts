@@ -1,13 +1,13 @@
 /** The S3 check in virtual time, against a correct store in memory and against proxies with defects. */
 import { expect, test } from "bun:test";
-import { QdfsError } from "../../../src/base/errors.ts";
-import { sleep } from "../../../src/base/sleep.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
-import { xml } from "../../../src/s3/xml.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { runS3Check, type S3CheckOptions, type S3CheckResult } from "../../../src/verify/s3/check.ts";
 import { failureOfS3Check, s3CheckLines } from "../../../src/verify/s3/check-report.ts";
 import { documentOf, type S3Request, type S3Response, type S3Service } from "../../../src/verify/s3/service.ts";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import {
   checksThenWrites,
   dropsConditions,

@@ -2,9 +2,9 @@ import { afterEach, expect, test } from "bun:test";
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import { codeOf } from "../../../src/base/errors.ts";
-import { realRuntime } from "../../../src/runtime/runtime.ts";
-import { xml } from "../../../src/s3/xml.ts";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { codeOf } from "../../../src/core/base/errors.ts";
+import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { RemoteService } from "../../../src/verify/s3/remote-service.ts";
 
 let server: Server;

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { seededRandom } from "../../../src/runtime/seeded-random.ts";
+import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { fits, isChange, type S3Operation, type Value } from "../../../src/verify/s3/history.ts";
 import { searchKey } from "../../../src/verify/s3/search.ts";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 
 /** Tries every order, without any shortcut. */
 function hasOrder(rest: readonly S3Operation[], current: Value): boolean {

@@ -1,8 +1,8 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { warmUpChecksums } from "../../../src/base/checksum.ts";
+import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { planOf } from "../../../src/verify/sim/plan.ts";
 import { simulate } from "../../../src/verify/sim/run.ts";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import { sim } from "./program.ts";
 
 setDefaultTimeout(600_000);

@@ -29,13 +29,13 @@ export interface PartBug extends Mistake {
 
 /** Almost no room for promises, so they are evicted all the time. This is harmless, not a bug by itself. */
 export const FEW_PROMISES: Edit = {
-  file: "src/register/promises.ts",
+  file: "src/core/register/promises.ts",
   find: "PROMISES_MAX = 64 * KIB",
   replace: "PROMISES_MAX = 1",
 };
 /** Heads remember three operations only, so stamps are forgotten all the time. */
 export const SHORT_WINDOW: Edit = {
-  file: "src/register/head.ts",
+  file: "src/core/register/head.ts",
   find: "WINDOW_OPERATIONS = 32",
   replace: "WINDOW_OPERATIONS = 3",
 };

@@ -33,7 +33,11 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     name: "datanodes-vote-on-the-time",
     wrong: "each DataNode has a vote on the time, not each machine (P59)",
     edits: [
-      { file: "src/cluster/time/agreement.ts", find: "return hostId || nodeName(number);", replace: "return nodeName(number);" },
+      {
+        file: "src/core/cluster/time/agreement.ts",
+        find: "return hostId || nodeName(number);",
+        replace: "return nodeName(number);",
+      },
     ],
     recipe: "wrong-clocks",
     seed: 3,
@@ -43,7 +47,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     wrong: "a single machine follows every jump of its clock (P59)",
     edits: [
       {
-        file: "src/cluster/time/cluster-time.ts",
+        file: "src/core/cluster/time/cluster-time.ts",
         find: "else this.#compareWithElapsed(agreedMs)",
         replace: "else this.#trust(agreedMs)",
       },
@@ -54,7 +58,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
   {
     name: "paused-vm-stays-in-the-past",
     wrong: "new versions are dated by the elapsed time after a virtual machine was paused (P59)",
-    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "mayBeRight ? systemMs : 0", replace: "0" }],
+    edits: [{ file: "src/core/cluster/time/cluster-time.ts", find: "mayBeRight ? systemMs : 0", replace: "0" }],
     recipe: "paused-vms",
     seed: 3,
   },
@@ -64,7 +68,7 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
   {
     name: "version-dated-before-versioning",
     wrong: "after a step back, a version is dated before its bucket's versioning began (P59)",
-    edits: [{ file: "src/register/head.ts", find: "keptFromMs(besides.periods ?? [], earliestMs)", replace: "nowMs" }],
+    edits: [{ file: "src/core/register/head.ts", find: "keptFromMs(besides.periods ?? [], earliestMs)", replace: "nowMs" }],
     test: "test/datanode/clocks.test.ts",
   },
   {
@@ -82,7 +86,7 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
   {
     name: "clock-jump-forgotten",
     wrong: "a restart accepts a jump of the clock that was refused before (P59)",
-    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "this.#jumpMs > 0 ? HAS_JUMPS : 0", replace: "0" }],
+    edits: [{ file: "src/core/cluster/time/cluster-time.ts", find: "this.#jumpMs > 0 ? HAS_JUMPS : 0", replace: "0" }],
     test: "test/datanode/clocks.test.ts",
   },
   {
@@ -90,17 +94,17 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
     wrong: "data goes on expiring although no majority agrees on the time (P59)",
     edits: [
       {
-        file: "src/cluster/time/cluster-time.ts",
+        file: "src/core/cluster/time/cluster-time.ts",
         find: "Math.min(this.#trackedMs(), this.#passedLimitMs)",
         replace: "this.#trackedMs()",
       },
     ],
-    test: "test/cluster/cluster-time.test.ts",
+    test: "test/core/cluster/cluster-time.test.ts",
   },
   {
     name: "stored-time-ignored",
     wrong: "a DataNode that starts ignores the time on its disk (P59)",
-    edits: [{ file: "src/cluster/time/cluster-time.ts", find: "if (isPossibleTime(writtenAtMs))", replace: "if (false)" }],
-    test: "test/cluster/cluster-time.test.ts",
+    edits: [{ file: "src/core/cluster/time/cluster-time.ts", find: "if (isPossibleTime(writtenAtMs))", replace: "if (false)" }],
+    test: "test/core/cluster/cluster-time.test.ts",
   },
 ];

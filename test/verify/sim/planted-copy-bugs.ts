@@ -12,37 +12,43 @@ export const COPY_PART_BUGS: readonly PartBug[] = [
         replace: "versioned;",
       },
     ],
-    test: "test/datanode/kept-tombstones.test.ts",
+    test: "test/datanode/garbage/kept-tombstones.test.ts",
   },
   {
     name: "kept-by-the-time-of-the-source",
     wrong: "the time of --keep counts from when the source says that it wrote the next version (P61)",
-    edits: [{ file: "src/cluster/mirror-keep.ts", find: "next.receivedAtMs || next.writtenAtMs;", replace: "next.writtenAtMs;" }],
-    test: "test/s3/mirror/keep.test.ts",
+    edits: [
+      {
+        file: "src/core/cluster/retention/mirror-keep.ts",
+        find: "next.receivedAtMs || next.writtenAtMs;",
+        replace: "next.writtenAtMs;",
+      },
+    ],
+    test: "test/frontends/s3/mirror/keep.test.ts",
   },
   {
     name: "mark-outlives-a-write",
     wrong: "a client's write or delete keeps the mark of a left-out object (P62)",
     edits: [
       {
-        file: "src/register/head.ts",
+        file: "src/core/register/head.ts",
         find: "leftOut: mutate.leftOut?.next,",
         replace: "leftOut: mutate.leftOut?.next ?? base.leftOut,",
       },
     ],
-    test: "test/minio/left-out.test.ts",
+    test: "test/host/minio/left-out.test.ts",
   },
   {
     name: "fetched-without-the-mark",
     wrong: "a fetch stores a version although the mark has changed (P62)",
     edits: [
       {
-        file: "src/register/head.ts",
+        file: "src/core/register/head.ts",
         find: 'if (mutate.leftOut?.expected && mutate.leftOut.expected !== base.leftOut) return "VERSION_DIFFERS";',
         replace: "",
       },
     ],
-    test: "test/minio/left-out.test.ts",
+    test: "test/host/minio/left-out.test.ts",
   },
   {
     name: "marked-head-erased",
@@ -50,6 +56,6 @@ export const COPY_PART_BUGS: readonly PartBug[] = [
     edits: [
       { file: "src/datanode/garbage/tombstone-collector.ts", find: "if (headCodec.decode(head).leftOut) return;", replace: "" },
     ],
-    test: "test/datanode/kept-tombstones.test.ts",
+    test: "test/datanode/garbage/kept-tombstones.test.ts",
   },
 ];

@@ -58,13 +58,13 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   },
 ];
 
-const test = "test/datanode/direct-shards.test.ts";
+const test = "test/datanode/stripes/direct-shards.test.ts";
 
 export const DIRECT_PART_BUGS: readonly PartBug[] = [
   {
     name: "shard-stored-without-a-ticket",
     wrong: "a holder takes a writer's shard under any name (P57)",
-    edits: [editIn("access/table")("!(isShardName(name) && fitsTicket(name, ticket))", "!isShardName(name)")],
+    edits: [editIn("core/access/table")("!(isShardName(name) && fitsTicket(name, ticket))", "!isShardName(name)")],
     test,
   },
   {

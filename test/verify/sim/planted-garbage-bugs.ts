@@ -75,7 +75,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
     wrong: "a store deletes chunks that only an earlier, kept version names (P22)",
     edits: [
       {
-        file: "src/register/holdings.ts",
+        file: "src/core/register/holdings.ts",
         find: "for (const version of versionsOf(head)) {",
         replace: "for (const version of versionsOf({ ...head, history: [] })) {",
       },

@@ -20,7 +20,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     wrong: "nobody checks which incarnation of a disk is sending (P33)",
     edits: [
       {
-        file: "src/cluster/lineage.ts",
+        file: "src/core/cluster/map/lineage.ts",
         find: '? undefined : "copied";',
         replace: "? undefined : undefined;",
       },
@@ -33,7 +33,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     wrong: "a disk that was restored to an older state still votes (P34)",
     edits: [
       {
-        file: "src/cluster/lineage.ts",
+        file: "src/core/cluster/map/lineage.ts",
         find: 'return lacks(incarnations[at + 1], heard.commits) ? "older" : undefined;',
         replace: "return undefined;",
       },

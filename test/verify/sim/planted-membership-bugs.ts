@@ -10,7 +10,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "quorums of a joint configuration are counted over the union of both sets (P10)",
     edits: [
       {
-        file: "src/register/quorum.ts",
+        file: "src/core/register/quorum.ts",
         find: "this.#sets = configuration.sets;",
         replace:
           "this.#sets = configuration.sets.slice(0, 1).map((set) => ({ ...set, nodes: [...new Set(configuration.sets.flatMap(({ nodes }) => nodes))] }));",
@@ -70,7 +70,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "if a replica is dead, the new set stands alone at once, without a scan of the survivors (P18)",
     edits: [
       {
-        file: "src/cluster/moves.ts",
+        file: "src/core/cluster/map/moves.ts",
         find: "{ nodes: to.nodes, w: to.w, r: to.r, since }] };",
         replace: "{ nodes: to.nodes, w: to.w, r: to.r, since }].slice(dead.size > 0 ? 1 : 0) };",
       },
@@ -83,7 +83,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "a migration to a node that is being drained is completed instead of redirected",
     edits: [
       {
-        file: "src/cluster/moves.ts",
+        file: "src/core/cluster/map/moves.ts",
         find: "if (isIntact && target === undefined) return [];",
         replace: "return [];",
       },
@@ -109,7 +109,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "if the replicas stay the same, nothing is copied, even if R shrinks or W grows (P16)",
     edits: [
       {
-        file: "src/cluster/must-copy.ts",
+        file: "src/core/cluster/map/must-copy.ts",
         find: "return joins || from.w - left < to.w || to.r < from.r;",
         replace: "return joins || left > 0;",
       },
@@ -122,7 +122,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "while a quorum changes, replicas are counted over the union of both sets, by the old W and R (P10)",
     edits: [
       {
-        file: "src/register/quorum.ts",
+        file: "src/core/register/quorum.ts",
         find: "this.#sets = configuration.sets;",
         replace:
           "this.#sets = configuration.sets.slice(0, 1).map((set) => ({ ...set, nodes: [...new Set(configuration.sets.flatMap(({ nodes }) => nodes))] }));",
@@ -136,7 +136,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "if the replicas stay the same, the new quorum replaces the old one without a joint configuration (P10)",
     edits: [
       {
-        file: "src/cluster/moves.ts",
+        file: "src/core/cluster/map/moves.ts",
         find: "return { number, sets: [survivorsOf(from, dead), { nodes: to.nodes, w: to.w, r: to.r, since }] };",
         replace:
           "return { number, sets: [from, { ...to, since }].slice(to.nodes.every((node) => from.nodes.includes(node)) ? 1 : 0) };",
@@ -150,7 +150,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "a DataNode that flaps is never held back",
     edits: [
       {
-        file: "src/cluster/flap-damping.ts",
+        file: "src/core/cluster/health/flap-damping.ts",
         find: "this.#flaps = this.flaps(nowMs) + 1;",
         replace: "this.#flaps = 1;",
       },
@@ -163,7 +163,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "a DataNode that was held back once stays held back",
     edits: [
       {
-        file: "src/cluster/flap-damping.ts",
+        file: "src/core/cluster/health/flap-damping.ts",
         find: "return this.#away ? holdMs : Math.max(0, this.#backMs + holdMs - nowMs);",
         replace: "return holdMs;",
       },

@@ -39,7 +39,7 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "if (!intact) await",
       },
     ],
-    test: "test/datanode/repair.test.ts",
+    test: "test/datanode/repair/repair.test.ts",
   },
   {
     name: "collected-twice-at-once",
@@ -51,49 +51,51 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "",
       },
     ],
-    test: "test/datanode/purge.test.ts",
+    test: "test/datanode/garbage/purge.test.ts",
   },
   {
     name: "leap-promised",
     wrong: "a counter far above the replica's own is promised (P4); no simulated node sends one",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: 'if (this.#counter.isLeap(ballot.counter)) return { kind: "refused", floor };',
         replace: "",
       },
     ],
-    test: "test/register/acceptor.test.ts",
+    test: "test/core/register/acceptor.test.ts",
   },
   {
     name: "leap-adopted",
     wrong: "a node adopts a counter far above its own from any message (P4)",
     edits: [
       {
-        file: "src/register/counter.ts",
+        file: "src/core/register/counter.ts",
         find: "const leap = Math.min(counter - this.#current, this.#budget.left);",
         replace: "const leap = counter - this.#current;",
       },
     ],
-    test: "test/register/acceptor.test.ts",
+    test: "test/core/register/acceptor.test.ts",
   },
   {
     name: "survivors-too-few",
     wrong: "each dead replica lowers the number of survivors that must answer (P18)",
-    edits: [{ file: "src/cluster/standing.ts", find: "r: Math.min(kept.length, r),", replace: "r: Math.max(1, r - gone)," }],
-    test: "test/cluster/standing.test.ts",
+    edits: [
+      { file: "src/core/cluster/map/standing.ts", find: "r: Math.min(kept.length, r),", replace: "r: Math.max(1, r - gone)," },
+    ],
+    test: "test/core/cluster/standing.test.ts",
   },
   {
     name: "sequences-repeat",
     wrong: "after a restart, the change log of an emptied disk repeats its numbers (P19); simulated disks are in memory",
     edits: [
       {
-        file: "src/storage/datanode/node-store.ts",
+        file: "src/adapters/storage/datanode/node-store.ts",
         find: 'const sequence = Math.max(highest, storedCount(this.#sql.meta.row("last")?.[0] ?? 0, "last sequence", database.path));',
         replace: "const sequence = highest;",
       },
     ],
-    test: "test/storage/node-store.test.ts",
+    test: "test/adapters/storage/node-store.test.ts",
   },
   {
     name: "bytes-dropped-too-soon",
@@ -110,7 +112,7 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "const keep = stored ?",
       },
     ],
-    test: "test/datanode/trims.test.ts",
+    test: "test/datanode/garbage/trims.test.ts",
   },
   {
     name: "joined-with-what-it-held",
@@ -122,31 +124,31 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "adopted < 0) joined.add(partition);",
       },
     ],
-    test: "test/datanode/adopted-map.test.ts",
+    test: "test/datanode/membership/adopted-map.test.ts",
   },
   {
     name: "erased-ballot-taken",
     wrong: "a late accept of the erased ballot itself is taken (P14)",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: "return compareBallots(ballot, this.#erasure(path).floor) > 0;",
         replace: "return compareBallots(ballot, this.#erasure(path).floor) >= 0;",
       },
     ],
-    test: "test/register/acceptor.test.ts",
+    test: "test/core/register/acceptor.test.ts",
   },
   {
     name: "folded-over-what-was-forgotten",
     wrong: "a replica takes a marked accept although it remembers erased operations that the base does not (P14, P24)",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: "const isNoBase = remembersMore || compareBallots",
         replace: "const isNoBase = (remembersMore && false) || compareBallots",
       },
     ],
-    test: "test/register/acceptor.test.ts",
+    test: "test/core/register/acceptor.test.ts",
   },
   {
     name: "adopted-before-its-fsync",
@@ -158,19 +160,19 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "const joined = this.#joinedBy(map); this.#map = map; await this.#disk.adopt(map, joined, () => {",
       },
     ],
-    test: "test/datanode/adopted-map.test.ts",
+    test: "test/datanode/membership/adopted-map.test.ts",
   },
   {
     name: "erasing-not-logged",
     wrong: "erasing a file adds no entry to the change log (P19)",
     edits: [
       {
-        file: "src/storage/datanode/garbage-tables.ts",
+        file: "src/adapters/storage/datanode/garbage-tables.ts",
         find: "this.#sql.erase.run(sequence, path, configuration, counter, node);",
         replace: "",
       },
     ],
-    test: "test/storage/node-store.test.ts",
+    test: "test/adapters/storage/node-store.test.ts",
   },
   {
     name: "forgotten-taken-for-undone",
@@ -201,7 +203,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "the highest ballot shown counts as the newest, though what followed it may have been erased (P11, P14)",
     edits: [
       {
-        file: "src/register/reader.ts",
+        file: "src/core/register/reader.ts",
         find: "if (behind.length > 0 && mayBeErased(head, forgottenByAbsent))",
         replace: "if (head.forgotten < 0)",
       },
@@ -211,25 +213,27 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "true",
       },
     ],
-    test: "test/register/reader.test.ts",
+    test: "test/core/register/reader.test.ts",
   },
   {
     name: "promise-forgotten-in-a-crash",
     wrong: "after a restart nothing counts as promised, because there is no ceiling (P2)",
-    edits: [{ file: "src/register/counter.ts", find: "this.ceilingAtStart = ceiling;", replace: "this.ceilingAtStart = 0;" }],
-    test: "test/register/acceptor.test.ts",
+    edits: [
+      { file: "src/core/register/counter.ts", find: "this.ceilingAtStart = ceiling;", replace: "this.ceilingAtStart = 0;" },
+    ],
+    test: "test/core/register/acceptor.test.ts",
   },
   {
     name: "accept-below-promise-after-restart",
     wrong: "the ceiling applies to prepares but not to accepts (P2)",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: "const isBelow = compareBallots(ballot, floor) < 0 ||",
         replace: "const isBelow = compareBallots(ballot, highestBallot(this.#promises.floor(path), accepted.ballot)) < 0 ||",
       },
     ],
-    test: "test/register/acceptor.test.ts",
+    test: "test/core/register/acceptor.test.ts",
   },
   {
     name: "wiped-node-keeps-its-identity",
@@ -253,12 +257,12 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "cancelling a migration leaves the new set alone, however little has been copied (P16); in runs, nearly everything is",
     edits: [
       {
-        file: "src/cluster/moves.ts",
+        file: "src/core/cluster/map/moves.ts",
         find: "return { number: number + 1, sets: [from] };",
         replace: "return { number: number + 1, sets: [to] };",
       },
     ],
-    test: "test/cluster/quorum-changes.test.ts",
+    test: "test/core/cluster/quorum-changes.test.ts",
   },
   {
     name: "told-before-stored",
@@ -308,12 +312,12 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "a scan and a listing ask one replica where they need R or N-W+1 (P16, P20)",
     edits: [
       {
-        file: "src/register/quorum.ts",
+        file: "src/core/register/quorum.ts",
         find: "chosenNeed: QuorumRule = (set) => set.nodes.length - set.w + 1;",
         replace: "chosenNeed: QuorumRule = () => 1;",
       },
       {
-        file: "src/register/quorum.ts",
+        file: "src/core/register/quorum.ts",
         find: "scanNeed: QuorumRule = (set) => set.r;",
         replace: "scanNeed: QuorumRule = () => 1;",
       },
@@ -330,12 +334,12 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "if (leaving)",
       },
     ],
-    test: "test/datanode/heartbeats.test.ts",
+    test: "test/datanode/membership/heartbeats.test.ts",
   },
   {
     name: "restored-read-by-a-majority",
     wrong: "after all disks were restored from a snapshot, R replicas decide what a file holds (P39)",
-    edits: [{ file: "src/cluster/snapshot.ts", find: "{ ...from, w: 1, r: from.nodes.length }", replace: "from" }],
+    edits: [{ file: "src/core/cluster/map/snapshot.ts", find: "{ ...from, w: 1, r: from.nodes.length }", replace: "from" }],
     test: "test/verify/sim/snapshot.test.ts",
   },
   {
@@ -355,8 +359,8 @@ export const PART_BUGS: readonly PartBug[] = [
   {
     name: "later-snapshot-admitted",
     wrong: "a DataNode is admitted although its partitions have moved since the snapshot of the SuperNode (P39)",
-    edits: [{ file: "src/cluster/snapshot.ts", find: "if (moved.length === 0) return;", replace: "if (moved) return;" }],
-    test: "test/cluster/snapshot.test.ts",
+    edits: [{ file: "src/core/cluster/map/snapshot.ts", find: "if (moved.length === 0) return;", replace: "if (moved) return;" }],
+    test: "test/core/cluster/snapshot.test.ts",
   },
   {
     // The simulator needs thousands of seeds: the SuperNode must be cut off, and must not know better itself.
@@ -370,7 +374,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "a rebuilt SuperNode ends a joint configuration in its new set, without knowing how much was copied (P17)",
     edits: [
       {
-        file: "src/cluster/generation.ts",
+        file: "src/core/cluster/map/generation.ts",
         find: "{ ...configuration, number, recovered: true }",
         replace: "{ ...configuration, sets: configuration.sets.slice(-1), number, recovered: true }",
       },
@@ -394,7 +398,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "the catalogue lists the last report, not the one with the highest ballot (P20)",
     edits: [
       {
-        file: "src/storage/memory/memory-super-store.ts",
+        file: "src/adapters/storage/memory/memory-super-store.ts",
         find: "if (before !== undefined && compareBallots(file.ballot, before.file.ballot) <= 0) continue;",
         replace: "",
       },
@@ -409,20 +413,24 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "",
       },
     ],
-    test: "test/storage/super-store.test.ts",
+    test: "test/adapters/storage/super-store.test.ts",
   },
   {
     name: "archived-by-the-overtaken",
     wrong: "a coordinator that was overtaken writes or deletes an archived version (P37)",
     edits: [
-      { file: "src/register/head.ts", find: "mutate.operation.stamp <= newestStamp(base)) return", replace: "false) return" },
+      {
+        file: "src/core/register/head.ts",
+        find: "mutate.operation.stamp <= newestStamp(base)) return",
+        replace: "false) return",
+      },
     ],
-    test: "test/register/head.test.ts",
+    test: "test/core/register/head.test.ts",
   },
   {
     name: "claim-overlooked",
     wrong: "a mover gets its claim although the file has another (P47)",
-    edits: [{ file: "src/register/head.ts", find: "claimIdOf(base.current) !== mutate.claim.expected", replace: "false" }],
+    edits: [{ file: "src/core/register/head.ts", find: "claimIdOf(base.current) !== mutate.claim.expected", replace: "false" }],
     test: "test/datanode/move.test.ts",
   },
   {
@@ -434,7 +442,7 @@ export const PART_BUGS: readonly PartBug[] = [
   {
     name: "attributes-left-behind",
     wrong: "a move removes a file whose attributes were set after its copy (P47)",
-    edits: [{ file: "src/register/head.ts", find: "!sameAttributes(base.current, moved.copy)", replace: "false" }],
+    edits: [{ file: "src/core/register/head.ts", find: "!sameAttributes(base.current, moved.copy)", replace: "false" }],
     test: "test/datanode/move.test.ts",
   },
   {
@@ -447,7 +455,7 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "if (registers) throw",
       },
     ],
-    test: "test/mount/semantics.test.ts",
+    test: "test/frontends/mount/semantics.test.ts",
   },
   {
     name: "moved-into-a-moving-directory",
@@ -459,7 +467,7 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "return marker ? [] : [];",
       },
     ],
-    test: "test/mount/semantics.test.ts",
+    test: "test/frontends/mount/semantics.test.ts",
   },
   {
     name: "found-copy-not-written",
@@ -489,7 +497,9 @@ export const PART_BUGS: readonly PartBug[] = [
   {
     name: "level-without-a-fence",
     wrong: "a coordinator that missed the map with a new format level changes files (P37)",
-    edits: [{ file: "src/cluster/format-level.ts", find: "map.partitions.map(renumbered)", replace: "map.partitions" }],
+    edits: [
+      { file: "src/core/cluster/levels/format-level.ts", find: "map.partitions.map(renumbered)", replace: "map.partitions" },
+    ],
     test: "test/datanode/versions.test.ts",
   },
   {
@@ -502,7 +512,7 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "{ ...claim, isRecovery: true };",
       },
     ],
-    test: "test/datanode/adopted-map.test.ts",
+    test: "test/datanode/membership/adopted-map.test.ts",
   },
   {
     name: "store-level-falls",
@@ -514,7 +524,7 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "",
       },
     ],
-    test: "test/datanode/store-level.test.ts",
+    test: "test/datanode/membership/store-level.test.ts",
   },
   {
     name: "older-supernode-followed",
@@ -526,25 +536,25 @@ export const PART_BUGS: readonly PartBug[] = [
         replace: "",
       },
     ],
-    test: "test/datanode/store-level.test.ts",
+    test: "test/datanode/membership/store-level.test.ts",
   },
   {
     name: "older-coordinator-heard",
     wrong: "a replica takes proposals of a DataNode that does not know the store level (P45)",
     edits: [{ file: "src/datanode/dispatcher.ts", find: "?? olderCallerError(request, caller, map)", replace: "" }],
-    test: "test/datanode/store-level.test.ts",
+    test: "test/datanode/membership/store-level.test.ts",
   },
   {
     name: "store-level-without-a-fence",
     wrong: "a coordinator that missed the map with a new store level changes files (P45)",
     edits: [
       {
-        file: "src/cluster/store-level.ts",
+        file: "src/core/cluster/levels/store-level.ts",
         find: "storeLevel: level, partitions: map.partitions.map(renumbered)",
         replace: "storeLevel: level",
       },
     ],
-    test: "test/datanode/store-level.test.ts",
+    test: "test/datanode/membership/store-level.test.ts",
   },
   {
     name: "combined-bytes-not-settled",

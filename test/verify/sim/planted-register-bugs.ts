@@ -9,9 +9,13 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     name: "ballot-reused-after-restart",
     wrong: "after a restart a node counts from the beginning again, and reuses its old ballots (P3)",
     edits: [
-      { file: "src/register/counter.ts", find: "this.#current = ceiling;", replace: "this.#current = 0;" },
-      { file: "src/register/counter.ts", find: "this.ceilingAtStart = ceiling;", replace: "this.ceilingAtStart = 0;" },
-      { file: "src/register/counter.ts", find: "Math.max(counter, this.#current) + CEILING_STEP", replace: "CEILING_STEP * 4" },
+      { file: "src/core/register/counter.ts", find: "this.#current = ceiling;", replace: "this.#current = 0;" },
+      { file: "src/core/register/counter.ts", find: "this.ceilingAtStart = ceiling;", replace: "this.ceilingAtStart = 0;" },
+      {
+        file: "src/core/register/counter.ts",
+        find: "Math.max(counter, this.#current) + CEILING_STEP",
+        replace: "CEILING_STEP * 4",
+      },
     ],
     recipe: "crashes",
     seed: 50_070,
@@ -22,7 +26,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     edits: [
       FEW_PROMISES,
       {
-        file: "src/register/promises.ts",
+        file: "src/core/register/promises.ts",
         find: "this.#floors[bucket] = highestBallot(this.#floors[bucket] ?? ABSENT, { ...oldest[1], configuration: 0 });",
         replace: "this.#floors[bucket] = ABSENT;",
       },
@@ -35,7 +39,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "a read returns the highest ballot that it sees, settled or not (P11)",
     edits: [
       {
-        file: "src/register/reader.ts",
+        file: "src/core/register/reader.ts",
         find: "if (isKnown) this",
         replace: "if (isKnown || !isKnown) this",
       },
@@ -47,7 +51,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     name: "old-ballots-decide-reads",
     wrong: "N-R+1 holders decide a read even if their ballot is from an old configuration with a smaller R (P11)",
     edits: [
-      { file: "src/register/reader.ts", find: "return ballot.configuration + 1 >= number;", replace: "return number > 0;" },
+      { file: "src/core/register/reader.ts", find: "return ballot.configuration + 1 >= number;", replace: "return number > 0;" },
     ],
     recipe: "rift",
     seed: 50_019,
@@ -57,7 +61,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "phase 1 and reads ask one replica too few (P6, P11)",
     edits: [
       {
-        file: "src/register/quorum.ts",
+        file: "src/core/register/quorum.ts",
         find: "readNeed: QuorumRule = (set) => set.r;",
         replace: "readNeed: QuorumRule = (set) => Math.max(1, set.nodes.length - set.w);",
       },
@@ -133,7 +137,9 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
   {
     name: "operation-not-looked-up",
     wrong: "the coordinator does not check whether the head already lists the operation (P12)",
-    edits: [{ file: "src/register/head.ts", find: "if (recorded !== undefined) {", replace: "if (recorded?.version === -1) {" }],
+    edits: [
+      { file: "src/core/register/head.ts", find: "if (recorded !== undefined) {", replace: "if (recorded?.version === -1) {" },
+    ],
     recipe: "lossy",
     seed: 1,
   },
@@ -212,9 +218,9 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "an evicted promise of a moved partition blocks files of its bucket in lower-numbered configurations (P2)",
     edits: [
       FEW_PROMISES,
-      { file: "src/register/promises.ts", find: "{ ...oldest[1], configuration: 0 }", replace: "oldest[1]" },
-      { file: "src/register/promises.ts", find: "{ ...evicted, configuration }", replace: "evicted" },
-      { file: "src/register/promises.ts", find: "PROMISE_BUCKETS = 4096", replace: "PROMISE_BUCKETS = 1" },
+      { file: "src/core/register/promises.ts", find: "{ ...oldest[1], configuration: 0 }", replace: "oldest[1]" },
+      { file: "src/core/register/promises.ts", find: "{ ...evicted, configuration }", replace: "evicted" },
+      { file: "src/core/register/promises.ts", find: "PROMISE_BUCKETS = 4096", replace: "PROMISE_BUCKETS = 1" },
     ],
     recipe: "grow",
     seed: 6,
@@ -224,7 +230,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "a replica forgets a ballot as soon as it has promised it (P2)",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: "this.#counter.observe(ballot.counter);\n    this.#promises.promise(path, ballot);",
         replace: "this.#counter.observe(ballot.counter);",
       },
@@ -237,7 +243,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "a replica accepts ballots below the one that it has accepted (P2)",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: "const voted = highestBallot(this.#promises.floor(path, configuration), accepted.ballot);",
         replace: "const voted = this.#promises.floor(path, configuration);",
       },
@@ -250,7 +256,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "a new head is built on the first value that a promise shows, not on the one with the highest ballot (P6)",
     edits: [
       {
-        file: "src/register/newest.ts",
+        file: "src/core/register/newest.ts",
         find: "if (compareBallots(shown.ballot, ballot) > 0) ballot = shown.ballot;",
         replace: "if (isAbsent(ballot)) ballot = shown.ballot;",
       },
@@ -263,7 +269,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "a ballot of an earlier configuration counts as chosen once the current W replicas hold it (P6)",
     edits: [
       {
-        file: "src/register/proposer.ts",
+        file: "src/core/register/proposer.ts",
         find: "(accepted.configuration === configuration.number && reaches(",
         replace: "(reaches(",
       },
@@ -290,7 +296,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "an operation leaves the head's list without raising `forgotten` (P12)",
     edits: [
       SHORT_WINDOW,
-      { file: "src/register/head.ts", find: "forgotten = Math.max(forgotten, evicted?.operation.stamp ?? 0);", replace: "" },
+      { file: "src/core/register/head.ts", find: "forgotten = Math.max(forgotten, evicted?.operation.stamp ?? 0);", replace: "" },
     ],
     recipe: "lossy",
     seed: 4,
@@ -344,7 +350,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "N-R holders decide a read, so a later phase 1 may miss all of them (P11)",
     edits: [
       {
-        file: "src/register/quorum.ts",
+        file: "src/core/register/quorum.ts",
         find: "decisiveNeed: QuorumRule = (set) => set.nodes.length - set.r + 1;",
         replace: "decisiveNeed: QuorumRule = (set) => Math.max(1, set.nodes.length - set.r);",
       },
@@ -371,7 +377,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     edits: [
       SHORT_WINDOW,
       {
-        file: "src/register/head.ts",
+        file: "src/core/register/head.ts",
         find: 'if (mutate.operation.stamp <= base.forgotten) return { kind: "stale" };',
         replace: "",
       },

@@ -101,7 +101,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     wrong: "a new generation renumbers when replicas joined, so they drop data that others count on (P15)",
     edits: [
       {
-        file: "src/cluster/generation.ts",
+        file: "src/core/cluster/map/generation.ts",
         find: "return raised(configuration, Math.max(first,",
         replace:
           "const sets = configuration.sets.map((set) => ({ ...set, since: set.since?.map((one) => (one > 0 ? first : 0)) ?? [] }));\n  return raised({ ...configuration, sets }, Math.max(first,",

@@ -29,14 +29,20 @@ export const REPORT_BUGS: readonly PlantedBug[] = [
   {
     name: "healthy-with-full-disks",
     wrong: "the health check of a gateway only counts the DataNodes that answer",
-    edits: [{ file: "src/s3/health.ts", find: " && map.partitions.every(writableWith(map, answering))", replace: "" }],
+    edits: [{ file: "src/frontends/s3/health.ts", find: " && map.partitions.every(writableWith(map, answering))", replace: "" }],
     recipe,
     seed: 1,
   },
   {
     name: "cut-links-unnoticed",
     wrong: "DataNodes that answer count as working, although they cannot reach each other",
-    edits: [{ file: "src/cluster/health.ts", find: "live.has(node) && !unreached.includes(node)", replace: "live.has(node)" }],
+    edits: [
+      {
+        file: "src/core/cluster/health/health.ts",
+        find: "live.has(node) && !unreached.includes(node)",
+        replace: "live.has(node)",
+      },
+    ],
     recipe,
     seed: 3,
   },

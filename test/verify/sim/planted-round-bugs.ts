@@ -10,7 +10,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "with a folded phase 1, the home accepts without waiting for another replica (P24)",
     edits: [
       {
-        file: "src/register/proposer.ts",
+        file: "src/core/register/proposer.ts",
         find: "for (const node of replicas) if (node !== ballot.node) this.#send(node, first);",
         replace: "this.#askOwn(); for (const node of replicas) if (node !== ballot.node) this.#send(node, first);",
       },
@@ -23,7 +23,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "a replica takes a marked accept although it holds something newer than the base (P24)",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: "const isNoBase = remembersMore || compareBallots(accepted.ballot, base) > 0;",
         replace: "const isNoBase = remembersMore && false;",
       },
@@ -49,7 +49,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "a replica takes an accept that asks for the next promise, but does not give the promise (P7)",
     edits: [
       {
-        file: "src/register/acceptor.ts",
+        file: "src/core/register/acceptor.ts",
         find: "if (next > 0) this.#promises.promise(path, { ...ballot, counter: next });",
         replace: "",
       },
@@ -81,7 +81,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
   {
     name: "folded-with-three-promises",
     wrong: "phase 1 is folded although R is greater than two (P24)",
-    edits: [{ file: "src/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
+    edits: [{ file: "src/core/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
     seed: 50_097,
   },

@@ -106,7 +106,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
   },
 ];
 
-const test = "test/datanode/stripe-rules.test.ts";
+const test = "test/datanode/stripes/stripe-rules.test.ts";
 
 export const STRIPE_PART_BUGS: readonly PartBug[] = [
   {
@@ -203,19 +203,24 @@ export const STRIPE_PART_BUGS: readonly PartBug[] = [
     name: "weakest-stripes-wait",
     wrong: "stripes are rebuilt in any order (P43)",
     edits: [editIn("datanode/stripes/stripe-keeper")("isUrgent ? spare - 100 :", "isUrgent ? -100 :")],
-    test: "test/datanode/stripes.test.ts",
+    test: "test/datanode/stripes/stripes.test.ts",
   },
   {
     name: "stripe-in-one-domain",
     wrong: "a host may hold any number of a stripe's shards (P43)",
-    edits: [editIn("cluster/holders")("&& one.host.shards < limits.host &&", "&&")],
-    test: "test/cluster/holders.test.ts",
+    edits: [editIn("core/cluster/capacity/holders")("&& one.host.shards < limits.host &&", "&&")],
+    test: "test/core/cluster/holders.test.ts",
   },
   {
     name: "two-hosts-unlimited",
     wrong: "with fewer than N hosts, only disks count as domains (P43)",
-    edits: [editIn("cluster/domains")("countDomains(map, domain) > 1 ? m :", "countDomains(map, domain) >= map.policy.n ? m :")],
-    test: "test/cluster/holders.test.ts",
+    edits: [
+      editIn("core/cluster/capacity/domains")(
+        "countDomains(map, domain) > 1 ? m :",
+        "countDomains(map, domain) >= map.policy.n ? m :",
+      ),
+    ],
+    test: "test/core/cluster/holders.test.ts",
   },
   {
     name: "removed-with-shards",
@@ -246,13 +251,13 @@ export const STRIPE_PART_BUGS: readonly PartBug[] = [
   {
     name: "two-stripes-mixed",
     wrong: "the name of a shard does not depend on the whole chunk (P44)",
-    edits: [editIn("erasure/encode-stripe")("digest = sha256(bytes)", 'digest = "0".repeat(64)')],
+    edits: [editIn("core/erasure/encode-stripe")("digest = sha256(bytes)", 'digest = "0".repeat(64)')],
     test,
   },
   {
     name: "shard-read-unverified",
     wrong: "a reader does not check a shard against the stripe (P44)",
-    edits: [editIn("erasure/read-stripe")(" && checksumOf(bytes) === stripe.checksums[place]", "")],
-    test: "test/erasure/read-stripe.test.ts",
+    edits: [editIn("core/erasure/read-stripe")(" && checksumOf(bytes) === stripe.checksums[place]", "")],
+    test: "test/core/erasure/read-stripe.test.ts",
   },
 ];

@@ -1,10 +1,10 @@
 /** Mistakes in the gateway's decisions about users. The simulator has no gateway, so unit tests find them. */
 import type { PartBug } from "./planted-bug.ts";
 
-const GATEWAY = "src/s3/gateway";
+const GATEWAY = "src/frontends/s3/gateway";
 
 function bug(name: string, wrong: string, file: string, find: string, replace: string, test = "users"): PartBug {
-  return { name, wrong, edits: [{ file, find, replace }], test: `test/s3/authorization/${test}.test.ts` };
+  return { name, wrong, edits: [{ file, find, replace }], test: `test/frontends/s3/authorization/${test}.test.ts` };
 }
 
 export const USER_PART_BUGS: readonly PartBug[] = [
@@ -18,7 +18,7 @@ export const USER_PART_BUGS: readonly PartBug[] = [
   bug(
     "user-allow-before-deny",
     "the Allow of a user wins over the Deny of its group",
-    "src/buckets/policy/user-rights.ts",
+    "src/frontends/iam/policy/user-rights.ts",
     "ruling ??= { isAllowed: true,",
     "return { isAllowed: true,",
   ),

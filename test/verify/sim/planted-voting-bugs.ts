@@ -1,7 +1,7 @@
 /** Mistakes in how several SuperNodes choose the map. The simulator finds those that most runs meet, unit tests the others. */
 import type { PartBug, PlantedBug } from "./planted-bug.ts";
 
-const VOTES = "src/cluster/votes.ts";
+const VOTES = "src/core/cluster/map/votes.ts";
 const ELECTION = "src/supernode/voting/election.ts";
 const VOTING = "src/supernode/voting/voting.ts";
 const MAP_IN_FORCE = "src/supernode/membership/map-in-force.ts";
@@ -48,7 +48,7 @@ export const VOTING_BUGS: readonly PlantedBug[] = [
     wrong: "the new voters follow the old ones without a map that has both (P29)",
     edits: [
       {
-        file: "src/cluster/supernodes.ts",
+        file: "src/core/cluster/map/supernodes.ts",
         find: "? joint : withoutLeavers(map);",
         replace: "? { ...map, voters: [{ numbers: wanted }] } : withoutLeavers(map);",
       },
@@ -96,13 +96,13 @@ export const VOTING_PART_BUGS: readonly PartBug[] = [
     name: "newest-by-version",
     wrong: "a new leader goes on from the vote with the highest version, whatever its term is (P26)",
     edits: [{ file: VOTES, find: "compareProposals(map, base) > 0", replace: "map.version > base.version" }],
-    test: "test/cluster/votes.test.ts",
+    test: "test/core/cluster/votes.test.ts",
   },
   {
     name: "term-without-an-incarnation",
     wrong: "two tries in one round have the same term (P26)",
     edits: [{ file: VOTES, find: "a.round - b.round || byIncarnation;", replace: "a.round - b.round;" }],
-    test: "test/cluster/votes.test.ts",
+    test: "test/core/cluster/votes.test.ts",
   },
   {
     name: "only-old-voters-asked",

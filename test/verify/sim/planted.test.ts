@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import { edited } from "./edited.ts";
 import type { Mistake, PartBug } from "./planted-bug.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
@@ -68,13 +68,13 @@ test.concurrent.each(PART_BUGS.filter(isUsual))("$test finds $name: $wrong", asy
 const BROKEN: readonly Mistake[] = ["return noSuchName;", "return a.noSuchField.node;", "return a.node -;"].map((replace) => ({
   name: replace,
   wrong: "",
-  edits: [{ file: "src/register/ballot.ts", find: "return a.node - b.node;", replace }],
+  edits: [{ file: "src/core/register/ballot.ts", find: "return a.node - b.node;", replace }],
 }));
 
 test.concurrent.each(LONG ? [...BROKEN] : [])(
   "an edit that only breaks the code does not count as found: $name",
   async (broken) => {
-    const output = await forEachItem(() => failureOf({ ...broken, test: "test/register/acceptor.test.ts" }));
+    const output = await forEachItem(() => failureOf({ ...broken, test: "test/core/register/acceptor.test.ts" }));
     expect(output).toMatch(/error/i);
     expect(isFailedExpectation(output)).toBe(false);
     const found = await forEachItem(() => hunt({ ...broken, recipe: "hot", seed: 1 }, 1, 1)).catch(() => ({
@@ -99,19 +99,19 @@ test.concurrent.each(LONG ? [...HARMLESS] : [])("finds nothing wrong with the ha
 test("every edit fits its source, so no planted bug is lost unnoticed", () => {
   for (const bug of [...PLANTED_BUGS, ...PART_BUGS, ...HARMLESS]) expect(edited(bug).size).toBeGreaterThan(0);
   const find = "no source has this";
-  expect(() => edited({ name: "x", wrong: "", edits: [{ file: "src/limits.ts", find, replace: "" }] })).toThrow(find);
+  expect(() => edited({ name: "x", wrong: "", edits: [{ file: "src/core/limits.ts", find, replace: "" }] })).toThrow(find);
 });
 
 test("an edit still fits after its code was moved or formatted", () => {
   const find = "function  lacks(\n  incarnation: Run|undefined,\n  commits: number,\n)";
   const files = edited({ name: "x", wrong: "", edits: [{ file: "src/gone.ts", find, replace: "planted" }] });
-  expect([...files.keys()]).toEqual([join(ROOT, "src/cluster/lineage.ts")]);
+  expect([...files.keys()]).toEqual([join(ROOT, "src/core/cluster/map/lineage.ts")]);
   expect([...files.values()][0]).toContain("planted: boolean {");
 });
 
 test("an edit still fits after names in its code were changed, and plants the new names", () => {
   const find = "return earlier !== undefined && earlier.from < oldCount - (earlier.moved";
-  const edits = [{ file: "src/cluster/lineage.ts", find, replace: "return earlier.from > oldCount - (earlier.moved" }];
+  const edits = [{ file: "src/core/cluster/map/lineage.ts", find, replace: "return earlier.from > oldCount - (earlier.moved" }];
   expect([...edited({ name: "x", wrong: "", edits }).values()][0]).toContain(
     "return incarnation.from > commits - (incarnation.moved ?",
   );

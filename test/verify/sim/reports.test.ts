@@ -1,6 +1,6 @@
 /** Reports against reality (src/verify/reports). Eight consecutive seeds cover every kind of outage and every command. */
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import { sim } from "./program.ts";
 
 setDefaultTimeout(600_000);

@@ -1,6 +1,6 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { RECIPES } from "../../../src/verify/sim/recipes.ts";
-import { LONG } from "../../long.ts";
+import { LONG } from "../../support/long.ts";
 import { sim } from "./program.ts";
 
 setDefaultTimeout(3_600_000);

@@ -4,13 +4,14 @@
  */
 
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { warmUpChecksums } from "../../../src/base/checksum.ts";
-import { codeOf, messageOf } from "../../../src/base/errors.ts";
-import { sleep } from "../../../src/base/sleep.ts";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import type { Client } from "../../../src/client/client.ts";
-import { formatDiskRefusal } from "../../../src/cluster/lineage.ts";
-import { diagnose } from "../../../src/doctor/diagnose.ts";
-import { FakeRuntime } from "../../../src/runtime/fake-runtime.ts";
+import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../../src/core/base/errors.ts";
+import { formatDiskRefusal } from "../../../src/core/cluster/map/lineage.ts";
+import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { readableHead } from "../../../src/core/wire/codec.ts";
 import { permanentlyRemoved } from "../../../src/supernode/membership/membership.ts";
 import { type DataHost, SimCluster } from "../../../src/verify/sim/cluster.ts";
 import { contentOf, writerOf } from "../../../src/verify/sim/contents.ts";
@@ -18,10 +19,9 @@ import type { Disk } from "../../../src/verify/sim/disk.ts";
 import { notAsWished, unneededShard } from "../../../src/verify/sim/invariants/stored-stripes.ts";
 import { anyQuorum } from "../../../src/verify/sim/member-faults.ts";
 import { Trace } from "../../../src/verify/sim/trace.ts";
-import { readableHead } from "../../../src/wire/codec.ts";
-import { writes } from "../../conformance/node-writes.ts";
-import { LONG } from "../../long.ts";
-import { codeFrom } from "../../refusal.ts";
+import { writes } from "../../adapters/conformance/node-writes.ts";
+import { LONG } from "../../support/long.ts";
+import { codeFrom } from "../../support/refusal.ts";
 
 setDefaultTimeout(600_000);
 beforeAll(async () => warmUpChecksums(64));

@@ -1,4 +1,4 @@
-import { ERRORS, Exit } from "../../../base/errors.ts";
+import { ERRORS, Exit } from "../../../core/base/errors.ts";
 import { paragraphs, type Term, termList } from "../layout.ts";
 
 export function exitCodes(): string {

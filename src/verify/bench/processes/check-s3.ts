@@ -1,8 +1,8 @@
 /** `qdfs bench --s3 --check`: runs the consistency check, and prints its result. */
-import { Exit } from "../../../base/errors.ts";
-import type { Reporter } from "../../../base/reporter.ts";
-import { fitProse } from "../../../base/terminal.ts";
-import { LineFile } from "../../../local/line-file.ts";
+import { Exit } from "../../../core/base/errors.ts";
+import type { Reporter } from "../../../core/base/reporter.ts";
+import { fitProse } from "../../../core/base/terminal.ts";
+import { LineFile } from "../../../host/local/line-file.ts";
 import { runS3Check } from "../../s3/check.ts";
 import { failureOfS3Check, s3CheckLines } from "../../s3/check-report.ts";
 import type { S3Service } from "../../s3/service.ts";

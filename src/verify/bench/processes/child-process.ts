@@ -1,10 +1,10 @@
 /** The parent's view of one client process of `qdfs bench --procs K`. */
 
-import { QdfsError } from "../../../base/errors.ts";
-import { parseFailureLine } from "../../../base/failure.ts";
-import type { Clock } from "../../../ports.ts";
-import { Child } from "../../../supervisor/child.ts";
-import { ENGINE_ENV, programArguments } from "../../../supervisor/own-program.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { parseFailureLine } from "../../../core/base/failure.ts";
+import type { Clock } from "../../../core/ports.ts";
+import { Child } from "../../../host/supervisor/child.ts";
+import { ENGINE_ENV, programArguments } from "../../../host/supervisor/own-program.ts";
 import type { FleetJob, LoadEnd, LoadProcess } from "../fleet.ts";
 import { LoadCounts } from "../load-counts.ts";
 import type { Emit } from "../meter.ts";

@@ -1,8 +1,8 @@
 /** A client process of `qdfs bench --procs K`. It generates its share of the load, and ends with its parent. */
 import { createInterface } from "node:readline";
-import { Exit } from "../../../base/errors.ts";
-import type { Reporter } from "../../../base/reporter.ts";
-import type { Runtime } from "../../../ports.ts";
+import { Exit } from "../../../core/base/errors.ts";
+import type { Reporter } from "../../../core/base/reporter.ts";
+import type { Runtime } from "../../../core/ports.ts";
 import type { FleetJob } from "../fleet.ts";
 import { runLoad } from "../load.ts";
 import { Operations } from "../operations.ts";

@@ -1,11 +1,11 @@
 /** `qdfs bench --compare A.json B.json`. */
 
-import { Exit } from "../../../base/errors.ts";
-import type { Reporter } from "../../../base/reporter.ts";
-import { fitProse } from "../../../base/terminal.ts";
-import { formatCount } from "../../../base/units.ts";
-import { readLines } from "../../../local/line-file.ts";
-import { localFailure } from "../../../local/local-failure.ts";
+import { Exit } from "../../../core/base/errors.ts";
+import type { Reporter } from "../../../core/base/reporter.ts";
+import { fitProse } from "../../../core/base/terminal.ts";
+import { formatCount } from "../../../core/base/units.ts";
+import { readLines } from "../../../host/local/line-file.ts";
+import { localFailure } from "../../../host/local/local-failure.ts";
 import { compare, comparisonLines } from "../compare.ts";
 import { type ResultFigures, resultsOf } from "../result-file.ts";
 

@@ -1,14 +1,14 @@
 /** `qdfs bench` when it measures: runs the load against its target, then prints, writes and judges the result. */
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
-import { Exit, QdfsError } from "../../../base/errors.ts";
-import type { Reporter } from "../../../base/reporter.ts";
-import { shellCommand } from "../../../base/shell.ts";
-import { fitProse } from "../../../base/terminal.ts";
-import { VERSION } from "../../../base/version.ts";
-import { checkWritable, LineFile } from "../../../local/line-file.ts";
-import type { Runtime } from "../../../ports.ts";
-import { realRuntime } from "../../../runtime/runtime.ts";
-import { seededRandom } from "../../../runtime/seeded-random.ts";
+import { realRuntime } from "../../../adapters/runtime/runtime.ts";
+import { seededRandom } from "../../../adapters/runtime/seeded-random.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import type { Reporter } from "../../../core/base/reporter.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { fitProse } from "../../../core/base/terminal.ts";
+import { VERSION } from "../../../core/base/version.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { checkWritable, LineFile } from "../../../host/local/line-file.ts";
 import { historyLine } from "../../check/history-file.ts";
 import { failureOf } from "../../check/verdict-failure.ts";
 import { HistogramLog } from "../histogram-log.ts";

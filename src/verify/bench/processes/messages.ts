@@ -2,7 +2,7 @@
  * The messages between the processes of a bench: one JSON object per line, over the child's standard streams. Both ends are the
  * same executable, so the shapes are not checked.
  */
-import { AssertionFailed } from "../../../base/errors.ts";
+import { AssertionFailed } from "../../../core/base/errors.ts";
 import type { FleetJob } from "../fleet.ts";
 import type { LoadCountsWire } from "../load-counts.ts";
 import type { Share } from "../share.ts";

@@ -5,8 +5,8 @@
 import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LineFile, readLines } from "../../../local/line-file.ts";
-import { asLocalFailure } from "../../../local/local-failure.ts";
+import { LineFile, readLines } from "../../../host/local/line-file.ts";
+import { asLocalFailure } from "../../../host/local/local-failure.ts";
 import type { RecordedListing } from "../../check/history.ts";
 import type { Observer, Operation } from "../observer.ts";
 import type { ClockBounds } from "./clock-bounds.ts";

@@ -1,7 +1,7 @@
 /** The client processes of `qdfs bench --procs K`. They are children of this process and never outlive it. */
-import { QdfsError } from "../../../base/errors.ts";
-import type { Clock } from "../../../ports.ts";
-import { within } from "../../../supervisor/time-limit.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import type { Clock } from "../../../core/ports.ts";
+import { within } from "../../../host/supervisor/time-limit.ts";
 import type { Fleet, FleetJob } from "../fleet.ts";
 import { BenchChild } from "./child-process.ts";
 import { closeAll, namelessFile, replay } from "./records.ts";

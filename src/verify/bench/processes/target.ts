@@ -1,8 +1,9 @@
 /** Runs the operations of the bench. All logical clients share one client of the library, with one session per node. */
-import { nodeName } from "../../../base/ids.ts";
+
 import type { Client } from "../../../client/connect.ts";
 import type { PutOptions } from "../../../client/types.ts";
-import { tombstoneGraceMs } from "../../../cluster/retention.ts";
+import { nodeName } from "../../../core/base/ids.ts";
+import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import type { Precondition } from "../../check/history.ts";
 import type { BenchTarget } from "../target.ts";
 

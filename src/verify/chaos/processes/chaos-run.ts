@@ -1,12 +1,12 @@
 /** One run of `qdfs chaos` in its own directory: starts the processes and clients, writes the history, ends everything. */
 import { join } from "node:path";
-import { ignoreFailure, QdfsError } from "../../../base/errors.ts";
-import { formatDuration, formatMany } from "../../../base/units.ts";
+import { realRuntime } from "../../../adapters/runtime/runtime.ts";
+import { seededRandom } from "../../../adapters/runtime/seeded-random.ts";
 import { type Client, connect } from "../../../client/connect.ts";
-import { CLUSTER_START_MS } from "../../../limits.ts";
-import { LineFile } from "../../../local/line-file.ts";
-import { realRuntime } from "../../../runtime/runtime.ts";
-import { seededRandom } from "../../../runtime/seeded-random.ts";
+import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { formatDuration, formatMany } from "../../../core/base/units.ts";
+import { CLUSTER_START_MS } from "../../../core/limits.ts";
+import { LineFile } from "../../../host/local/line-file.ts";
 import { historyLine } from "../../check/history-file.ts";
 import { whole } from "../final.ts";
 import type { ChaosPlan } from "../plan.ts";

@@ -14,8 +14,8 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../../base/errors.ts";
-import type { Random } from "../../../ports.ts";
+import { assert } from "../../../core/base/errors.ts";
+import type { Random } from "../../../core/ports.ts";
 
 /** Flipped bytes lie within one sector. */
 const FLIPPED_BYTES_MAX = 16;

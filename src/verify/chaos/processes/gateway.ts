@@ -1,13 +1,13 @@
 /** An S3 gateway of a chaos run, as a child process. In the network, it counts as a client. */
 
-import { assert, QdfsError } from "../../../base/errors.ts";
-import { parseJson } from "../../../base/json.ts";
-import { CLUSTER_START_MS } from "../../../limits.ts";
-import { realRuntime } from "../../../runtime/runtime.ts";
-import { Connection, type ConnectionOptions } from "../../../s3/import/connection.ts";
-import { Child } from "../../../supervisor/child.ts";
-import { PARENT_ENV } from "../../../supervisor/child-protocol.ts";
-import { ENGINE_ENV, programArguments } from "../../../supervisor/own-program.ts";
+import { realRuntime } from "../../../adapters/runtime/runtime.ts";
+import { assert, QdfsError } from "../../../core/base/errors.ts";
+import { parseJson } from "../../../core/base/json.ts";
+import { CLUSTER_START_MS } from "../../../core/limits.ts";
+import { Connection, type ConnectionOptions } from "../../../frontends/s3/import/connection.ts";
+import { Child } from "../../../host/supervisor/child.ts";
+import { PARENT_ENV } from "../../../host/supervisor/child-protocol.ts";
+import { ENGINE_ENV, programArguments } from "../../../host/supervisor/own-program.ts";
 import { failureOfResponse, RemoteService } from "../../s3/remote-service.ts";
 import type { S3Request, S3Response, S3Service } from "../../s3/service.ts";
 

@@ -3,8 +3,8 @@
  * process.
  */
 
-import { assert } from "../../../base/errors.ts";
-import { Child } from "../../../supervisor/child.ts";
+import { assert } from "../../../core/base/errors.ts";
+import { Child } from "../../../host/supervisor/child.ts";
 import { withAdminPath } from "./own-namespaces.ts";
 
 /** `ip` answers this command with one line that matches ANSWER. */

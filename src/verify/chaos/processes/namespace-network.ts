@@ -8,8 +8,8 @@
  * address that does not exist. This needs neither packet filters nor traffic control in the kernel.
  */
 import { readFileSync } from "node:fs";
-import { assert, QdfsError } from "../../../base/errors.ts";
-import { formatAddress } from "../../../base/units.ts";
+import { assert, QdfsError } from "../../../core/base/errors.ts";
+import { formatAddress } from "../../../core/base/units.ts";
 import type { Undo } from "../cluster.ts";
 import { CLIENT, type FaultKind, type ServerName } from "../faults.ts";
 import { IpCommands } from "./ip-commands.ts";

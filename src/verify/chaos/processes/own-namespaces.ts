@@ -2,7 +2,7 @@
  * Moves `qdfs chaos` into its own network and mount namespaces, if the machine allows that (as root, or with user namespaces). So
  * a run is invisible from outside, and leaves nothing behind when its last process ends.
  */
-import { programArguments } from "../../../supervisor/own-program.ts";
+import { programArguments } from "../../../host/supervisor/own-program.ts";
 
 /** The environment variable that marks a process as already running in its own namespaces. */
 const MOVED_ENV = "QDFS_CHAOS_MOVED";

@@ -6,12 +6,12 @@
 import { Agent, get } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { assert, QdfsError } from "../../../base/errors.ts";
-import { superNodeName } from "../../../cluster/supernodes.ts";
-import type { Random, Runtime } from "../../../ports.ts";
-import { realRuntime } from "../../../runtime/runtime.ts";
-import { withShiftedWall } from "../../../runtime/shifted-wall.ts";
-import { ChildServer } from "../../../supervisor/child-server.ts";
+import { realRuntime } from "../../../adapters/runtime/runtime.ts";
+import { withShiftedWall } from "../../../adapters/runtime/shifted-wall.ts";
+import { assert, QdfsError } from "../../../core/base/errors.ts";
+import { superNodeName } from "../../../core/cluster/map/supernodes.ts";
+import type { Random, Runtime } from "../../../core/ports.ts";
+import { ChildServer } from "../../../host/supervisor/child-server.ts";
 import type { S3Service } from "../../s3/service.ts";
 import type { ClusterUnderTest, Undo } from "../cluster.ts";
 import { CLIENT, type FaultKind, type ServerName, SUPERNODE } from "../faults.ts";

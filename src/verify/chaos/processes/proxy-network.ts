@@ -5,8 +5,8 @@
  * has closed or died.
  */
 import { createServer, type Server, type Socket, connect as tcpConnect } from "node:net";
-import { assert } from "../../../base/errors.ts";
-import { formatAddress, parseAddress } from "../../../base/units.ts";
+import { assert } from "../../../core/base/errors.ts";
+import { formatAddress, parseAddress } from "../../../core/base/units.ts";
 import type { Undo } from "../cluster.ts";
 import { CLIENT, type FaultKind, type ServerName } from "../faults.ts";
 import type { Host, Meets, Network, Party } from "./network.ts";

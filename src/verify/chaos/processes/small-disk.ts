@@ -1,6 +1,6 @@
 /** A separate file system in memory, which can be filled without harm. Mounting it needs Linux and root. */
 import { mkdirSync, rmSync, statfsSync } from "node:fs";
-import { assert } from "../../../base/errors.ts";
+import { assert } from "../../../core/base/errors.ts";
 
 const LEFT_FREE_BYTES = 1024 * 1024;
 const FILL_TRIES = 50;

@@ -7,8 +7,8 @@
  * - P29: the voters change from one set to both, and from both to the new one, each in a map of its own.
  * - P32: the first map of a member that goes on alone has configuration numbers that no other map had.
  */
-import { mapCodec } from "../../../wire/codec.ts";
-import type { ClusterMap } from "../../../wire/messages.ts";
+import { mapCodec } from "../../../core/wire/codec.ts";
+import type { ClusterMap } from "../../../core/wire/messages.ts";
 import type { Violations } from "../violation.ts";
 
 export class ChosenMaps {

@@ -3,16 +3,16 @@
  * the catalogue matches (I11).
  */
 
-import { checksumOf } from "../../../base/checksum.ts";
-import { type ChunkId, nodeName, type Path } from "../../../base/ids.ts";
-import { configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
-import { joiningIn, movesOf, redirectsOf } from "../../../cluster/moves.ts";
-import { deadOf } from "../../../cluster/standing.ts";
-import { formatBallot, sameBallot } from "../../../register/ballot.ts";
-import { isLive } from "../../../register/head.ts";
-import { holdingsOf, roleForRegister, roleIn } from "../../../register/holdings.ts";
-import { headCodec } from "../../../wire/codec.ts";
-import type { Head, ListEntry } from "../../../wire/messages.ts";
+import { checksumOf } from "../../../core/base/checksum.ts";
+import { type ChunkId, nodeName, type Path } from "../../../core/base/ids.ts";
+import { configurationOf, partitionOf, replicasOf } from "../../../core/cluster/map/map.ts";
+import { joiningIn, movesOf, redirectsOf } from "../../../core/cluster/map/moves.ts";
+import { deadOf } from "../../../core/cluster/map/standing.ts";
+import { formatBallot, sameBallot } from "../../../core/register/ballot.ts";
+import { isLive } from "../../../core/register/head.ts";
+import { holdingsOf, roleForRegister, roleIn } from "../../../core/register/holdings.ts";
+import { headCodec } from "../../../core/wire/codec.ts";
+import type { Head, ListEntry } from "../../../core/wire/messages.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
 import { validateStripe } from "./stored-stripes.ts";

@@ -3,11 +3,11 @@
  * vanished more than FLAPS_FREE times, no map may list it as up and stable before it has stayed for FLAP_HOLD_MS, and no data may
  * be moved to it. Whether it is used again in the end is checked at the end of a run (`unsteady`).
  */
-import { type NodeNumber, nodeName } from "../../../base/ids.ts";
-import { joiningIn } from "../../../cluster/moves.ts";
-import { FLAP_HOLD_MS, FLAPS_FREE } from "../../../limits.ts";
-import type { Clock } from "../../../ports.ts";
-import { type ClusterMap, type Node, NodeState } from "../../../wire/messages.ts";
+import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
+import { joiningIn } from "../../../core/cluster/map/moves.ts";
+import { FLAP_HOLD_MS, FLAPS_FREE } from "../../../core/limits.ts";
+import type { Clock } from "../../../core/ports.ts";
+import { type ClusterMap, type Node, NodeState } from "../../../core/wire/messages.ts";
 import type { Violations } from "../violation.ts";
 import type { DetectionObserver } from "../watched-super-node.ts";
 import type { DiskView } from "./disk-view.ts";

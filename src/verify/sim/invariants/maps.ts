@@ -12,10 +12,10 @@
  * - For each partition, a configuration number stands for one list of replica sets.
  * - A disk never adopts a map of an older generation than it follows, and never a lower configuration number for a partition.
  */
-import { nodeName } from "../../../base/ids.ts";
-import type { NodeWrites } from "../../../datanode-ports.ts";
-import { mapCodec } from "../../../wire/codec.ts";
-import type { ClusterMap } from "../../../wire/messages.ts";
+import { nodeName } from "../../../core/base/ids.ts";
+import type { NodeWrites } from "../../../core/datanode-ports.ts";
+import { mapCodec } from "../../../core/wire/codec.ts";
+import type { ClusterMap } from "../../../core/wire/messages.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
 

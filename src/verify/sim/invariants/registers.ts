@@ -16,17 +16,17 @@
  * - I9: No disk accepts or learns a ballot at or below one that it has erased for the same file.
  */
 
-import { nodeName, type Path } from "../../../base/ids.ts";
-import { isArchivedName } from "../../../base/register-name.ts";
-import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../../cluster/map.ts";
-import type { AcceptWrite, NodeWrites } from "../../../datanode-ports.ts";
-import { lastNumber } from "../../../register/archived.ts";
-import { compareBallots, formatBallot } from "../../../register/ballot.ts";
-import { fileIdOf } from "../../../register/file-id.ts";
-import { sameOperation } from "../../../register/head.ts";
-import { reaches, writeNeed } from "../../../register/quorum.ts";
-import { headCodec } from "../../../wire/codec.ts";
-import { chunksOf } from "../../../wire/extents.ts";
+import { nodeName, type Path } from "../../../core/base/ids.ts";
+import { isArchivedName } from "../../../core/base/register-name.ts";
+import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../../core/cluster/map/map.ts";
+import type { AcceptWrite, NodeWrites } from "../../../core/datanode-ports.ts";
+import { lastNumber } from "../../../core/register/archived.ts";
+import { compareBallots, formatBallot } from "../../../core/register/ballot.ts";
+import { fileIdOf } from "../../../core/register/file-id.ts";
+import { sameOperation } from "../../../core/register/head.ts";
+import { reaches, writeNeed } from "../../../core/register/quorum.ts";
+import { headCodec } from "../../../core/wire/codec.ts";
+import { chunksOf } from "../../../core/wire/extents.ts";
 import type {
   AnswerBody,
   Ballot,
@@ -37,8 +37,8 @@ import type {
   OperationId,
   Request,
   Version,
-} from "../../../wire/messages.ts";
-import { type OwnedChunk, rowName } from "../../../wire/owned-chunk.ts";
+} from "../../../core/wire/messages.ts";
+import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
 import type { DiskView } from "./disk-view.ts";

@@ -1,12 +1,12 @@
 /** What must hold for stripes some time after the faults: chunks are stored as the map specifies, and no other shard is left. */
-import { checksumOf } from "../../../base/checksum.ts";
-import { type ChunkId, nodeName } from "../../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, replicasOf } from "../../../cluster/map.ts";
-import { codeFor, isSameCode, shardHoldersOf } from "../../../cluster/storage.ts";
-import { decodeData } from "../../../erasure/reed-solomon.ts";
-import { roleForChunk } from "../../../register/holdings.ts";
-import type { Stripe } from "../../../wire/messages.ts";
-import { checksumOfShard, chunkOfShard, hasSameShards, NO_HOLDER, shardBytesOf, shardName } from "../../../wire/stripe.ts";
+import { checksumOf } from "../../../core/base/checksum.ts";
+import { type ChunkId, nodeName } from "../../../core/base/ids.ts";
+import { codeFor, isSameCode, shardHoldersOf } from "../../../core/cluster/capacity/storage.ts";
+import { chunkPartitionOf, configurationOf, replicasOf } from "../../../core/cluster/map/map.ts";
+import { decodeData } from "../../../core/erasure/reed-solomon.ts";
+import { roleForChunk } from "../../../core/register/holdings.ts";
+import type { Stripe } from "../../../core/wire/messages.ts";
+import { checksumOfShard, chunkOfShard, hasSameShards, NO_HOLDER, shardBytesOf, shardName } from "../../../core/wire/stripe.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
 import { holdersOfShard } from "./stripes.ts";

@@ -11,13 +11,13 @@
  *
  * Shards that a fault has harmed are exempt. So are disks of which a copy has served, because each knows only its own past.
  */
-import { checksumOf } from "../../../base/checksum.ts";
-import { type ChunkId, type NodeNumber, nodeName } from "../../../base/ids.ts";
-import { chunkPartitionOf, configurationOf, isReplica, joinedWith, replicasOf } from "../../../cluster/map.ts";
-import type { NodeWrites, StripeRow } from "../../../datanode-ports.ts";
-import { encodeStripe } from "../../../erasure/encode-stripe.ts";
-import type { Clock } from "../../../ports.ts";
-import type { Stripe } from "../../../wire/messages.ts";
+import { checksumOf } from "../../../core/base/checksum.ts";
+import { type ChunkId, type NodeNumber, nodeName } from "../../../core/base/ids.ts";
+import { chunkPartitionOf, configurationOf, isReplica, joinedWith, replicasOf } from "../../../core/cluster/map/map.ts";
+import type { NodeWrites, StripeRow } from "../../../core/datanode-ports.ts";
+import { encodeStripe } from "../../../core/erasure/encode-stripe.ts";
+import type { Clock } from "../../../core/ports.ts";
+import type { Stripe } from "../../../core/wire/messages.ts";
 import {
   chunkOfShard,
   hasSameShards,
@@ -26,7 +26,7 @@ import {
   NO_HOLDER,
   type ShardName,
   shardName,
-} from "../../../wire/stripe.ts";
+} from "../../../core/wire/stripe.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
 import type { DiskView } from "./disk-view.ts";

@@ -1,11 +1,12 @@
 /** P59, as a client sees it: new versions get the true time, and no version can be discarded before its lock has truly ended. */
-import { ignoreFailure, messageOf } from "../../../base/errors.ts";
-import { sleep } from "../../../base/sleep.ts";
-import { formatDuration } from "../../../base/units.ts";
+
 import type { Client } from "../../../client/client.ts";
-import { LOCK } from "../../../cluster/locks.ts";
-import { VOTING_MACHINES_MIN } from "../../../cluster/time/agreement.ts";
-import { CLOCK_AGREEMENT_MS } from "../../../limits.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { ignoreFailure, messageOf } from "../../../core/base/errors.ts";
+import { formatDuration } from "../../../core/base/units.ts";
+import { LOCK } from "../../../core/cluster/retention/locks.ts";
+import { VOTING_MACHINES_MIN } from "../../../core/cluster/time/agreement.ts";
+import { CLOCK_AGREEMENT_MS } from "../../../core/limits.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { Violations } from "../violation.ts";
 

@@ -1,7 +1,7 @@
 /** A program's descriptor of an open file. Reads and writes go through the kernel's pages, except those of appending ones. */
-import { MountError } from "../../../mount/errors.ts";
-import { type BlockingLock, LAST_BYTE, type LockCalls, type LockRequest } from "../../../mount/locks/types.ts";
-import type { AttributeChanges, Closer, HandleId, OpenFlags, Stat } from "../../../mount/types.ts";
+import { MountError } from "../../../frontends/mount/errors.ts";
+import { type BlockingLock, LAST_BYTE, type LockCalls, type LockRequest } from "../../../frontends/mount/locks/types.ts";
+import type { AttributeChanges, Closer, HandleId, OpenFlags, Stat } from "../../../frontends/mount/types.ts";
 import type { Inode } from "./inode.ts";
 import { type ModelKernel, rethrowBug } from "./kernel.ts";
 

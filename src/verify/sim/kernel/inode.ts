@@ -1,6 +1,6 @@
 /** What Linux keeps of a file or directory of a mount: its attributes, its pages, the names in it, and its lock. */
-import { Semaphore } from "../../../base/semaphore.ts";
-import type { Stat } from "../../../mount/types.ts";
+import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
+import type { Stat } from "../../../frontends/mount/types.ts";
 
 /** A name in a directory. It keeps a reference to its inode. */
 export interface Dentry {

@@ -1,12 +1,14 @@
 /**
- * A model of the caches that Linux keeps above a FUSE file system, with the features that src/mount/fuse asks for. It lets tests
- * and the simulator use a mount without /dev/fuse. Programs make their calls through program.ts.
+ * A model of the caches that Linux keeps above a FUSE file system, with the features that src/frontends/mount/fuse asks for. It
+ * lets tests and the simulator use a mount without /dev/fuse. Programs make their calls through program.ts.
  *
  * It has no permissions, no mapped files and no reading ahead, and it does not follow symbolic links.
  */
-import { assert } from "../../../base/errors.ts";
-import { Semaphore } from "../../../base/semaphore.ts";
-import { MountError } from "../../../mount/errors.ts";
+
+import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
+import { assert } from "../../../core/base/errors.ts";
+import type { Clock } from "../../../core/ports.ts";
+import { MountError } from "../../../frontends/mount/errors.ts";
 import {
   type Caller,
   type FileSystem,
@@ -15,8 +17,7 @@ import {
   ROOT_NODE,
   type Stat,
   UNKNOWN_PID,
-} from "../../../mount/types.ts";
-import type { Clock } from "../../../ports.ts";
+} from "../../../frontends/mount/types.ts";
 import { Inode } from "./inode.ts";
 
 export interface KernelOptions {

@@ -2,7 +2,7 @@
  * The system calls of one thread, made as Linux makes them: with its look-ups, its locks, and one more try after ESTALE. Paths
  * are relative to the mount point. Calls reject with a MountError.
  */
-import { MountError } from "../../../mount/errors.ts";
+import { MountError } from "../../../frontends/mount/errors.ts";
 import type {
   AttributeChanges,
   Caller,
@@ -12,7 +12,7 @@ import type {
   Opened,
   OpenFlags,
   Stat,
-} from "../../../mount/types.ts";
+} from "../../../frontends/mount/types.ts";
 import { Descriptor, setAttributes } from "./descriptor.ts";
 import type { Inode } from "./inode.ts";
 import { type Call, type ModelKernel, rethrowBug } from "./kernel.ts";

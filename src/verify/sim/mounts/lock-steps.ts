@@ -4,8 +4,8 @@
  * The tally is locked as a whole. Each writer adds a line that says how many lines it has read. So a stale read, two holders at
  * once, and a write after a takeover all leave a line with a wrong number. The slots are counters that are locked one by one.
  */
-import { sleep } from "../../../base/sleep.ts";
-import type { Errno } from "../../../mount/errors.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import type { Errno } from "../../../frontends/mount/errors.ts";
 import type { Descriptor, LockOptions } from "../kernel/descriptor.ts";
 import { type ModelKernel, rethrowBug } from "../kernel/kernel.ts";
 import { Program } from "../kernel/program.ts";

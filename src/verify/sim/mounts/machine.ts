@@ -1,13 +1,14 @@
 /** A host with one process, from its start to its death: a mount with its kernel, or a plain client. */
-import { codeOf, messageOf } from "../../../base/errors.ts";
-import { Semaphore } from "../../../base/semaphore.ts";
-import { sleep } from "../../../base/sleep.ts";
+
+import { openChunkCache } from "../../../adapters/storage/cache/chunk-cache.ts";
+import { MemorySpool } from "../../../adapters/storage/memory/memory-spool.ts";
 import type { Client } from "../../../client/client.ts";
-import { MountError } from "../../../mount/errors.ts";
-import { mount } from "../../../mount/mount.ts";
-import { type Kernel, ROOT_NODE } from "../../../mount/types.ts";
-import { openChunkCache } from "../../../storage/cache/chunk-cache.ts";
-import { MemorySpool } from "../../../storage/memory/memory-spool.ts";
+import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { MountError } from "../../../frontends/mount/errors.ts";
+import { mount } from "../../../frontends/mount/mount.ts";
+import { type Kernel, ROOT_NODE } from "../../../frontends/mount/types.ts";
 import type { ClientHost, SimCluster } from "../cluster.ts";
 import type { MountShape } from "../first-map.ts";
 import { ModelKernel, rethrowBug } from "../kernel/kernel.ts";

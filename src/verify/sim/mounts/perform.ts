@@ -1,9 +1,10 @@
 /** Performs one step on a machine, and writes into the ledger what was asked and answered. */
-import { assert, codeOf } from "../../../base/errors.ts";
-import { sleep } from "../../../base/sleep.ts";
+
 import type { Client } from "../../../client/client.ts";
 import { CLAIM_WATCHED_MS } from "../../../client/files/move-steps.ts";
-import { type Errno, MountError } from "../../../mount/errors.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { assert, codeOf } from "../../../core/base/errors.ts";
+import { type Errno, MountError } from "../../../frontends/mount/errors.ts";
 import type { Descriptor } from "../kernel/descriptor.ts";
 import { type ModelKernel, rethrowBug } from "../kernel/kernel.ts";
 import { Program } from "../kernel/program.ts";

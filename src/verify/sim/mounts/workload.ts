@@ -2,10 +2,11 @@
  * The programs of a run with mounts. Each performs its steps one after the other. If a mount dies, the calls in progress stay
  * without an answer, and its programs go on when it has been started again.
  */
-import { codeOf, messageOf } from "../../../base/errors.ts";
-import { sleep } from "../../../base/sleep.ts";
+
 import type { Client } from "../../../client/client.ts";
-import { MountError } from "../../../mount/errors.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { MountError } from "../../../frontends/mount/errors.ts";
 import type { MountShape } from "../first-map.ts";
 import { DIRECTORY, listAll } from "../operations.ts";
 import type { WorkloadParts } from "../workload.ts";

@@ -5,13 +5,14 @@
  *
  * The client library prefers the leader. So some calls go to every member directly, also to one that only thinks that it leads.
  */
-import { codeOf, messageOf } from "../../../base/errors.ts";
-import { sleep } from "../../../base/sleep.ts";
+
+import { MemoryControlDialer } from "../../../adapters/transport/memory/control.ts";
 import type { Client } from "../../../client/client.ts";
-import { checkedQuorum } from "../../../cluster/quorum-spec.ts";
-import type { ControlConnection } from "../../../ports.ts";
-import { MemoryControlDialer } from "../../../transport/memory/control.ts";
-import type { ClusterMap, SetQuorumRequest } from "../../../wire/messages.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { checkedQuorum } from "../../../core/cluster/quorum/quorum-spec.ts";
+import type { ControlConnection } from "../../../core/ports.ts";
+import type { ClusterMap, SetQuorumRequest } from "../../../core/wire/messages.ts";
 import type { ClientHost, SimCluster } from "../cluster.ts";
 import type { ChosenMaps } from "../invariants/chosen-maps.ts";
 import { pick } from "../plan.ts";

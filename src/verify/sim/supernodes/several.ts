@@ -1,10 +1,10 @@
 /**
  * What a run with several SuperNodes has on top of the others: members that join, an operator, a watcher, and the last checks.
  */
-import { assert, messageOf } from "../../../base/errors.ts";
-import type { Path } from "../../../base/ids.ts";
-import { memberWith, votersOf } from "../../../cluster/supernodes.ts";
-import { ListKind, type ListReply, NodeState } from "../../../wire/messages.ts";
+import { assert, messageOf } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { memberWith, votersOf } from "../../../core/cluster/map/supernodes.ts";
+import { ListKind, type ListReply, NodeState } from "../../../core/wire/messages.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { ChosenMaps } from "../invariants/chosen-maps.ts";
 import { listingDifference } from "../invariants/convergence.ts";

@@ -1,8 +1,8 @@
 /** Faults of one of several SuperNodes, most often of the leader, and what their operator does with them. */
-import { codeOf, messageOf } from "../../../base/errors.ts";
-import { isNewerMap } from "../../../cluster/map.ts";
-import { isMajority, memberWith, SUPERNODES_MAX, superNodeName, votersOf } from "../../../cluster/supernodes.ts";
-import type { ClusterMap } from "../../../wire/messages.ts";
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { isNewerMap } from "../../../core/cluster/map/map.ts";
+import { isMajority, memberWith, SUPERNODES_MAX, superNodeName, votersOf } from "../../../core/cluster/map/supernodes.ts";
+import type { ClusterMap } from "../../../core/wire/messages.ts";
 import type { SimCluster, SuperHost } from "../cluster.ts";
 import type { ChosenMaps } from "../invariants/chosen-maps.ts";
 import type { Heal, Inject, NetworkFaults } from "../network-faults.ts";

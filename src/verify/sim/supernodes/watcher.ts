@@ -2,11 +2,12 @@
  * A client that watches all files, as a webhook does. Now and then it begins again from its last position, so it also meets other
  * SuperNodes than the one that gave it the position. It must get every version, or be told which ones are not kept any more.
  */
-import { messageOf, QdfsError } from "../../../base/errors.ts";
-import type { Path } from "../../../base/ids.ts";
+
 import type { Client } from "../../../client/client.ts";
 import type { WatchEvent } from "../../../client/types.ts";
-import { lastNumber } from "../../../register/archived.ts";
+import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { lastNumber } from "../../../core/register/archived.ts";
 import type { ClientHost, SimCluster } from "../cluster.ts";
 import { agreedHead } from "../invariants/convergence.ts";
 import { DIRECTORY } from "../operations.ts";

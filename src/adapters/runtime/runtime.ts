@@ -1,0 +1,61 @@
+/** The real clock, timers, randomness and stderr. The deterministic twin is fake-runtime.ts. */
+import { randomBytes } from "node:crypto";
+import { writeSync } from "node:fs";
+import { uptime } from "node:os";
+import type { LogFormat, LogLevel } from "../../core/base/log-line.ts";
+import type { Clock, Random, Runtime, Timers } from "../../core/ports.ts";
+import { lineLog } from "./log.ts";
+
+const STDERR = 2;
+/** Timers take a signed 32-bit number. A longer delay would fire at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+const clock: Clock = {
+  monotonicMs: () => performance.now(),
+  wallMs: () => Date.now(),
+  uptimeMs: () => uptime() * 1_000,
+};
+
+const timers: Timers = {
+  after: (delayMs, run) => {
+    const timer = setTimeout(run, Math.min(delayMs, TIMER_MS_MAX));
+    return () => clearTimeout(timer);
+  },
+  soon: (run) => void setImmediate(run),
+};
+
+/** Random bytes are fetched in blocks, because every operation needs some, and 2 KiB cost the same as a few bytes. */
+const POOL_BYTES = 2048;
+/** 48 bits, which a double represents exactly. */
+const UNIT_DIGITS = 12;
+
+let pool = "";
+let used = 0;
+
+function hex(digits: number): string {
+  if (used + digits > pool.length) {
+    pool = randomBytes(Math.max(POOL_BYTES, Math.ceil(digits / 2))).toString("hex");
+    used = 0;
+  }
+  const drawn = pool.slice(used, used + digits);
+  used += digits;
+  return drawn;
+}
+
+const random: Random = {
+  unit: () => Number.parseInt(hex(UNIT_DIGITS), 16) / 16 ** UNIT_DIGITS,
+  hex,
+};
+
+/** `level` selects what is logged to stderr. */
+export function realRuntime(level: LogLevel = "warn", format?: LogFormat): Runtime {
+  const write = (line: string) => void writeSync(STDERR, `${line}\n`);
+  return { clock, timers, random, log: lineLog(level, clock.wallMs, write, format) };
+}
+
+/** Ends the process with this error, for servers that cannot continue: a broken invariant, an unusable disk, another cluster. */
+export function endProcess(error: unknown): void {
+  queueMicrotask(() => {
+    throw error;
+  });
+}

@@ -1,0 +1,315 @@
+/**
+ * A server's data directory: says which server it belongs to, and makes sure that only one process uses it. An unusable directory
+ * is refused before anything in it is changed.
+ *
+ *   identity.json     {format, role, clusterId, node, diskId}, and the key of an encrypted directory. Written first, and again
+ *                     when the cluster admits the server. Its databases exist by then, so if there is a clusterId but no
+ *                     database, the database was lost
+ *   lock.db           an empty SQLite file, locked exclusively while a process uses the directory
+ *   place             where the directory was when its last server was admitted (fingerprint.ts)
+ *   reserve           holds disk space for the time when the disk is full (reserve.ts)
+ *   audit/            the audit log, in a secure cluster (audit-files.ts)
+ *   node.db, chunks/, quarantine/   of a DataNode (node-schema.ts, chunk-files.ts)
+ *   node.db-open      exists while node.db is open. During that time node.db-wal is part of the database, with acknowledged data
+ *   map.db, catalogue.db, events.db   of a SuperNode (map-store.ts, catalogue-store.ts, event-store.ts)
+ */
+import { accessSync, constants, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
+import { MIB } from "../../core/limits.ts";
+import type { Random } from "../../core/ports.ts";
+import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
+import { syncDirectoryNow } from "./files/directory-sync.ts";
+import { fileFailure, systemCode } from "./files/file-failure.ts";
+import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint } from "./files/fingerprint.ts";
+import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
+import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
+import { withReserve } from "./files/reserve.ts";
+import type { SealingKey } from "./files/sealing-key.ts";
+import { inspectDatabase, lockFile, lostItsLog, refuseNewerFormat } from "./sqlite/sqlite.ts";
+import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
+
+/** Up to this size a database is checked completely when it is opened (about a second); above it, only header and schema. */
+const QUICK_CHECK_BYTES_MAX = 256 * MIB;
+
+export interface DataDir {
+  readonly path: string;
+  /** The current identity. joinCluster changes it. */
+  readonly identity: Identity;
+  /** True if the last server on this directory has certainly ended (fingerprint.ts). */
+  readonly isAlone: boolean;
+  /** The directory's encryption key; undefined if the directory is unencrypted. */
+  readonly key: SealingKey | undefined;
+  /** Records that this server uses the directory from now on (fingerprint.ts). */
+  saveFingerprint(): void;
+  /** The path of a file in the directory. */
+  file(name: string): string;
+  /**
+   * Records durably that the directory belongs to a member of the cluster. Called before the server's first vote, when its
+   * databases exist. `node` is 0 for a SuperNode. Joining the same cluster again as the same node does nothing.
+   * @throws QdfsError WRONG_CLUSTER (it already belongs to another cluster or node), STORAGE_FULL
+   */
+  joinCluster(clusterId: string, node: number): void;
+  /** Releases the directory for other processes. */
+  close(): void;
+}
+
+/** The essential database of each kind of server. If it is missing, the server has lost its state. */
+const DATABASE: Readonly<Record<ServerRole, string>> = { datanode: "node.db", supernode: "map.db" };
+const FORMAT: Readonly<Record<ServerRole, number>> = { datanode: NODE_MIGRATIONS.length, supernode: MAP_MIGRATIONS.length };
+const LOST: Readonly<Record<ServerRole, string>> = {
+  datanode:
+    "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node",
+  supernode:
+    "this SuperNode has lost its map. Put the file back if you have it. Otherwise use an empty directory elsewhere, and `qdfs supernode --recover-from HOST:PORT,… --data DIR` with the addresses of its DataNodes",
+};
+/** Advice on how to get an encrypted directory, because one that already has data cannot be encrypted in place. */
+const HOW_TO_ENCRYPT: Readonly<Record<ServerRole, string>> = {
+  datanode: "start a new DataNode with an empty directory, then run `qdfs drain` for the old one",
+  supernode: "run `qdfs backup`, then `qdfs restore-backup` with --encrypt and an empty directory",
+};
+export const LOCK = "lock.db";
+/** What file systems, file servers and desktops put into an empty volume, and what keeps an empty directory in git. */
+const OF_THE_VOLUME = [
+  ...["lost+found", ".snapshot", ".snapshots", ".zfs", "@eaDir", "#recycle", "System Volume Information", "$RECYCLE.BIN"],
+  ...[".DS_Store", ".fseventsd", ".Spotlight-V100", ".Trashes", "aquota.user", "aquota.group", ".gitkeep", ".keep"],
+];
+/** Entries that an empty data directory may contain: OF_THE_VOLUME, and the leftovers of an interrupted first start. */
+const IGNORED_ENTRIES = new Set([LOCK, FINGERPRINT_FILE, TEMPORARY_IDENTITY, ...OF_THE_VOLUME]);
+
+/**
+ * Opens a server's data directory, and creates it if it is missing or empty. `keyFiles` must be given if the directory is
+ * encrypted, and makes a new directory encrypted.
+ * @throws QdfsError DATA_DIR_LOCKED (another process uses it), DATA_DIR_UNUSABLE (not a directory, not accessible, not from qdfs,
+ * of another role, of a newer format, damaged, incomplete, not encrypted), WRONG_KEY, LOCAL_FILE (the key file), BAD_USAGE (the
+ * key file is in the directory), STORAGE_FULL. The directory is left as it was.
+ */
+export function openDataDir(path: string, role: ServerRole, random: Random, keyFiles?: KeyFiles): DataDir {
+  try {
+    // The key file is checked before anything is created.
+    if (keyFiles !== undefined) readKeyFile(keyFiles.current, !existsSync(join(path, "identity.json")));
+    makeDirectory(path);
+    if (keyFiles !== undefined) requireOutside(path, keyFiles.current);
+    identityFor(path, role);
+    const unlock = lock(path);
+    try {
+      // Read it again under the lock: another process may have just created it.
+      const stored = identityFor(path, role);
+      const { identity, key } = withKey(path, stored ?? newIdentity(role, random, keyFiles), keyFiles);
+      if (identity.clusterId !== "") withReserve(path, () => checkDatabase(path, identity, key));
+      if (identity !== stored) writeIdentity(path, identity);
+      return new OpenDataDir(path, identity, key, unlock.release);
+    } catch (error) {
+      unlock.undo();
+      throw error;
+    }
+  } catch (error) {
+    throw fileFailure(error, path);
+  }
+}
+
+/**
+ * Refuses a directory without a server's identity, because its disk may not be mounted yet.
+ * @throws QdfsError DATA_DIR_UNUSABLE
+ */
+export function requireIdentity(path: string): void {
+  let identity: Identity | undefined;
+  try {
+    identity = readIdentity(path);
+  } catch (error) {
+    throw fileFailure(error, path);
+  }
+  if (identity === undefined) throw unusable(path, "it holds no data of this server; is its disk mounted?");
+}
+
+class OpenDataDir implements DataDir {
+  readonly path: string;
+  readonly isAlone: boolean;
+  readonly key: SealingKey | undefined;
+  readonly #release: () => void;
+  #identity: Identity;
+
+  constructor(path: string, identity: Identity, key: SealingKey | undefined, release: () => void) {
+    this.path = path;
+    this.key = key;
+    this.isAlone = hasSameFingerprint(path, LOCK);
+    this.#identity = identity;
+    this.#release = release;
+  }
+
+  get identity(): Identity {
+    return this.#identity;
+  }
+
+  file(name: string): string {
+    return join(this.path, name);
+  }
+
+  saveFingerprint(): void {
+    try {
+      withReserve(this.path, () => saveFingerprint(this.path, LOCK));
+    } catch (error) {
+      throw fileFailure(error, this.path);
+    }
+  }
+
+  joinCluster(clusterId: string, node: number): void {
+    const { role, clusterId: joined, node: as } = this.#identity;
+    assert(clusterId !== "", "a cluster has an id");
+    if (joined === clusterId && as === node) return;
+    if (joined !== "") {
+      throw new QdfsError(
+        "WRONG_CLUSTER",
+        `${this.path} belongs to cluster ${joined} (node ${as}), not to ${clusterId} (node ${node})`,
+      );
+    }
+    assert(existsSync(this.file(DATABASE[role])), "a server has its database before it becomes a member");
+    const identity = { ...this.#identity, clusterId, node };
+    try {
+      writeIdentity(this.path, identity);
+    } catch (error) {
+      throw fileFailure(error, this.path);
+    }
+    this.#identity = identity;
+  }
+
+  close(): void {
+    this.#release();
+  }
+}
+
+function unusable(path: string, why: string): QdfsError {
+  return new QdfsError("DATA_DIR_UNUSABLE", `data directory ${path}: ${why}`, { path });
+}
+
+function makeDirectory(path: string): void {
+  const there = statSync(path, { throwIfNoEntry: false });
+  if (there === undefined) makeDurably(path);
+  else if (!there.isDirectory()) throw unusable(path, "it is not a directory");
+  try {
+    accessSync(path, constants.R_OK | constants.W_OK | constants.X_OK);
+  } catch (error) {
+    if (systemCode(error) === "EROFS") throw unusable(path, "its file system is mounted read-only");
+    if (systemCode(error) !== "EACCES") throw error;
+    throw unusable(path, "this user has no permission to read and write it");
+  }
+}
+
+/** Creates the directory and its missing parents. A new name is durable once its parent directory is flushed. */
+function makeDurably(directory: string): void {
+  const path = resolve(directory);
+  const first = mkdirSync(path, { recursive: true }) ?? path;
+  for (let made = path; made.length >= first.length; made = dirname(made)) syncDirectoryNow(dirname(made));
+}
+
+/** The identity of a directory of this role, or undefined if it is new. */
+function identityFor(path: string, role: ServerRole): Identity | undefined {
+  const identity = readIdentity(path);
+  if (identity !== undefined) {
+    if (identity.role !== role) throw unusable(path, `it belongs to a ${identity.role}, but this is a ${role}`);
+    return identity;
+  }
+  const names = readdirSync(path).filter((name) => !IGNORED_ENTRIES.has(name));
+  if (names.length === 0) return undefined;
+  if (Object.values(DATABASE).some((name) => names.includes(name))) {
+    throw unusable(
+      path,
+      "its identity.json is missing; restore it, and do not erase this directory. Only if other servers have its data, use an empty directory to join as a new node",
+    );
+  }
+  throw unusable(
+    path,
+    `it has files that do not belong to qdfs (${names.slice(0, 3).join(", ")}); use an empty or a new directory`,
+  );
+}
+
+function newIdentity(role: ServerRole, random: Random, keyFiles: KeyFiles | undefined): Identity {
+  const dataKey = keyFiles && newDataKey(keyFiles);
+  return { role, clusterId: "", node: 0, diskId: random.hex(16), ...(dataKey && { dataKey }) };
+}
+
+interface Unlocked {
+  /** The identity that was given, unless the key file was replaced. */
+  readonly identity: Identity;
+  readonly key: SealingKey | undefined;
+}
+
+/**
+ * Unlocks a directory's encryption key. The key is undefined if the directory is unencrypted and no key file was given.
+ * @throws QdfsError WRONG_KEY, DATA_DIR_UNUSABLE, LOCAL_FILE
+ */
+function withKey(path: string, identity: Identity, keyFiles: KeyFiles | undefined): Unlocked {
+  const { dataKey, role } = identity;
+  if (dataKey === undefined) {
+    if (keyFiles === undefined) return { identity, key: undefined };
+    throw unusable(path, `it is not encrypted. To encrypt the data, ${HOW_TO_ENCRYPT[role]}`);
+  }
+  if (keyFiles === undefined) throw new QdfsError("WRONG_KEY", `data directory ${path} is encrypted; ${HOW_TO_UNLOCK}`, { path });
+  const opened = openDataKey(dataKey, keyFiles);
+  if (opened !== undefined)
+    return { identity: opened.stored === dataKey ? identity : { ...identity, dataKey: opened.stored }, key: opened.key };
+  throw new QdfsError(
+    "WRONG_KEY",
+    `${keyFiles.current} is not the key of data directory ${path}. If it is a new key, name the old one with --old-key-file`,
+    { path },
+  );
+}
+
+/**
+ * Reads the encryption key of a directory without locking it, so another process may be using the directory.
+ * @throws QdfsError as openDataDir
+ */
+export function keyOf(path: string, keyFiles: KeyFiles | undefined): SealingKey | undefined {
+  const identity = readIdentity(path);
+  return identity && withKey(path, identity, keyFiles).key;
+}
+
+/** Whether a process uses the data directory. */
+export function isInUse(path: string): boolean {
+  const file = join(path, LOCK);
+  if (lstatSync(file, { throwIfNoEntry: false }) === undefined) return false;
+  try {
+    lockFile(file)();
+    return false;
+  } catch (error) {
+    if (codeOf(error) !== "DATA_DIR_LOCKED") throw error;
+    return true;
+  }
+}
+
+function lock(path: string): { release: () => void; undo: () => void } {
+  const file = join(path, LOCK);
+  const there = lstatSync(file, { throwIfNoEntry: false });
+  const created = there === undefined;
+  if (there !== undefined && !there.isFile()) throw unusable(path, `${LOCK} is not a regular file`);
+  let release: () => void;
+  try {
+    release = lockFile(file);
+  } catch (error) {
+    if (!(error instanceof QdfsError) || error.code !== "DATA_DIR_LOCKED") throw error;
+    throw new QdfsError("DATA_DIR_LOCKED", `another process uses the data directory ${path}`, { path });
+  }
+  const undo = () => {
+    release();
+    if (created) rmSync(file, { force: true });
+  };
+  return { release, undo };
+}
+
+/** Looks for damage before the database is opened for writing, which would change it. */
+function checkDatabase(path: string, { role }: Identity, key: SealingKey | undefined): void {
+  const file = join(path, DATABASE[role]);
+  const size = statSync(file, { throwIfNoEntry: false })?.size;
+  const lost = LOST[role];
+  if (size === undefined) throw unusable(path, `${DATABASE[role]} is missing: ${lost}`);
+  if (lostItsLog(file))
+    throw unusable(path, `${DATABASE[role]}-wal is missing, and with it data that was not in ${DATABASE[role]} yet: ${lost}`);
+  const strays = [`${file}-wal`, `${file}-shm`].filter((stray) => !existsSync(stray));
+  try {
+    const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX, key);
+    refuseNewerFormat(file, format, FORMAT[role]);
+    if (format === 0) throw unusable(path, `${DATABASE[role]} is empty: ${lost}`);
+  } finally {
+    for (const stray of strays) rmSync(stray, { force: true });
+  }
+}

@@ -1,0 +1,66 @@
+/** The table of chunks on a DataNode's disk, and their stripes. Its writes return how many bytes the copies have grown by. */
+
+import type { ChunkId } from "../../../core/base/ids.ts";
+import type { ChunkRow, StripeRow } from "../../../core/datanode-ports.ts";
+import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
+import { parseRowName } from "../../../core/wire/owned-chunk.ts";
+import type { NodeStatements } from "./node-schema.ts";
+import type { StripeTables } from "./stripe-tables.ts";
+
+export class ChunkIndex {
+  readonly #sql: NodeStatements;
+  readonly #stripes: StripeTables;
+
+  constructor(sql: NodeStatements, stripes: StripeTables) {
+    this.#sql = sql;
+    this.#stripes = stripes;
+  }
+
+  /** Total size of all copies, each counted once. Reads the whole table. */
+  bytes(): number {
+    return this.#sql.chunkBytes.row()?.[0] ?? 0;
+  }
+
+  rowsOf(chunk: ChunkId): readonly ChunkRow[] {
+    return this.#sql.rowsOfChunk.rows(chunk).map(([owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
+  }
+
+  after(after: string, limit: number): readonly ChunkRow[] {
+    const { chunk: from, owner: fromOwner } = parseRowName(after);
+    return this.#sql.chunksAfter
+      .rows(from, fromOwner, limit)
+      .map(([chunk, owner, sizeBytes, checksum]) => ({ chunk, owner, sizeBytes, checksum }));
+  }
+
+  put({ chunk, owner, sizeBytes, checksum }: ChunkRow): number {
+    return this.#growth(chunk, () => this.#sql.putChunk.run(chunk, owner, sizeBytes, checksum));
+  }
+
+  /** Removes a chunk's row for one owner, and its deletion mark. With the chunk's last row, its stripe is removed too. */
+  drop({ chunk, owner }: OwnedChunk): number {
+    return this.#growth(chunk, () => {
+      this.#sql.dropChunk.run(chunk, owner);
+      this.#sql.spare.run(chunk, owner);
+      if (this.rowsOf(chunk).length === 0) this.#stripes.dropStripe(chunk);
+    });
+  }
+
+  putStripe(row: StripeRow): number {
+    return this.rowsOf(row.chunk).length === 0 ? 0 : this.#growth(row.chunk, () => this.#stripes.putStripe(row));
+  }
+
+  dropStripe(chunk: ChunkId): number {
+    return this.#growth(chunk, () => this.#stripes.dropStripe(chunk));
+  }
+
+  #growth(chunk: ChunkId, write: () => void): number {
+    const before = this.#copyBytes(chunk);
+    write();
+    return this.#copyBytes(chunk) - before;
+  }
+
+  #copyBytes(chunk: ChunkId): number {
+    const sizeBytes = this.#sql.rowsOfChunk.rows(chunk).reduce((most, [, size]) => Math.max(most, size), 0);
+    return sizeBytes > 0 && this.#stripes.hasCopy(chunk) ? sizeBytes : 0;
+  }
+}

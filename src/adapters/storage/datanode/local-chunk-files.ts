@@ -1,0 +1,58 @@
+/**
+ * The chunk files of a DataNode, as a gateway on the same machine uses them. The gateway only reads chunks and creates files in
+ * the staging directory. Everything else is left to the DataNode (chunk-files.ts).
+ *
+ * The staging directory is named after the DataNode's disk ID, and an encrypted DataNode has none. So plaintext is never written
+ * to an encrypted data directory, or to that of another DataNode.
+ */
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import type { LocalChunkFiles, Log, StagedFile } from "../../../core/ports.ts";
+import { CachedReader } from "../files/cached-read.ts";
+import { readFileRange } from "../files/direct-read.ts";
+import { systemCode } from "../files/file-failure.ts";
+import { NewFile } from "../files/new-file.ts";
+import { chunkPath, stagingDirectory } from "./chunk-files.ts";
+
+/** Undefined unless `dataDir` belongs to the DataNode with this disk ID, and is not encrypted. */
+export function localChunkFiles(dataDir: string, diskId: string, log: Log): LocalChunkFiles | undefined {
+  const staging = stagingDirectory(dataDir, diskId);
+  if (!existsSync(staging)) return undefined;
+  /** The caller falls back to HTTP. If the disk is at fault, the DataNode then meets the same error, and reports it. */
+  const failed = (error: unknown): undefined => {
+    if (systemCode(error) === "") throw error;
+    log.debug("a chunk file could not be used directly", { error });
+    return undefined;
+  };
+  const cached = new CachedReader();
+  return {
+    stage: (bytes) => stage(staging, bytes).catch(failed),
+    read: async (chunk, target, start = 0) =>
+      (await readFileRange(chunkPath(dataDir, chunk), start, target).catch(failed)) ?? false,
+    readCached: (chunk, target, start) => cached.read(chunkPath(dataDir, chunk), start, target),
+  };
+}
+
+async function stage(staging: string, bytes: Uint8Array): Promise<StagedFile> {
+  const name = randomUUID();
+  const path = join(staging, name);
+  // The file stays open until the DataNode has flushed it, so that the kernel cannot forget a write error.
+  const file = await NewFile.create(path);
+  const release = (): void => {
+    try {
+      file.close();
+    } catch {
+      // The DataNode's flush decides whether the bytes are durable.
+    }
+    if (existsSync(path)) rm(path, { force: true }).catch(() => {}); // the DataNode removes what is left over
+  };
+  try {
+    await file.append(bytes);
+  } catch (error) {
+    release();
+    throw error;
+  }
+  return { name, release };
+}

@@ -1,0 +1,184 @@
+/**
+ * One commit of a node store. It writes the rows within a transaction, and collects what changes in memory. The store applies
+ * those changes once the commit is durable, so that no read shows it earlier.
+ */
+
+import { assert } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import type { NodeWrites, VersionBytes } from "../../../core/datanode-ports.ts";
+import type { Ballot } from "../../../core/wire/messages.ts";
+import { rowName } from "../../../core/wire/owned-chunk.ts";
+import type { ShardName } from "../../../core/wire/stripe.ts";
+import { type NewRow, type RowTransaction, type VersionRow, writeRows } from "../commit-rules.ts";
+import type { ChunkIndex } from "./chunk-index.ts";
+import type { GarbageTables } from "./garbage-tables.ts";
+import type { NodeMeta } from "./node-meta.ts";
+import type { NodeStatements } from "./node-schema.ts";
+import type { PathIndex } from "./path-index.ts";
+import type { CachedRegister } from "./register-cache.ts";
+import type { StripeTables } from "./stripe-tables.ts";
+
+export interface NodeTables {
+  readonly sql: NodeStatements;
+  readonly chunks: ChunkIndex;
+  readonly stripes: StripeTables;
+  readonly index: PathIndex;
+  readonly garbage: GarbageTables;
+  readonly meta: NodeMeta;
+}
+
+export interface Totals {
+  /** The highest sequence of any row or erasure. */
+  readonly sequence: number;
+  /** The lowest sequence of any row, at most 0. */
+  readonly oldest: number;
+  readonly files: number;
+  readonly chunkBytes: number;
+  readonly shards: number;
+  readonly shardBytes: number;
+}
+
+export class NodeCommit implements RowTransaction<VersionRow> {
+  /** The committed values of the files that this commit changes. Undefined means absent. */
+  readonly before = new Map<Path, CachedRegister | undefined>();
+  /** The names of the rows that this commit adds to the chunk index. */
+  readonly newChunks: ReadonlySet<string>;
+  /** The new values. Null means that the file was dropped. */
+  readonly registers = new Map<Path, CachedRegister | null>();
+  /** `before` is the sequence of the value that this one replaces. */
+  readonly accepted: { readonly sequence: number; readonly chosen: boolean; readonly before: number | undefined }[] = [];
+  /** The files of the new entries of the change log, in order. */
+  readonly logged: Path[] = [];
+  /** The sequences of accepted values that were removed. */
+  readonly dropped: number[] = [];
+  readonly #tables: NodeTables;
+  readonly #writes: NodeWrites;
+  readonly #newest: (path: Path) => CachedRegister | undefined;
+  #sequence: number;
+  #oldest: number;
+  #files: number;
+  #chunkBytes: number;
+  #shards: number;
+  #shardBytes: number;
+
+  /** `newest`: the committed accepted value of a file. */
+  constructor(tables: NodeTables, writes: NodeWrites, totals: Totals, newest: (path: Path) => CachedRegister | undefined) {
+    this.#tables = tables;
+    this.#writes = writes;
+    this.#newest = newest;
+    this.newChunks = new Set(writes.chunks.map(rowName));
+    this.#sequence = totals.sequence;
+    this.#oldest = totals.oldest;
+    this.#files = totals.files;
+    this.#chunkBytes = totals.chunkBytes;
+    this.#shards = totals.shards;
+    this.#shardBytes = totals.shardBytes;
+  }
+
+  /** The counters after this commit. */
+  get totals(): Totals {
+    return {
+      sequence: this.#sequence,
+      oldest: this.#oldest,
+      files: this.#files,
+      chunkBytes: this.#chunkBytes,
+      shards: this.#shards,
+      shardBytes: this.#shardBytes,
+    };
+  }
+
+  /** Writes the rows of this commit. Must run within a transaction. */
+  write(): void {
+    assert(this.registers.size === 0 && this.logged.length === 0, "a commit that was rolled back is not used again");
+    const { chunks, meta, garbage, index } = this.#tables;
+    const writes = this.#writes;
+    writeRows(this, writes);
+    index.deleteOldest();
+    garbage.write(writes);
+    for (const chunk of writes.chunks) this.#chunkBytes += chunks.put(chunk);
+    for (const stripe of writes.stripes ?? []) this.#chunkBytes += chunks.putStripe(stripe);
+    for (const chunk of writes.droppedStripes ?? []) this.#chunkBytes += chunks.dropStripe(chunk);
+    for (const chunk of writes.droppedChunks) this.#chunkBytes += chunks.drop(chunk);
+    for (const { shard, sizeBytes } of writes.shards ?? []) this.#setShard(shard, sizeBytes);
+    for (const shard of writes.droppedShards ?? []) this.#setShard(shard, undefined);
+    meta.write(writes);
+  }
+
+  /** Records a shard's size, or removes the shard if `sizeBytes` is undefined. */
+  #setShard(shard: ShardName, sizeBytes: number | undefined): void {
+    const { stripes } = this.#tables;
+    const before = stripes.shardBytes(shard);
+    if (sizeBytes === undefined) stripes.dropShard(shard);
+    else stripes.putShard({ shard, sizeBytes });
+    this.#shards += Number(sizeBytes !== undefined) - Number(before !== undefined);
+    this.#shardBytes += (sizeBytes ?? 0) - (before ?? 0);
+  }
+
+  touch(path: Path): CachedRegister | undefined {
+    const known = this.registers.get(path);
+    if (known !== undefined) return known ?? undefined;
+    if (!this.before.has(path)) this.before.set(path, this.#newest(path));
+    return this.before.get(path);
+  }
+
+  of(path: Path): readonly VersionRow[] {
+    return this.#tables.index.rows(path);
+  }
+
+  find(path: Path, operationId: string): VersionRow | undefined {
+    return this.#tables.index.rowOf(path, operationId);
+  }
+
+  contentOf({ sequence }: VersionRow): Uint8Array | null {
+    return this.#tables.sql.content.row(sequence)?.[0] ?? null;
+  }
+
+  isBelow({ sequence }: VersionRow, { configuration, counter, node }: Ballot): boolean {
+    return this.#tables.sql.isBelow.row(configuration, counter, node, sequence)?.[0] === 1;
+  }
+
+  append({ path, ballot, operationId, head, content, chosen }: NewRow, replaced: VersionRow | undefined): void {
+    const { index, sql } = this.#tables;
+    const before = this.touch(path);
+    if (replaced !== undefined) index.remove(path, replaced);
+    const sequence = ++this.#sequence;
+    sql.insert.run(sequence, path, ballot.configuration, ballot.counter, ballot.node, operationId, head, content);
+    index.add(path, { sequence, operationId });
+    if (before === undefined) this.#files += 1;
+    this.logged.push(path);
+    this.accepted.push({ sequence, chosen, before: before?.sequence });
+    this.registers.set(path, { sequence, ballot, head, chosen, operationId, content: undefined });
+  }
+
+  prepend(path: Path, { operationId, head, content }: VersionBytes): void {
+    const sequence = --this.#oldest;
+    this.#tables.sql.insert.run(sequence, path, 0, 0, 0, operationId, head, content);
+    this.#tables.index.add(path, { sequence, operationId });
+  }
+
+  rewrite({ sequence }: VersionRow, { operationId, head, content }: VersionBytes): void {
+    this.#tables.sql.rewrite.run(operationId, head, content, sequence);
+  }
+
+  trim(path: Path, row: VersionRow): void {
+    this.#tables.index.trim(path, row);
+  }
+
+  drop(path: Path): void {
+    const { index, sql } = this.#tables;
+    const before = this.touch(path);
+    if (before === undefined) return;
+    index.deleteTrimmed(); // after a crash, a trimmed row would be the accepted value
+    for (const row of index.rows(path)) index.remove(path, row);
+    sql.putMeta.run("last", this.#sequence);
+    this.#files -= 1;
+    this.dropped.push(before.sequence);
+    this.registers.set(path, null);
+  }
+
+  logErasure(path: Path, ballot: Ballot): void {
+    this.#tables.garbage.erase(++this.#sequence, path, ballot);
+    this.logged.push(path);
+    this.#tables.sql.putMeta.run("last", this.#sequence);
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Creates the tables of a DataNode's database, node.db. docs/internals/formats.md describes them. The reasons for their design:
+ *
+ * * Register, change log and inline bytes share the table `accepted`, so that an accept is a single insert. `content` is its last
+ *   column, so that a head is read without the overflow pages of the content.
+ * * Rows never change, so 4 KiB of content are written once, in the order of arrival. The only exception: bad bytes are replaced
+ *   in place.
+ * * Sequences never repeat (P19), because the highest row is only removed by a transaction that inserts a higher one, or that
+ *   drops or erases files and writes `last`. A trim never removes a path's highest row, and the highest row of the table is also
+ *   the highest of its path.
+ */
+import type { Path } from "../../../core/base/ids.ts";
+import type { Database, SqlValue } from "../sqlite/sqlite.ts";
+
+export const NODE_MIGRATIONS = [
+  `
+  CREATE TABLE accepted (
+    sequence INTEGER PRIMARY KEY,
+    path TEXT NOT NULL,
+    configuration INTEGER NOT NULL,
+    counter INTEGER NOT NULL,
+    node INTEGER NOT NULL,
+    random TEXT NOT NULL,
+    head BLOB NOT NULL,
+    content BLOB
+  ) STRICT;
+  CREATE INDEX accepted_by_path ON accepted (path);
+  CREATE TABLE chunks (chunk TEXT PRIMARY KEY, owner TEXT NOT NULL, size INTEGER NOT NULL, checksum TEXT NOT NULL) STRICT, WITHOUT ROWID;
+  CREATE TABLE cursors (disk TEXT PRIMARY KEY, sequence INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+  CREATE TABLE meta (name TEXT PRIMARY KEY, value ANY NOT NULL) STRICT, WITHOUT ROWID;
+  `,
+  `
+  CREATE TABLE paths (path TEXT NOT NULL, sequence INTEGER NOT NULL, random TEXT NOT NULL, PRIMARY KEY (path, sequence)) STRICT, WITHOUT ROWID;
+  INSERT INTO paths SELECT path, sequence, random FROM accepted ORDER BY path, sequence;
+  INSERT INTO meta SELECT 'indexed', coalesce(max(sequence), 0) FROM accepted;
+  DROP INDEX accepted_by_path;
+  `,
+  `
+  CREATE TABLE doomed (chunk TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+  CREATE TABLE erased (
+    sequence INTEGER PRIMARY KEY,
+    path TEXT NOT NULL,
+    configuration INTEGER NOT NULL,
+    counter INTEGER NOT NULL,
+    node INTEGER NOT NULL
+  ) STRICT;
+  CREATE TABLE erasures (
+    partition INTEGER PRIMARY KEY,
+    configuration INTEGER NOT NULL,
+    counter INTEGER NOT NULL,
+    node INTEGER NOT NULL,
+    forgotten INTEGER NOT NULL
+  ) STRICT;
+  `,
+  `
+  CREATE TABLE owned (
+    chunk TEXT NOT NULL,
+    owner TEXT NOT NULL,
+    size INTEGER NOT NULL,
+    checksum TEXT NOT NULL,
+    PRIMARY KEY (chunk, owner)
+  ) STRICT, WITHOUT ROWID;
+  INSERT INTO owned SELECT chunk, owner, size, checksum FROM chunks ORDER BY chunk;
+  CREATE TABLE marked (chunk TEXT NOT NULL, owner TEXT NOT NULL, PRIMARY KEY (chunk, owner)) STRICT, WITHOUT ROWID;
+  INSERT INTO marked SELECT chunk, owner FROM chunks WHERE chunk IN (SELECT chunk FROM doomed);
+  DROP TABLE chunks;
+  DROP TABLE doomed;
+  ALTER TABLE owned RENAME TO chunks;
+  ALTER TABLE marked RENAME TO doomed;
+  `,
+];
+
+export type RegisterRow = readonly [
+  sequence: number,
+  configuration: number,
+  counter: number,
+  node: number,
+  operationId: string,
+  head: Buffer,
+];
+
+export type ErasedRow = readonly [sequence: number, path: string, configuration: number, counter: number, node: number];
+
+const REGISTER = "sequence, configuration, counter, node, random, head";
+
+export type NodeStatements = ReturnType<typeof nodeStatements>;
+
+/**
+ * The prepared statements of a node store. On the hot path, conditions are a plain `= ?`. This SQLite is built with ENABLE_STAT4:
+ * if the plan of a statement may depend on a bound value (ORDER BY, LIMIT, max), it is parsed again at every use, which takes 12
+ * µs instead of 2.
+ */
+export function nodeStatements(database: Database) {
+  return {
+    register: database.prepare<RegisterRow>(`SELECT ${REGISTER} FROM accepted WHERE sequence = ?`),
+    current: database.prepare<[...RegisterRow, Buffer | null]>(`SELECT ${REGISTER}, content FROM accepted WHERE sequence = ?`),
+    content: database.prepare<[Buffer | null]>("SELECT content FROM accepted WHERE sequence = ?"),
+    /** SQLite knows the length without reading the bytes. */
+    contentBytes: database.prepare<[number | null]>("SELECT length(content) FROM accepted WHERE sequence = ?"),
+    insert: database.prepare<[]>("INSERT INTO accepted VALUES (?, ?, ?, ?, ?, ?, ?, ?)"),
+    isBelow: database.prepare<[number]>("SELECT (configuration, counter, node) < (?, ?, ?) FROM accepted WHERE sequence = ?"),
+    changes: database.prepare<[string, ...RegisterRow]>(
+      `SELECT path, ${REGISTER} FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?`,
+    ),
+    pathsAfter: database.prepare<[number, Path]>("SELECT sequence, path FROM accepted WHERE sequence > ? ORDER BY sequence"),
+    rowsAfter: database.prepare<[number, Path, string, Buffer, Buffer | null]>(
+      "SELECT sequence, path, random, head, content FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
+    ),
+    headsAfter: database.prepare<[number, Path, Buffer]>(
+      "SELECT sequence, path, head FROM accepted WHERE sequence > ? ORDER BY sequence LIMIT ?",
+    ),
+    row: database.prepare<[string, Buffer, Buffer | null]>("SELECT random, head, content FROM accepted WHERE sequence = ?"),
+    rewrite: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),
+    firstSequence: database.prepare<[number | null]>("SELECT min(sequence) FROM accepted"),
+    lastSequence: database.prepare<[number | null]>("SELECT max(sequence) FROM accepted"),
+    chunksAfter: database.prepare<[string, string, number, string]>(
+      "SELECT chunk, owner, size, checksum FROM chunks WHERE (chunk, owner) > (?, ?) ORDER BY chunk, owner LIMIT ?",
+    ),
+    rowsOfChunk: database.prepare<[string, number, string]>("SELECT owner, size, checksum FROM chunks WHERE chunk = ?"),
+    putChunk: database.prepare<[]>("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)"),
+    dropChunk: database.prepare<[]>("DELETE FROM chunks WHERE chunk = ? AND owner = ?"),
+    chunkBytes: database.prepare<[number]>(
+      `SELECT coalesce(sum(size), 0) FROM (SELECT chunk, max(size) AS size FROM chunks GROUP BY chunk)
+       LEFT JOIN stripes USING (chunk) WHERE copy IS NOT 0`,
+    ),
+    doomed: database.prepare<[string, string]>("SELECT chunk, owner FROM doomed"),
+    doom: database.prepare<[]>("INSERT OR REPLACE INTO doomed VALUES (?, ?)"),
+    spare: database.prepare<[]>("DELETE FROM doomed WHERE chunk = ? AND owner = ?"),
+    erase: database.prepare<[]>("INSERT INTO erased VALUES (?, ?, ?, ?, ?)"),
+    erasedCount: database.prepare<[number]>("SELECT count(*) FROM erased"),
+    erasedAt: database.prepare<ErasedRow>("SELECT * FROM erased WHERE sequence = ?"),
+    erasedAfter: database.prepare<ErasedRow>(
+      "SELECT * FROM erased WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
+    ),
+    forgetErased: database.prepare<[]>(
+      "DELETE FROM erased WHERE sequence IN (SELECT sequence FROM erased ORDER BY sequence LIMIT ?)",
+    ),
+    erasures: database.prepare<[number, number, number, number, number]>("SELECT * FROM erasures"),
+    putErasure: database.prepare<[]>("INSERT OR REPLACE INTO erasures VALUES (?, ?, ?, ?, ?)"),
+    cursor: database.prepare<[number]>("SELECT sequence FROM cursors WHERE disk = ?"),
+    putCursor: database.prepare<[]>("INSERT OR REPLACE INTO cursors VALUES (?, ?)"),
+    meta: database.prepare<[SqlValue]>("SELECT value FROM meta WHERE name = ?"),
+    dropMeta: database.prepare<[]>("DELETE FROM meta WHERE name = ?"),
+    putMeta: database.prepare<[]>("INSERT OR REPLACE INTO meta VALUES (?, ?)"),
+  };
+}

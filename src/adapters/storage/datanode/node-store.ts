@@ -1,0 +1,539 @@
+/** A DataNode's registers, change log, inline bytes and chunk index in SQLite. node-schema.ts defines the format. */
+
+import { assert, codeOf, type QdfsError } from "../../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../../core/base/ids.ts";
+import type { Histogram } from "../../../core/base/metrics/histogram.ts";
+import { xxHash32 } from "../../../core/base/xxhash.ts";
+import type {
+  ChunkRow,
+  DiskState,
+  Erasure,
+  HeldFile,
+  NodeStore,
+  NodeWrites,
+  ShardRow,
+  StoredChange,
+  StoredRegister,
+  StoredRow,
+  StripeRow,
+} from "../../../core/datanode-ports.ts";
+import { FREE_BYTES_MIN, KIB, MIB } from "../../../core/limits.ts";
+import { sameBallot } from "../../../core/register/ballot.ts";
+import type { Ballot } from "../../../core/wire/messages.ts";
+import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
+import type { ShardName } from "../../../core/wire/stripe.ts";
+import { highestSequence } from "../commit-rules.ts";
+import type { SealingKey } from "../files/sealing-key.ts";
+import { type Rewritten, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
+import { Database, type DatabaseOptions, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { storedBallot, storedCount } from "../stored-values.ts";
+import { ChosenMarks } from "./chosen-marks.ts";
+import { ChunkIndex } from "./chunk-index.ts";
+import { GarbageTables } from "./garbage-tables.ts";
+import { LoggedChanges } from "./logged-changes.ts";
+import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
+import { NodeMeta } from "./node-meta.ts";
+import { NODE_MIGRATIONS, type NodeStatements, nodeStatements, type RegisterRow } from "./node-schema.ts";
+import { PATH_INDEX_TRIGGERS, PathIndex } from "./path-index.ts";
+import { type CachedRegister, RegisterCache } from "./register-cache.ts";
+import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
+
+/**
+ * A write-ahead log is checkpointed after a commit, at a length between these two. That takes about 3 ms, and later commits wait
+ * for the disk. The length differs from node to node and from time to time. Otherwise replicas, which write the same, would all
+ * pause at once, and no quorum could answer.
+ */
+const CHECKPOINT_BYTES_MIN = 3 * MIB;
+const CHECKPOINT_BYTES_MAX = 7 * MIB;
+/** Recent accepts whose entries in the path index are kept in memory. A large store keeps more (path-index.ts). */
+const YOUNG_ROWS_MAX = 8 * KIB;
+/** With up to this many accepts between two calls of `maintain`, the store counts as idle. */
+const IDLE_ACCEPTS_MAX = 16;
+
+export interface NodeStoreOptions {
+  /** How many recent rows the path index of a small store keeps in memory; the default is YOUNG_ROWS_MAX. */
+  readonly youngMax?: number | undefined;
+  /** The directory's encryption key; undefined if the directory is unencrypted. */
+  readonly key?: SealingKey | undefined;
+}
+
+/** Up to this many accepts, a commit is flushed on this thread. Using another thread would cost more than the flush. */
+const FLUSH_HERE_ACCEPTS = 2;
+
+/** The free pages that a database keeps for new rows, so that it does not shrink and grow all the time. */
+const SLACK_BYTES = 32 * MIB;
+const LOW_DISK_SLACK_BYTES = MIB;
+const VACUUM_GAIN_BYTES_MIN = 4 * MIB;
+/** A running DataNode rewrites its database only if at most this much is in use, because it is blocked meanwhile. */
+const VACUUM_USED_BYTES_MAX = 64 * MIB;
+
+const DATABASE_OPTIONS: DatabaseOptions = {
+  synchronous: "NORMAL",
+  pageBytes: LARGE_PAGE_BYTES,
+  shrinks: true,
+  migrations: NODE_MIGRATIONS,
+  additions: STRIPE_TABLES + PATH_INDEX_TRIGGERS,
+};
+
+export class SqliteNodeStore implements NodeStore {
+  readonly #database: Database;
+  readonly #diskId: string;
+  readonly #sql: NodeStatements;
+  readonly #chunks: ChunkIndex;
+  readonly #stripes: StripeTables;
+  readonly #index: PathIndex;
+  readonly #garbage: GarbageTables;
+  readonly #meta: NodeMeta;
+  /** The tables above, bundled for NodeCommit. */
+  readonly #tables: NodeTables;
+  readonly #cache = new RegisterCache();
+  #totals: Totals;
+  readonly #marks: ChosenMarks;
+  readonly #changes: LoggedChanges;
+  /** A checkpoint that is not on stable storage yet. */
+  #checkpointing: Promise<void> | undefined;
+  /** The length of the write-ahead log at which the next checkpoint is due. */
+  #checkpointBytes = CHECKPOINT_BYTES_MAX;
+  /** The commit in progress. Reads must not show it yet. */
+  #committing: NodeCommit | undefined;
+  /** The sequence at the last call of `maintain`. */
+  #maintainedSequence = 0;
+
+  /**
+   * Opens or creates the database of the disk `diskId`.
+   * @throws QdfsError DATA_DIR_UNUSABLE (also if it belongs to another disk), DATA_DIR_LOCKED, STORAGE_FULL
+   */
+  static open(path: string, diskId: string, { youngMax = YOUNG_ROWS_MAX, key }: NodeStoreOptions = {}): SqliteNodeStore {
+    removeUnfinishedRewrite(path);
+    const database = Database.open(path, { ...DATABASE_OPTIONS, key });
+    try {
+      const store = database.reading(() => new SqliteNodeStore(database, diskId, youngMax));
+      database.settleLog(); // before anyone relies on what is read
+      return store;
+    } catch (error) {
+      database.close();
+      throw error;
+    }
+  }
+
+  /** Rewrites a database that is not open, so that it no longer `needsRewrite`. @throws as rewriteDatabase */
+  static rewrite(path: string, key: SealingKey | undefined, dryRun: boolean): Rewritten {
+    return rewriteDatabase(path, { ...DATABASE_OPTIONS, key }, dryRun);
+  }
+
+  private constructor(database: Database, diskId: string, youngMax: number) {
+    this.#database = database;
+    this.#diskId = diskId;
+    this.#sql = nodeStatements(database);
+    this.#stripes = new StripeTables(database);
+    this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
+    this.#meta = new NodeMeta(database, this.#sql, diskId);
+    const highest = storedCount(this.#sql.lastSequence.row()?.[0] ?? 0, "last sequence", database.path);
+    const sequence = Math.max(highest, storedCount(this.#sql.meta.row("last")?.[0] ?? 0, "last sequence", database.path));
+    this.#index = new PathIndex(database, sequence, youngMax);
+    this.#garbage = new GarbageTables(database, this.#sql);
+    this.#tables = {
+      sql: this.#sql,
+      chunks: this.#chunks,
+      stripes: this.#stripes,
+      index: this.#index,
+      garbage: this.#garbage,
+      meta: this.#meta,
+    };
+    const oldest = Math.min(0, this.#sql.firstSequence.row()?.[0] ?? 0);
+    this.#totals = {
+      sequence,
+      oldest,
+      files: this.#index.filesAtFirst,
+      chunkBytes: this.#chunks.bytes(),
+      ...this.#stripes.shardUsage(),
+    };
+    const marks = this.#sql.meta.row("chosen")?.[0];
+    this.#marks = new ChosenMarks(typeof marks === "string" ? marks : "", sequence, (after) =>
+      this.#sql.pathsAfter.rows(after).flatMap(([at, path]) => (this.#index.newest(path) === at ? [at] : [])),
+    );
+    this.#changes = new LoggedChanges(database, this.#sql, this.#index, this.#garbage, sequence, {
+      newest: (path) => this.#newest(path),
+      decoded: (row) => this.#decoded(row),
+    });
+  }
+
+  register(path: Path): StoredRegister | undefined {
+    return this.#newest(path);
+  }
+
+  /** The committed accepted value. Also adds it to the cache. */
+  #newest(path: Path): CachedRegister | undefined {
+    if (this.#committing?.before.has(path)) return this.#committing.before.get(path);
+    const known = this.#cache.get(path);
+    if (known !== undefined) return known ?? undefined;
+    return this.#database.reading(() => {
+      const row = this.#newestRow(path);
+      return this.#cache.keep(path, row === undefined ? null : this.#decoded(row)) ?? undefined;
+    });
+  }
+
+  current(path: Path): (StoredRegister & { readonly content: Uint8Array | null }) | undefined {
+    assert(!this.#committing?.before.has(path), "a file's bytes are not read while an accept of it is being flushed (P1)");
+    const known = this.#cache.get(path);
+    if (known === null) return undefined;
+    if (known !== undefined && hasContent(known)) return known;
+    return this.#database.reading(() => {
+      const sequence = known?.sequence ?? this.#index.newest(path);
+      if (sequence === undefined) {
+        this.#cache.keep(path, null);
+        return undefined;
+      }
+      const row = this.#sql.current.row(sequence);
+      if (row === undefined) throw this.#noRow(path, sequence);
+      const [at, configuration, counter, node, operationId, head, content] = row;
+      const found = { ...this.#decoded([at, configuration, counter, node, operationId, head]), content };
+      this.#cache.keep(path, found);
+      return found;
+    });
+  }
+
+  content(path: Path, operationId: string): Uint8Array | undefined {
+    const known = this.#cache.get(path);
+    if (known && known.operationId === operationId && known.content !== undefined) return known.content ?? undefined;
+    return this.#database.reading(() => {
+      const row = this.#index.rowOf(path, operationId);
+      return row && (this.#sql.content.row(row.sequence)?.[0] ?? undefined);
+    });
+  }
+
+  /**
+   * The transaction runs at once, and the flush that makes it durable runs on another thread. Reads show the commit only after
+   * the flush. So if the flush fails, no caller has seen any of it, and the failure is final.
+   */
+  async commit(writes: NodeWrites): Promise<void> {
+    assert(this.#committing === undefined, "one commit at a time");
+    this.#committing = this.#newCommit(writes);
+    try {
+      await this.#commit(writes);
+    } finally {
+      this.#committing = undefined;
+    }
+  }
+
+  #newCommit(writes: NodeWrites): NodeCommit {
+    return new NodeCommit(this.#tables, writes, this.#totals, (path) => this.#newest(path));
+  }
+
+  /** Runs the transaction of a commit. If the disk is full, it leaves a fresh commit behind for another try. */
+  #write(writes: NodeWrites): NodeCommit {
+    const commit = this.#committing;
+    assert(commit !== undefined, "a commit is in progress");
+    const saving = this.#marks.worthSaving;
+    try {
+      this.#index.transaction(
+        () => {
+          if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
+          commit.write();
+        },
+        logBytesOf(writes, this.#database.pageBytes),
+      );
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      this.#committing = this.#newCommit(writes);
+      this.#checkpointBytes = 1; // the log cannot grow, so it should be overwritten from its start as soon as possible
+      this.#deleteTrimmed();
+      throw error;
+    }
+    if (saving) this.#marks.saved();
+    return commit;
+  }
+
+  async #commit(writes: NodeWrites): Promise<void> {
+    if (this.#checkpointing !== undefined) await this.#checkpointing;
+    this.#foldStep(writes.accepts.length);
+    const commit = this.#database.withReserve(() => this.#write(writes));
+    const bulkRows = writes.chunks.length + (writes.stripes?.length ?? 0) + (writes.shards?.length ?? 0);
+    if (writes.accepts.length <= FLUSH_HERE_ACCEPTS && bulkRows === 0) this.#database.syncNow();
+    else await this.#database.sync();
+    this.#checkpointIfDue();
+    commit.before.clear();
+    for (const sequence of commit.dropped) this.#marks.dropped(sequence);
+    for (const { sequence, chosen, before } of commit.accepted) this.#marks.accepted(sequence, chosen, before);
+    for (const path of commit.logged) this.#changes.push(path);
+    for (const { path } of writes.contents ?? []) this.#forgetContent(path);
+    for (const [path, register] of commit.registers) this.#cache.keep(path, register);
+    this.#totals = commit.totals;
+    this.#meta.keep(writes);
+  }
+
+  /** Called when every transaction is durable. No other transaction may run until the checkpoint has ended. */
+  #checkpointIfDue(): void {
+    if (!this.#database.logIsLonger(this.#checkpointBytes)) return;
+    const scatter = xxHash32(`${this.#diskId} ${this.#totals.sequence}`);
+    this.#checkpointBytes = CHECKPOINT_BYTES_MIN + (scatter % (CHECKPOINT_BYTES_MAX - CHECKPOINT_BYTES_MIN));
+    try {
+      const flushed = this.#database.withReserve(() => this.#database.checkpoint());
+      this.#checkpointing = flushed.then(() => {
+        this.#checkpointing = undefined;
+      });
+      this.#checkpointing.catch(() => undefined); // the next commit reports the failure
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error; // a full disk is no problem here: the log has everything
+    }
+  }
+
+  /** The cached bytes of the file may have been replaced. */
+  #forgetContent(path: Path): void {
+    const known = this.#cache.get(path);
+    if (known) this.#cache.keep(path, { ...known, content: undefined });
+  }
+
+  /** Moves recent rows to the path index. That can wait, so a full disk does not fail the commit that follows. */
+  #foldStep(accepts: number): void {
+    try {
+      this.#index.foldBeforeCommit(this.#totals, accepts);
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+    }
+  }
+
+  /** Frees the space of all trimmed rows, if the disk has room to log the deletion. */
+  #deleteTrimmed(): void {
+    if (!this.#index.hasTrimmed) return;
+    try {
+      this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX);
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+    }
+  }
+
+  choose(path: Path, ballot: Ballot): boolean {
+    const accepted = this.#newest(path);
+    if (accepted === undefined || !sameBallot(accepted.ballot, ballot)) return false;
+    accepted.chosen = true;
+    this.#marks.choose(accepted.sequence);
+    return true;
+  }
+
+  get flushTimes(): Histogram {
+    return this.#database.flushTimes;
+  }
+
+  get sequence(): number {
+    return this.#totals.sequence;
+  }
+
+  changesAfter(sequence: number, limit: number): readonly StoredChange[] {
+    assert(
+      this.#committing === undefined,
+      "the log is only read between commits: otherwise rows that a flush replaces would be missing",
+    );
+    return this.#changes.after(sequence, this.#totals.sequence, limit);
+  }
+
+  pathsAfter(after: string, limit: number): readonly Path[] {
+    assert(this.#committing === undefined, "files are only scanned between commits");
+    return this.#database.reading(() => this.#index.pathsAfter(after, limit));
+  }
+
+  held(path: Path): HeldFile | undefined {
+    assert(this.#committing === undefined, "files are only scanned between commits");
+    return this.#database.reading(() => {
+      const rows = this.#index.rows(path);
+      const newest = highestSequence(rows) ?? 0;
+      const row = newest <= 0 ? undefined : this.#sql.register.row(newest);
+      if (row === undefined) return undefined;
+      const { sequence, ballot, head, chosen } = this.#decoded(row);
+      const here = rows.filter((each) => typeof this.#sql.contentBytes.row(each.sequence)?.[0] === "number");
+      return { path, sequence, ballot, head, chosen, contents: here.map(({ operationId }) => operationId) };
+    });
+  }
+
+  chunksAfter(after: string, limit: number): readonly ChunkRow[] {
+    assert(this.#committing === undefined, "chunks are only scanned between commits");
+    return this.#database.reading(() => this.#chunks.after(after, limit));
+  }
+
+  get diskState(): DiskState {
+    return this.#meta.committed;
+  }
+
+  addIncarnation(incarnation: string, from: number): void {
+    this.#meta.addIncarnation(incarnation, from);
+  }
+
+  get commits(): number {
+    return this.#totals.sequence + this.diskState.unloggedCommits;
+  }
+
+  erasures(): ReadonlyMap<number, Erasure> {
+    return this.#database.reading(() => this.#garbage.erasures());
+  }
+
+  doomed(): readonly OwnedChunk[] {
+    return this.#database.reading(() => this.#garbage.doomed());
+  }
+
+  cursor(diskId: string): number {
+    return this.#meta.cursor(diskId);
+  }
+
+  rowsOfChunk(chunk: ChunkId): readonly ChunkRow[] {
+    const rows = this.#database.reading(() => this.#chunks.rowsOf(chunk));
+    const coming = this.#committing?.newChunks;
+    return coming === undefined || coming.size === 0 ? rows : rows.filter((row) => !coming.has(rowName(row)));
+  }
+
+  stripeOf(chunk: ChunkId): StripeRow | undefined {
+    return this.#database.reading(() => this.#stripes.stripeOf(chunk));
+  }
+
+  stripesAfter(after: ChunkId, limit: number): readonly StripeRow[] {
+    return this.#database.reading(() => this.#stripes.stripesAfter(after, limit));
+  }
+
+  shardBytes(shard: ShardName): number | undefined {
+    return this.#database.reading(() => this.#stripes.shardBytes(shard));
+  }
+
+  shardsAfter(after: ShardName, limit: number): readonly ShardRow[] {
+    return this.#database.reading(() => this.#stripes.shardsAfter(after, limit));
+  }
+
+  shardUsage(): { readonly shards: number; readonly sizeBytes: number } {
+    return { shards: this.#totals.shards, sizeBytes: this.#totals.shardBytes };
+  }
+
+  rowsAfter(after: number, through: number, limit: number): readonly StoredRow[] {
+    const rows = this.#database.reading(() => this.#sql.rowsAfter.rows(after, Math.min(through, this.#totals.sequence), limit));
+    const left = rows.filter(([sequence]) => !this.#index.isTrimmed(sequence));
+    const last = rows.at(-1);
+    if (left.length === 0 && last !== undefined) return this.rowsAfter(last[0], through, limit);
+    return left.map(([sequence, path, operationId, head, content]) => {
+      const newest = this.#index.newest(path) === sequence;
+      const held = newest ? this.#index.rows(path).map((row) => row.operationId) : undefined;
+      return { sequence, path, operationId, head, content, held };
+    });
+  }
+
+  headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[] {
+    assert(this.#committing === undefined, "files are only scanned between commits");
+    const rows = this.#database.reading(() => this.#sql.headsAfter.rows(after, limit));
+    return rows.map(([sequence, path, head]) => ({ sequence, path, head }));
+  }
+
+  rowsOf(path: Path): readonly StoredRow[] {
+    assert(!this.#committing?.before.has(path), "a file's rows are not read while an accept of it is being flushed (P1)");
+    return this.#database.reading(() => {
+      const rows = this.#index.rows(path);
+      const newest = this.#index.newest(path);
+      const held = rows.map(({ operationId }) => operationId);
+      return rows.flatMap(({ sequence }): StoredRow[] => {
+        const row = this.#sql.row.row(sequence);
+        if (row === undefined) throw this.#noRow(path, sequence);
+        return [
+          { sequence, path, operationId: row[0], head: row[1], content: row[2], held: sequence === newest ? held : undefined },
+        ];
+      });
+    });
+  }
+
+  usage(): { readonly files: number; readonly bytes: number } {
+    const { files, chunkBytes, shardBytes } = this.#totals;
+    return { files, bytes: this.#database.usedBytes() + chunkBytes + shardBytes };
+  }
+
+  copyBytes(): number {
+    return this.#totals.chunkBytes;
+  }
+
+  reusableBytes(): number {
+    return this.#database.freePagesBytes();
+  }
+
+  needsRewrite(): boolean {
+    return !this.#database.shrinks;
+  }
+
+  shrink(freeBytes: number, isLow: boolean): boolean {
+    if (this.#committing !== undefined || this.#checkpointing !== undefined) return true;
+    if (isLow) this.#deleteTrimmed();
+    const reusableBytes = this.reusableBytes();
+    if (reusableBytes <= (isLow ? LOW_DISK_SLACK_BYTES : SLACK_BYTES)) return false;
+    if (this.needsRewrite()) {
+      const usedBytes = this.#database.usedBytes();
+      const isWorthIt = isLow && reusableBytes >= Math.max(usedBytes, VACUUM_GAIN_BYTES_MIN);
+      if (isWorthIt && usedBytes <= Math.min(freeBytes / 2, VACUUM_USED_BYTES_MAX)) this.#database.vacuum();
+      return false;
+    }
+    // If the disk would stay full, the last pages are of more use here, where small files can still be stored in them.
+    if (freeBytes + reusableBytes < FREE_BYTES_MIN && reusableBytes <= SLACK_BYTES / 2) return false;
+    try {
+      this.#database.withReserve(() => this.#database.shrinkStep());
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      return false;
+    }
+    this.#database.syncNow();
+    this.#checkpointBytes = 1;
+    this.#checkpointIfDue();
+    return true;
+  }
+
+  maintain(): void {
+    const isIdle = this.sequence - this.#maintainedSequence <= IDLE_ACCEPTS_MAX;
+    this.#maintainedSequence = this.sequence;
+    if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
+    if (this.#marks.unsaved) this.#saveMarks();
+    if (isIdle) this.#index.foldWhileIdle(this.#totals);
+    if (!this.#database.logIsLonger(this.#checkpointBytes)) return;
+    this.#database.syncNow();
+    this.#checkpointIfDue();
+  }
+
+  close(): void {
+    try {
+      this.#deleteTrimmed();
+      if (this.#marks.unsaved) this.#saveMarks();
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error; // losing the marks only costs time
+    } finally {
+      this.#database.close();
+    }
+  }
+
+  #saveMarks(): void {
+    this.#database.transaction(() => this.#sql.putMeta.run("chosen", this.#marks.text()), this.#database.pageBytes);
+    this.#marks.saved();
+  }
+
+  #newestRow(path: Path): RegisterRow | undefined {
+    const sequence = this.#index.newest(path);
+    if (sequence === undefined) return undefined;
+    const row = this.#sql.register.row(sequence);
+    if (row === undefined) throw this.#noRow(path, sequence);
+    return row;
+  }
+
+  #noRow(path: Path, sequence: number): QdfsError {
+    return damaged(this.#database.path, `accept ${sequence} of ${path} is missing`);
+  }
+
+  #decoded([sequence, configuration, counter, node, operationId, head]: RegisterRow): CachedRegister {
+    const ballot = storedBallot(configuration, counter, node, this.#database.path);
+    return { sequence, ballot, head, chosen: this.#marks.has(sequence), operationId, content: undefined };
+  }
+}
+
+function hasContent(register: CachedRegister): register is CachedRegister & { readonly content: Uint8Array | null } {
+  return register.content !== undefined;
+}
+
+/** Approximate growth of the write-ahead log: the accepted data, and a page for each trim and chunk. */
+function logBytesOf(
+  { accepts, trims, chunks, contents = [], dropped = [], erased = [], stripes = [], shards = [] }: NodeWrites,
+  pageBytes: number,
+): number {
+  let bytes = (2 + trims.length + chunks.length + dropped.length + 2 * (contents.length + erased.length)) * pageBytes;
+  bytes += (stripes.length + shards.length) * pageBytes;
+  for (const { head, content } of contents) bytes += head.length + content.length;
+  for (const { head, content, earlier = [] } of accepts)
+    for (const row of [{ head, content }, ...earlier]) bytes += row.head.length + (row.content?.length ?? 0);
+  return bytes;
+}

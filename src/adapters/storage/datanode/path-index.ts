@@ -1,0 +1,320 @@
+/**
+ * Finds the rows of `accepted` that belong to a file. The table `paths` has all rows but the youngest. Those are kept in memory
+ * and moved to the table many at a time, sorted: on its own, an accept of a new file would write a whole page there, as much as
+ * the content itself. After a crash, the young rows are read again from `accepted`.
+ *
+ * Such a move is called a fold. The more rows it has, the more of them share a page, so a larger store has larger folds. A fold
+ * copies its rows in short steps between the commits. Readers ignore the copies until the last step has raised `indexed`.
+ *
+ * For a new file, a filter in memory (path-filter.ts) shows that the table has nothing. Looking there costs a tenth of the time
+ * of an accept. A table that is too large for the filter does without it.
+ *
+ * Trimmed rows are deleted many at a time, too, the oldest first. Rows that were accepted together share pages. By then, most of
+ * their neighbours are trimmed as well, and whole pages become free. Deleting each row at once would write three pages. After a
+ * crash, rows that were trimmed but not deleted yet are back, until their file changes or the scrub finds them.
+ */
+import type { Path } from "../../../core/base/ids.ts";
+import { budgeted } from "../../../core/base/memory/memory-budget.ts";
+import { compareUtf8 } from "../../../core/base/utf8-order.ts";
+import { MIB } from "../../../core/limits.ts";
+import { highestSequence, type VersionRow } from "../commit-rules.ts";
+import { JournaledMap } from "../journaled-map.ts";
+import type { Database } from "../sqlite/sqlite.ts";
+import { storedCount } from "../stored-values.ts";
+import { PathFilter } from "./path-filter.ts";
+
+/** The key in the `meta` table that stores the sequence up to which rows are in the `paths` table. */
+const INDEXED = "indexed";
+/** The key in the `meta` table that stores the number of files in the `paths` table. */
+const INDEXED_FILES = "indexed-files";
+/** When the store is idle, an eighth of the young rows is enough for a move to the table. */
+const IDLE_SHARE = 8;
+/** A fold begins when there is one young row for this many files, so that about ten rows share a page of the table. */
+const FILES_PER_YOUNG_ROW = 16;
+/** The memory for young rows, and the approximate size of one without its path. */
+const YOUNG_BYTES_MAX = 24 * MIB;
+const YOUNG_ROW_BYTES = 216;
+/** The step before a commit copies this fraction of `youngMax` files, and more for each accept, to outrun the writers. */
+const BUSY_STEPS = 128;
+const STEP_FILES_PER_ACCEPT = 4;
+/** The fraction of `youngMax` files that a step copies while the store is idle. */
+const IDLE_STEPS = 2;
+/** Trimmed rows are deleted in portions of this fraction of the young rows. A portion takes about 3 ms. */
+const TRIMMED_PORTIONS = 32;
+/** Number of paths per read when the index is opened. */
+const OPENING_PATHS = 4096;
+/** Approximate size of a table row, including its share of a half-full page. */
+const ROW_BYTES = 128;
+
+/**
+ * These are triggers so that they also work in releases before 0.4.0. The first deletes a row's entry in `paths` together with
+ * the row, because those releases do not expect the entries that an unfinished fold has left above `indexed`. The others count
+ * the files in `paths`, so that a start need not read the whole table. REPLACE fires no delete trigger.
+ */
+export const PATH_INDEX_TRIGGERS = `
+  CREATE TRIGGER IF NOT EXISTS unindex AFTER DELETE ON accepted BEGIN
+    DELETE FROM paths WHERE path = old.path AND sequence = old.sequence;
+  END;
+  INSERT INTO meta SELECT '${INDEXED_FILES}', (SELECT count(DISTINCT path) FROM paths)
+  WHERE NOT EXISTS (SELECT 1 FROM meta WHERE name = '${INDEXED_FILES}');
+  CREATE TRIGGER IF NOT EXISTS count_file BEFORE INSERT ON paths
+  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = new.path) BEGIN
+    UPDATE meta SET value = value + 1 WHERE name = '${INDEXED_FILES}';
+  END;
+  CREATE TRIGGER IF NOT EXISTS uncount_file AFTER DELETE ON paths
+  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = old.path) BEGIN
+    UPDATE meta SET value = value - 1 WHERE name = '${INDEXED_FILES}';
+  END;`;
+
+interface StoreSize {
+  /** The highest sequence in use. */
+  readonly sequence: number;
+  readonly files: number;
+}
+
+/** A fold in progress. It moves the young rows up to `sequence`. */
+interface Fold extends StoreSize {
+  /** The files that have such rows, sorted. */
+  readonly paths: readonly Path[];
+  copiedCount: number;
+}
+
+function statements(database: Database) {
+  return {
+    rows: database.prepare<[number, string]>("SELECT sequence, random FROM paths WHERE path = ?"),
+    rowsOf: database.prepare<[number]>("SELECT sequence FROM paths WHERE path = ? AND random = ?"),
+    insert: database.prepare<[]>("INSERT OR REPLACE INTO paths VALUES (?, ?, ?)"),
+    drop: database.prepare<[]>("DELETE FROM accepted WHERE sequence = ?"),
+    pathsAfter: database.prepare<[Path]>("SELECT DISTINCT path FROM paths WHERE path > ? ORDER BY path LIMIT ?"),
+    acceptedAfter: database.prepare<[number, Path, string]>("SELECT sequence, path, random FROM accepted WHERE sequence > ?"),
+    meta: database.prepare<[number]>("SELECT value FROM meta WHERE name = ?"),
+    putIndexed: database.prepare<[]>("INSERT OR REPLACE INTO meta VALUES (?, ?)"),
+  };
+}
+
+export class PathIndex {
+  readonly #database: Database;
+  readonly #sql: ReturnType<typeof statements>;
+  readonly #youngMax: number;
+  /** The rows above `#through`, by file. */
+  #young = new JournaledMap<Path, readonly VersionRow[]>();
+  #youngRows = 0;
+  #youngBytes = 0;
+  /** A Bloom filter that contains every path in the table, and some that were removed from it. */
+  readonly #inTable = new PathFilter();
+  /** Number of files when the index was opened. */
+  readonly filesAtFirst: number;
+  /** The sequences of rows that were trimmed but are still on disk. */
+  readonly #trimmed = new JournaledMap<number, true>();
+  /** Rows up to this sequence are in the table, unless they are no longer needed. */
+  #through: number;
+  #fold: Fold | undefined;
+
+  /**
+   * `last` is the highest sequence in use, `youngMax` the number of rows to keep in memory.
+   * @throws QdfsError DATA_DIR_UNUSABLE
+   */
+  constructor(database: Database, last: number, youngMax: number) {
+    this.#database = database;
+    this.#youngMax = youngMax;
+    this.#sql = statements(database);
+    this.#through = Math.min(last, storedCount(this.#sql.meta.row(INDEXED)?.[0] ?? 0, "indexed sequence", database.path));
+    for (const [path, rows] of Map.groupBy(this.#sql.acceptedAfter.rows(this.#through), ([, file]) => file))
+      this.#changeYoung(path, () => rows.map(([sequence, , operationId]) => ({ sequence, operationId })));
+    const isNew = (path: Path): boolean => !this.#inTable.mayHold(path) || this.#sql.rows.row(path) === undefined;
+    this.filesAtFirst = this.#readTable() + [...this.#young.now.keys()].sort().filter(isNew).length;
+  }
+
+  /** Fills the filter if the table fits into it, and returns the number of files in the table. */
+  #readTable(): number {
+    const files = storedCount(this.#sql.meta.row(INDEXED_FILES)?.[0] ?? 0, "count of files", this.#database.path);
+    this.#inTable.expect(files);
+    if (this.#inTable.isFull) return files;
+    let after: Path = "";
+    for (;;) {
+      const rows = this.#sql.pathsAfter.rows(after, OPENING_PATHS);
+      for (const [path] of rows) this.#inTable.add(path);
+      const last = rows.at(-1);
+      if (last === undefined) return files;
+      [after] = last;
+    }
+  }
+
+  /** All rows of a file, in no particular order. There is one per kept version. */
+  rows(path: Path): readonly VersionRow[] {
+    const old = this.#tableRows(path);
+    const young = this.#young.now.get(path);
+    return young === undefined ? old : [...old, ...young];
+  }
+
+  /** The row with the bytes of the version that an operation created. */
+  rowOf(path: Path, operationId: string): VersionRow | undefined {
+    const young = this.#young.now.get(path)?.find((row) => row.operationId === operationId);
+    if (young !== undefined || !this.#inTable.mayHold(path)) return young;
+    const old = this.#sql.rowsOf.rows(path, operationId).find(([sequence]) => this.#isVisible(sequence));
+    return old && { sequence: old[0], operationId };
+  }
+
+  /** The sequence of a file's accepted value. */
+  newest(path: Path): number | undefined {
+    const young = this.#young.now.get(path);
+    if (young !== undefined) return highestSequence(young);
+    return highestSequence(this.#tableRows(path));
+  }
+
+  /** The next `limit` files after `after`, ordered by their UTF-8 bytes. */
+  pathsAfter(after: string, limit: number): readonly Path[] {
+    const old = this.#sql.pathsAfter.rows(after, limit).map(([path]) => path);
+    const to = old.length < limit ? undefined : old.at(-1);
+    const young: Path[] = [];
+    const shared = to === undefined ? "" : sharedPrefix(after, to); // all paths in between share it, and it is quick to check
+    for (const path of this.#young.now.keys()) {
+      if (!path.startsWith(shared)) continue;
+      if (compareUtf8(path, after) > 0 && (to === undefined || compareUtf8(path, to) < 0)) young.push(path);
+    }
+    if (young.length === 0) return old;
+    return [...new Set([...old, ...young])].sort(compareUtf8).slice(0, limit);
+  }
+
+  /**
+   * Like Database.transaction, but a failure rolls this index back, too. Rows are added, removed and trimmed only within `work`.
+   */
+  transaction(work: () => void, logBytes: number): void {
+    const youngRows = this.#youngRows;
+    const youngBytes = this.#youngBytes;
+    this.#young.begin();
+    this.#trimmed.begin();
+    try {
+      this.#database.transaction(work, logBytes);
+      this.#young.commit();
+      this.#trimmed.commit();
+    } catch (error) {
+      this.#young.rollback();
+      this.#trimmed.rollback();
+      this.#youngRows = youngRows;
+      this.#youngBytes = youngBytes;
+      throw error;
+    }
+  }
+
+  /** Adds a row that was inserted into `accepted`. A row outside the change log goes to the table at once. */
+  add(path: Path, row: VersionRow): void {
+    if (row.sequence <= this.#through) this.#insert(path, row);
+    else this.#changeYoung(path, (rows) => [...rows, row]);
+  }
+
+  /** Deletes the row from `accepted`, and forgets it. */
+  remove(path: Path, { sequence }: VersionRow): void {
+    this.#sql.drop.run(sequence);
+    this.#forgetYoung(path, sequence);
+  }
+
+  /** Forgets a row that is not the accepted value, and deletes it later. */
+  trim(path: Path, { sequence }: VersionRow): void {
+    this.#forgetYoung(path, sequence);
+    this.#trimmed.set(sequence, true);
+  }
+
+  isTrimmed(sequence: number): boolean {
+    return this.#trimmed.now.has(sequence);
+  }
+
+  get hasTrimmed(): boolean {
+    return this.#trimmed.now.size > 0;
+  }
+
+  /** Deletes the oldest trimmed rows if there are too many. Keeping fewer would leave more pages partly in use. */
+  deleteOldest(): void {
+    if (this.#trimmed.now.size > this.#youngMax) this.deleteTrimmed(Math.ceil(this.#youngMax / TRIMMED_PORTIONS));
+  }
+
+  /** Deletes trimmed rows, the oldest first. */
+  deleteTrimmed(most = this.#trimmed.now.size): void {
+    for (const sequence of Float64Array.from(this.#trimmed.now.keys()).sort().subarray(0, most)) this.#deleteTrimmedRow(sequence);
+  }
+
+  /** Does one step of a fold, if one is due. @throws QdfsError STORAGE_FULL; the next call then repeats the step */
+  foldBeforeCommit(store: StoreSize, accepts: number): void {
+    const rowsMax = this.#youngBytes < budgeted("pathIndex", YOUNG_BYTES_MAX) ? store.files / FILES_PER_YOUNG_ROW : 0;
+    this.#foldStep(store, Math.max(this.#youngMax, rowsMax), this.#youngMax / BUSY_STEPS + STEP_FILES_PER_ACCEPT * accepts);
+  }
+
+  /** Like `foldBeforeCommit`, but fewer rows are enough for a fold, and its steps are longer. */
+  foldWhileIdle(store: StoreSize): void {
+    this.#foldStep(store, this.#youngMax / IDLE_SHARE, this.#youngMax / IDLE_STEPS);
+  }
+
+  #foldStep({ sequence, files }: StoreSize, youngRowsMin: number, stepFiles: number): void {
+    if (this.#fold === undefined && this.#youngRows < youngRowsMin) return;
+    this.#fold ??= { sequence, files, paths: [...this.#young.now.keys()].sort(), copiedCount: 0 };
+    const fold = this.#fold;
+    const paths = fold.paths.slice(fold.copiedCount, fold.copiedCount + Math.ceil(stepFiles));
+    const { pageBytes } = this.#database;
+    // If the paths are scattered, a fold rewrites the whole table, but at most about one page for each file.
+    const logBytesPerFile = Math.min(pageBytes, (fold.files * ROW_BYTES) / fold.paths.length);
+    const copy = (): void => {
+      for (const path of paths) {
+        for (const row of this.#young.now.get(path) ?? []) if (row.sequence <= fold.sequence) this.#insert(path, row);
+      }
+    };
+    this.transaction(copy, paths.length * logBytesPerFile + pageBytes);
+    fold.copiedCount += paths.length;
+    if (fold.copiedCount === fold.paths.length) this.#finishFold(fold.sequence);
+  }
+
+  /** Trimmed rows that may not be in the table are deleted now, because nothing would find them after a crash. */
+  #finishFold(last: number): void {
+    const trimmed = [...this.#trimmed.now.keys()].filter((sequence) => sequence > this.#through && sequence <= last);
+    this.transaction(() => {
+      for (const sequence of trimmed) this.#deleteTrimmedRow(sequence);
+      this.#sql.putIndexed.run(INDEXED, last);
+    }, this.#database.pageBytes);
+    const young = this.#young.now;
+    const isLater = ({ sequence }: VersionRow): boolean => sequence > last;
+    this.#young = new JournaledMap();
+    this.#youngRows = 0;
+    this.#youngBytes = 0;
+    for (const [path, rows] of young) if (rows.some(isLater)) this.#changeYoung(path, () => rows.filter(isLater));
+    this.#through = last;
+    this.#fold = undefined;
+  }
+
+  #tableRows(path: Path): VersionRow[] {
+    if (!this.#inTable.mayHold(path)) return [];
+    const rows = this.#sql.rows.rows(path).filter(([sequence]) => this.#isVisible(sequence));
+    return rows.map(([sequence, operationId]) => ({ sequence, operationId }));
+  }
+
+  /** False for an entry of the table that is trimmed, or is only the copy of a young row. */
+  #isVisible(sequence: number): boolean {
+    return sequence <= this.#through && !this.#trimmed.now.has(sequence);
+  }
+
+  #insert(path: Path, { sequence, operationId }: VersionRow): void {
+    this.#inTable.add(path);
+    this.#sql.insert.run(path, sequence, operationId);
+  }
+
+  #deleteTrimmedRow(sequence: number): void {
+    this.#sql.drop.run(sequence);
+    this.#trimmed.set(sequence, undefined);
+  }
+
+  #forgetYoung(path: Path, sequence: number): void {
+    if (sequence > this.#through) this.#changeYoung(path, (rows) => rows.filter((row) => row.sequence !== sequence));
+  }
+
+  #changeYoung(path: Path, change: (rows: readonly VersionRow[]) => readonly VersionRow[]): void {
+    const before = this.#young.now.get(path) ?? [];
+    const after = change(before);
+    this.#young.set(path, after.length > 0 ? after : undefined);
+    this.#youngRows += after.length - before.length;
+    this.#youngBytes += (after.length - before.length) * (YOUNG_ROW_BYTES + path.length);
+  }
+}
+
+function sharedPrefix(a: string, b: string): string {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length += 1;
+  return a.slice(0, length);
+}

@@ -1,0 +1,105 @@
+/**
+ * The tables of node.db for erasure coding. They are not among the migrations: while they are empty, an older program can use the
+ * database, and before they are filled, the store level bars it (P45).
+ */
+import { codeOf } from "../../../core/base/errors.ts";
+import type { ChunkId } from "../../../core/base/ids.ts";
+import type { ShardRow, StripeRow } from "../../../core/datanode-ports.ts";
+import { codecOf } from "../../../core/wire/codec.ts";
+import { isValidStripe, type ShardName } from "../../../core/wire/stripe.ts";
+import type { Database } from "../sqlite/sqlite.ts";
+
+export const STRIPE_TABLES = `
+  CREATE TABLE IF NOT EXISTS stripes (
+    chunk TEXT PRIMARY KEY,
+    copy INTEGER NOT NULL,
+    recorded INTEGER NOT NULL,
+    stripe BLOB NOT NULL
+  ) STRICT, WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS shards (shard TEXT PRIMARY KEY, size INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+`;
+
+const stripeCodec = codecOf("Stripe");
+
+type Stored = readonly [chunk: ChunkId, copy: number, recorded: number, stripe: Buffer];
+
+function statements(database: Database) {
+  return {
+    stripe: database.prepare<Stored>("SELECT * FROM stripes WHERE chunk = ?"),
+    stripesAfter: database.prepare<Stored>("SELECT * FROM stripes WHERE chunk > ? ORDER BY chunk LIMIT ?"),
+    hasCopy: database.prepare<[number]>("SELECT copy FROM stripes WHERE chunk = ?"),
+    putStripe: database.prepare<[]>("INSERT OR REPLACE INTO stripes VALUES (?, ?, ?, ?)"),
+    dropStripe: database.prepare<[]>("DELETE FROM stripes WHERE chunk = ?"),
+    shard: database.prepare<[number]>("SELECT size FROM shards WHERE shard = ?"),
+    shardsAfter: database.prepare<[string, number]>("SELECT * FROM shards WHERE shard > ? ORDER BY shard LIMIT ?"),
+    shardUsage: database.prepare<[number, number]>("SELECT count(*), coalesce(sum(size), 0) FROM shards"),
+    putShard: database.prepare<[]>("INSERT OR REPLACE INTO shards VALUES (?, ?)"),
+    dropShard: database.prepare<[]>("DELETE FROM shards WHERE shard = ?"),
+  };
+}
+
+export class StripeTables {
+  readonly #sql: ReturnType<typeof statements>;
+
+  constructor(database: Database) {
+    this.#sql = statements(database);
+  }
+
+  stripeOf(chunk: ChunkId): StripeRow | undefined {
+    const stored = this.#sql.stripe.row(chunk);
+    return stored && decoded(stored);
+  }
+
+  stripesAfter(after: ChunkId, limit: number): readonly StripeRow[] {
+    const stored = this.#sql.stripesAfter.rows(after, limit);
+    const rows = stored.flatMap((one) => decoded(one) ?? []);
+    const last = stored.at(-1);
+    return rows.length === 0 && last !== undefined ? this.stripesAfter(last[0], limit) : rows;
+  }
+
+  /** Whether a chunk with rows has its file here. */
+  hasCopy(chunk: ChunkId): boolean {
+    return this.#sql.hasCopy.row(chunk)?.[0] !== 0;
+  }
+
+  putStripe({ chunk, hasCopy, recordedAtMs, stripe }: StripeRow): void {
+    this.#sql.putStripe.run(chunk, Number(hasCopy), Math.round(recordedAtMs), stripeCodec.encode(stripe));
+  }
+
+  dropStripe(chunk: ChunkId): void {
+    this.#sql.dropStripe.run(chunk);
+  }
+
+  shardBytes(shard: ShardName): number | undefined {
+    return this.#sql.shard.row(shard)?.[0];
+  }
+
+  shardsAfter(after: ShardName, limit: number): readonly ShardRow[] {
+    return this.#sql.shardsAfter.rows(after, limit).map(([shard, sizeBytes]) => ({ shard, sizeBytes }));
+  }
+
+  /** The number and total size of the shards on this disk. Scans the whole table. */
+  shardUsage(): { readonly shards: number; readonly shardBytes: number } {
+    const [shards, shardBytes] = this.#sql.shardUsage.row() ?? [0, 0];
+    return { shards, shardBytes };
+  }
+
+  putShard({ shard, sizeBytes }: ShardRow): void {
+    this.#sql.putShard.run(shard, sizeBytes);
+  }
+
+  dropShard(shard: ShardName): void {
+    this.#sql.dropShard.run(shard);
+  }
+}
+
+/** Decodes a stripe row. Undefined if it is damaged: the chunk then appears missing, and is repaired from another replica. */
+function decoded([chunk, copy, recordedAtMs, bytes]: Stored): StripeRow | undefined {
+  try {
+    const stripe = stripeCodec.decode(bytes);
+    return isValidStripe(stripe) ? { chunk, stripe, hasCopy: copy !== 0, recordedAtMs } : undefined;
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * The only file that uses the SQLite drivers: the usual one, and one that encrypts, which is loaded only if it is needed. They
+ * are two builds of SQLite. So within a process, a file must always be opened with the same driver. Otherwise each would drop the
+ * other's locks.
+ */
+
+import type BetterSqlite3 from "better-sqlite3";
+import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { systemCode } from "../files/file-failure.ts";
+import type { SealingKey } from "../files/sealing-key.ts";
+
+export type Connection = BetterSqlite3.Database;
+export type DriverStatement = BetterSqlite3.Statement;
+
+interface Options {
+  readonly timeout?: number;
+  readonly readonly?: boolean;
+  readonly fileMustExist?: boolean;
+}
+
+type Driver<Opened> = new (source: string | Buffer, options?: Options) => Opened;
+type EncryptedConnection = Connection & { key(key: Buffer): number };
+
+/** Only this form compiles into the executable: the bundler keeps one branch and embeds its native library. */
+function usualDriver(): Driver<Connection> {
+  if (process.platform === "linux" && process.arch === "x64") return require("better-sqlite3/linux-x64");
+  if (process.platform === "linux" && process.arch === "arm64") return require("better-sqlite3/linux-arm64");
+  if (process.platform === "darwin" && process.arch === "x64") return require("better-sqlite3/darwin-x64");
+  if (process.platform === "darwin" && process.arch === "arm64") return require("better-sqlite3/darwin-arm64");
+  if (process.platform === "win32" && process.arch === "x64") return require("better-sqlite3/win32-x64");
+  throw new QdfsError("BAD_USAGE", `qdfs has no SQLite for ${process.platform}-${process.arch}`);
+}
+
+function encryptingDriver(): Driver<EncryptedConnection> {
+  if (process.platform === "linux" && process.arch === "x64") return require("better-sqlite3-multiple-ciphers/linux-x64");
+  if (process.platform === "linux" && process.arch === "arm64") return require("better-sqlite3-multiple-ciphers/linux-arm64");
+  if (process.platform === "darwin" && process.arch === "x64") return require("better-sqlite3-multiple-ciphers/darwin-x64");
+  if (process.platform === "darwin" && process.arch === "arm64") return require("better-sqlite3-multiple-ciphers/darwin-arm64");
+  return require("better-sqlite3-multiple-ciphers/win32-x64");
+}
+
+const UsualDriver = usualDriver();
+/** The prefix that tells the SQLite driver that a raw key follows, not a password. */
+const RAW = Buffer.from("raw:");
+
+/**
+ * `source`: the path of a database, or the content of one. With `key`, the database is encrypted, and so is its log.
+ * @throws QdfsError LOCAL_FILE: this system cannot load SQLite; or what the driver throws
+ */
+export function openConnection(source: string | Buffer, options: Options, key: SealingKey | undefined): Connection {
+  try {
+    return connect(source, options, key);
+  } catch (error) {
+    if (systemCode(error) !== "ERR_DLOPEN_FAILED") throw error;
+    const needs =
+      process.platform === "linux"
+        ? "It needs glibc 2.34, and libstdc++ of GCC 11 or later (the package libstdc++6 or libstdc++). "
+        : "";
+    throw new QdfsError("LOCAL_FILE", `this system cannot load SQLite: ${messageOf(error)}. ${needs}The data is not affected`);
+  }
+}
+
+function connect(source: string | Buffer, options: Options, key: SealingKey | undefined): Connection {
+  if (key === undefined) return new UsualDriver(source, options);
+  const EncryptingDriver = encryptingDriver();
+  const connection = new EncryptingDriver(source, options);
+  connection.pragma("cipher = 'aegis'");
+  connection.key(Buffer.concat([RAW, key.derived("database")]));
+  return connection;
+}

@@ -1,0 +1,86 @@
+/**
+ * Rewrites a database that no server uses, without its free pages. The copy is checked and flushed before one rename puts it in
+ * the place of the original, so a crash at any moment leaves a complete database.
+ */
+import { closeSync, existsSync, fchmodSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { formatSize } from "../../../core/base/units.ts";
+import { rewriteRoomBytes } from "../../../core/limits.ts";
+import { syncDirectoryNow } from "../files/directory-sync.ts";
+import { diskSpace } from "../files/disk-space.ts";
+import { fileFailure } from "../files/file-failure.ts";
+import { Database, type DatabaseOptions, inspectDatabase } from "./sqlite.ts";
+
+export interface Rewritten {
+  readonly beforeBytes: number;
+  /** In a dry run, this is an estimate. */
+  readonly afterBytes: number;
+}
+
+const copyOf = (path: string): string => `${path}-compact`;
+
+/** @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE. The database then has the same content as before. */
+export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: boolean): Rewritten {
+  const copy = copyOf(path);
+  try {
+    removeUnfinishedRewrite(path);
+    // Closing moves the log of a killed server into the database. That can take space, so it comes before the check for room.
+    const usedBytes = withDatabase(path, options, (database) => database.usedBytes());
+    const beforeBytes = statSync(path).size;
+    requireRoom(path, usedBytes);
+    if (dryRun) return { beforeBytes, afterBytes: usedBytes };
+    const file = openSync(copy, "wx", 0o600);
+    try {
+      const { mode, uid, gid } = statSync(path);
+      if (process.getuid?.() !== uid || uid === 0) fchownSync(file, uid, gid);
+      fchmodSync(file, mode & 0o777);
+      withDatabase(path, options, (database) => database.vacuumInto(copy));
+      inspectDatabase(copy, true, options.key);
+      withDatabase(copy, options, () => undefined); // this turns its write-ahead log on
+      fsyncSync(file);
+    } finally {
+      closeSync(file);
+    }
+    syncDirectoryNow(dirname(path)); // after a power loss, the old log must not reappear beside the new database
+    renameSync(copy, path);
+    syncDirectoryNow(dirname(path));
+    return { beforeBytes, afterBytes: statSync(path).size };
+  } catch (error) {
+    removeUnfinishedRewrite(path);
+    throw fileFailure(error, path);
+  }
+}
+
+/** Frees the space that an interrupted rewrite has taken. The caller holds the lock of the data directory. */
+export function removeUnfinishedRewrite(path: string): void {
+  const files = ["-journal", "-wal", "-shm", ""].map((suffix) => copyOf(path) + suffix);
+  try {
+    for (const file of files.filter((one) => existsSync(one))) rmSync(file);
+  } catch (error) {
+    throw fileFailure(error, path);
+  }
+}
+
+/** Opens the database for `work`, and leaves it closed and without a log. */
+function withDatabase<Result>(path: string, options: DatabaseOptions, work: (database: Database) => Result): Result {
+  const database = Database.open(path, options);
+  let result: Result;
+  try {
+    result = database.reading(() => work(database));
+  } finally {
+    database.close();
+  }
+  if (!existsSync(`${path}-wal`)) return result;
+  throw new QdfsError("STORAGE_FULL", `the write-ahead log of ${path} cannot be applied; check that its disk has room`, { path });
+}
+
+function requireRoom(path: string, usedBytes: number): void {
+  const needBytes = rewriteRoomBytes(usedBytes);
+  const { freeBytes } = diskSpace(dirname(path));
+  if (freeBytes >= needBytes) return;
+  const why = `rewriting ${path} needs ${formatSize(needBytes)} of free space, but its disk has ${formatSize(freeBytes)}`;
+  const hint =
+    "free some space, or move the directory to a larger disk for this command. With the server running, `qdfs purge / --dry-run` shows what deleted files take";
+  throw new QdfsError("STORAGE_FULL", `${why}. It was not changed`, { path, needBytes, freeBytes, hint });
+}

@@ -1,0 +1,553 @@
+/**
+ * Opens SQLite databases with safe settings, runs statements, transactions and checkpoints, and translates errors. The rest of
+ * the storage layer works with rows.
+ *
+ * The lock on the data directory ensures that a database has only one connection. So it runs with `locking_mode=EXCLUSIVE`, which
+ * needs no lock system calls per statement and no shared-memory file.
+ */
+
+import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, rmSync } from "node:fs";
+import { dirname } from "node:path";
+import type { DetailsOf } from "../../../core/base/error-details.ts";
+import { assert, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { budgeted } from "../../../core/base/memory/memory-budget.ts";
+import { Histogram } from "../../../core/base/metrics/histogram.ts";
+import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
+import { MIB } from "../../../core/limits.ts";
+import { syncDirectoryNow } from "../files/directory-sync.ts";
+import { refusesBytes } from "../files/disk-space.ts";
+import { isOutOfSpace } from "../files/file-failure.ts";
+import { withReserve } from "../files/reserve.ts";
+import type { SealingKey } from "../files/sealing-key.ts";
+import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
+
+/** A longer write-ahead log is checkpointed while no request waits. This takes 50-100 ms. */
+export const WAL_CHECKPOINT_BYTES = 32 * MIB;
+/** If the server was never idle and the log is longer than this, a commit makes a checkpoint itself. This bounds the log. */
+export const WAL_BYTES_MAX = 128 * MIB;
+/** SQLite's page cache. It must be small, because each commit walks its table. The operating system caches the rest. */
+const PAGE_CACHE_BYTES = 16 * MIB;
+/** The page size for small rows inserted in random order, where a commit writes nearly one page per row. */
+export const SMALL_PAGE_BYTES = 4096;
+/**
+ * The page size for rows of some KiB that arrive in key order. They would leave up to half of each small page empty, and SQLite
+ * needs the same system calls for a page, whatever its size.
+ */
+export const LARGE_PAGE_BYTES = 16_384;
+
+export type SqlValue = string | number | Uint8Array | null;
+
+/** A prepared statement. Rows are tuples, in the order of the columns. */
+export interface Statement<Row extends readonly unknown[]> {
+  run(...parameters: SqlValue[]): { readonly changes: number };
+  /** The first row. */
+  row(...parameters: SqlValue[]): Row | undefined;
+  rows(...parameters: SqlValue[]): Row[];
+}
+
+export interface DatabaseOptions {
+  /** FULL: a commit is on stable storage when it returns. NORMAL: a power loss may undo the newest commits. */
+  readonly synchronous: "FULL" | "NORMAL";
+  /** Page size of a new database. An existing one keeps its own. */
+  readonly pageBytes: number;
+  /** Whether a new database is created so that it can return free pages to the file system. */
+  readonly shrinks?: boolean;
+  /** Entry i brings a database from format i to i + 1. There is no way back. Never change an entry that was released. */
+  readonly migrations: readonly string[];
+  /** SQL that creates further tables if they do not exist. Older releases ignore these tables, so the format number stays. */
+  readonly additions?: string;
+  /** The encryption key; undefined if the database is unencrypted. */
+  readonly key?: SealingKey | undefined;
+}
+
+/** The value of `PRAGMA auto_vacuum` with which free pages are returned on request. It is fixed when a database is written. */
+const INCREMENTAL = 2;
+/** One transaction returns at most this much. It ends earlier if a long list of free pages makes it slow. */
+const SHRINK_STEP = { bytesMax: 4 * MIB, msMax: 25, pagesAtOnce: 8 } as const;
+
+const SYNCHRONOUS_LEVEL = { NORMAL: 1, FULL: 2 } as const;
+
+/** `PRAGMA user_version` is the format of the tables, plus this many times the store level of the map in the database (P45). */
+const FORMATS_PER_LEVEL = 100;
+
+/** The offset of the header bytes that say whether a database uses a write-ahead log (www.sqlite.org/fileformat2.html). */
+const MODES_OFFSET = 18;
+const WITHOUT_LOG = 1;
+
+/** SQLite's result codes for a full disk. A write that fails with ENOSPC gives `SQLITE_FULL`. */
+const FULL_CODES = new Set(["SQLITE_FULL", "SQLITE_IOERR_SHMSIZE"]);
+/** SQLite's result codes for an exceeded quota (EDQUOT), but also for a broken disk. The driver does not say which it was. */
+const MAYBE_FULL_CODES = new Set(["SQLITE_IOERR_WRITE", "SQLITE_CANTOPEN"]);
+
+/** Translates a failure of the driver. Other errors are returned unchanged. */
+function storageFailure(error: unknown, path: string): unknown {
+  const code = error instanceof Error && "code" in error ? String(error.code) : "";
+  const as = (ours: ErrorCode, text: string) =>
+    new QdfsError(ours, `${text}: ${path} (${messageOf(error)})`, { path, sqlite: code });
+  if (FULL_CODES.has(code)) return as("STORAGE_FULL", "the disk of the database is full");
+  if (MAYBE_FULL_CODES.has(code) && refusesBytes(`${path}-probe`))
+    return as("STORAGE_FULL", "the disk quota of the database is used up");
+  if (code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB") return as("DATA_DIR_UNUSABLE", "the database is damaged");
+  if (code.startsWith("SQLITE_BUSY") || code.startsWith("SQLITE_LOCKED"))
+    return as("DATA_DIR_LOCKED", "another process uses the database");
+  // After a failed fsync, nothing is known about the writes before it. The only safe reaction is to stop.
+  if (code.startsWith("SQLITE_IOERR")) return as("DATA_DIR_UNUSABLE", "disk error in the database");
+  if (["SQLITE_CANTOPEN", "SQLITE_READONLY", "SQLITE_PERM"].some((prefix) => code.startsWith(prefix))) {
+    return as("DATA_DIR_UNUSABLE", "the database cannot be opened for writing");
+  }
+  return error;
+}
+
+/** The error for a database that contains impossible values. */
+export function damaged(path: string, why: string): QdfsError {
+  return new QdfsError("DATA_DIR_UNUSABLE", `the database is damaged: ${path} (${why})`, {
+    path,
+    damaged: true,
+  } satisfies DetailsOf<"DATA_DIR_UNUSABLE">);
+}
+
+/**
+ * Our statements are fixed, and all of them run or are prepared whenever a database is opened. If SQLite does not understand one,
+ * the database is damaged.
+ */
+function schemaFailure(error: unknown, path: string): unknown {
+  const plain = error instanceof Error && "code" in error && error.code === "SQLITE_ERROR";
+  return plain ? damaged(path, messageOf(error)) : storageFailure(error, path);
+}
+
+function decodedStatement<Row extends readonly unknown[]>(statement: DriverStatement): Statement<Row> {
+  const reader = statement.reader ? statement.raw(true) : statement;
+  return {
+    run: (...parameters) => reader.run(...parameters),
+    row: (...parameters) => reader.get(...parameters) as Row | undefined,
+    rows: (...parameters) => reader.all(...parameters) as unknown as Row[],
+  };
+}
+
+export class Database {
+  readonly path: string;
+  readonly pageBytes: number;
+  /** How long `sync` and `syncNow` took, in ms. */
+  readonly flushTimes = new Histogram();
+  readonly #directory: string;
+  readonly #driver: Connection;
+  readonly #begin: Statement<[]>;
+  readonly #commit: Statement<[]>;
+  readonly #rollback: Statement<[]>;
+  #logBytes = 0;
+  #log: number | undefined;
+  #file: number | undefined;
+  /** True while the pages copied by a checkpoint may not be on stable storage yet. */
+  #unflushed = false;
+
+  private constructor(path: string, driver: Connection) {
+    this.path = path;
+    this.#directory = dirname(path);
+    this.pageBytes = pageBytesOf(driver);
+    this.#driver = driver;
+    this.#begin = this.prepare("BEGIN IMMEDIATE");
+    this.#commit = this.prepare("COMMIT");
+    this.#rollback = this.prepare("ROLLBACK");
+  }
+
+  /**
+   * Opens or creates a database and migrates it to the newest format.
+   * @throws QdfsError DATA_DIR_UNUSABLE (damaged, of a newer format, or not writable in the required mode), DATA_DIR_LOCKED,
+   * STORAGE_FULL
+   */
+  static open(path: string, options: DatabaseOptions): Database {
+    return withReserve(dirname(path), () => Database.#open(path, options));
+  }
+
+  static #open(path: string, options: DatabaseOptions): Database {
+    let driver: Connection | undefined;
+    try {
+      driver = openConnection(path, { timeout: 1000 }, options.key);
+      driver.pragma("locking_mode = EXCLUSIVE");
+      driver.pragma(`page_size = ${options.pageBytes}`);
+      const version = userVersionOf(driver);
+      refuseNewerFormat(path, version, options.migrations.length);
+      if (version === 0 && options.shrinks) driver.pragma(`auto_vacuum = ${INCREMENTAL}`);
+      setModes(driver, path, options.synchronous);
+      const database = new Database(path, driver);
+      database.#migrate(version % FORMATS_PER_LEVEL, options.migrations);
+      const { additions } = options;
+      if (additions !== undefined) database.transaction(() => database.#driver.exec(additions), 0);
+      return database;
+    } catch (error) {
+      if (driver !== undefined) closeDriver(driver, path);
+      throw schemaFailure(error, path);
+    }
+  }
+
+  /** @throws QdfsError DATA_DIR_UNUSABLE if the tables do not match the format */
+  prepare<Row extends readonly unknown[]>(sql: string): Statement<Row> {
+    try {
+      return decodedStatement(this.#driver.prepare(sql));
+    } catch (error) {
+      throw schemaFailure(error, this.path);
+    }
+  }
+
+  /**
+   * Runs `work` as one transaction. It is committed when `work` returns, and rolled back if it throws. `logBytes` is the
+   * approximate growth of the write-ahead log.
+   * @throws QdfsError as storageFailure maps them, or what `work` threw
+   */
+  transaction(work: () => void, logBytes: number): void {
+    try {
+      this.#begin.run();
+      work();
+      this.#commit.run();
+    } catch (error) {
+      // After some disk errors, SQLite has already rolled back.
+      if (this.#driver.inTransaction) this.#rollback.run();
+      throw storageFailure(error, this.path);
+    }
+    this.#logBytes += logBytes;
+  }
+
+  /** Runs a write that can be repeated. On a full disk, it gets space from the reserve of the data directory. */
+  withReserve<T>(write: () => T): T {
+    return withReserve(this.#directory, write);
+  }
+
+  /**
+   * Makes all transactions so far durable without blocking this thread. It flushes the write-ahead log, as synchronous=FULL does
+   * in each COMMIT. Only for databases opened with NORMAL: there, SQLite itself flushes only for checkpoints and for the first
+   * header of the log.
+   * @throws QdfsError DATA_DIR_UNUSABLE: after a failed flush, nothing is known about the writes before it
+   */
+  async sync(): Promise<void> {
+    const startMs = performance.now();
+    await this.#flush(this.#openLog());
+    this.flushTimes.observe(performance.now() - startMs);
+  }
+
+  #flush(file: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      fdatasync(file, (error) => {
+        if (error === null || error === undefined) resolve();
+        else reject(new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`));
+      });
+    });
+  }
+
+  /** Like `sync`, but blocks until the flush is done. */
+  syncNow(): void {
+    const startMs = performance.now();
+    try {
+      fdatasyncSync(this.#openLog());
+      this.flushTimes.observe(performance.now() - startMs);
+    } catch (error) {
+      throw new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`);
+    }
+  }
+
+  /**
+   * Makes the contents of the log safe when a process starts. A killed process may have left unflushed frames. Others may have
+   * failed to reach the disk while the page cache calls them clean. So everything is copied into the database, which is flushed,
+   * and the log starts empty. If the disk is too full for that, the log is flushed as it is.
+   *
+   * From now until the database is closed, the log is part of it. The file `path`-open records this, so that a start without the
+   * log can be refused.
+   */
+  settleLog(): void {
+    try {
+      const [result] = this.reading(() => this.#driver.pragma("wal_checkpoint(TRUNCATE)") as { readonly busy: number }[]);
+      assert(result?.busy === 0, "no other connection uses the database");
+      this.#logBytes = 0;
+    } catch (error) {
+      if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
+    }
+    markOpen(this.path);
+    this.syncNow();
+  }
+
+  /**
+   * The file descriptor of the log. It stays open, because SQLite uses the same file until it closes the database. The directory
+   * is flushed once, as SQLite does with its first flush of a log.
+   */
+  #openLog(): number {
+    if (this.#log === undefined) {
+      this.#log = openSync(`${this.path}-wal`, "r");
+      syncDirectoryNow(dirname(this.path));
+    }
+    return this.#log;
+  }
+
+  /** A file descriptor of the database. It stays open as long as SQLite's, because closing it would release SQLite's locks. */
+  #openFile(): number {
+    this.#file ??= openSync(this.path, "r");
+    return this.#file;
+  }
+
+  /** Runs a read and translates the driver's errors. */
+  reading<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      throw storageFailure(error, this.path);
+    }
+  }
+
+  /** True if at least this many bytes were written to the write-ahead log since it was last copied into the database. */
+  logIsLonger(bytes: number): boolean {
+    return this.#logBytes >= bytes;
+  }
+
+  /**
+   * Copies the write-ahead log into the database if it has grown. The next commit then overwrites the log from its start. A large
+   * database gets a longer log, because a page that has changed several times is copied only once.
+   */
+  maintain(): void {
+    if (!this.logIsLonger(WAL_CHECKPOINT_BYTES)) return;
+    const usedBytes = this.reading(() => this.usedBytes());
+    if (!this.logIsLonger(Math.min(usedBytes, WAL_BYTES_MAX / 2))) return;
+    this.reading(() => this.#driver.pragma("wal_checkpoint(PASSIVE)"));
+    this.#logBytes = 0;
+  }
+
+  /** All committed data, as the content of a file that is not encrypted. */
+  content(): Buffer {
+    const bytes = this.reading(() => this.#driver.serialize());
+    return bytes.fill(WITHOUT_LOG, MODES_OFFSET, MODES_OFFSET + 2);
+  }
+
+  /** `PRAGMA application_id`, the kind of file. Only set within a transaction. */
+  get kind(): number {
+    return Number(this.reading(() => this.#driver.pragma("application_id", { simple: true })));
+  }
+
+  setKind(kind: number): void {
+    this.#driver.pragma(`application_id = ${kind}`);
+  }
+
+  /** Makes programs that do not know this store level refuse the file. Runs in the transaction that stores the map. */
+  markStoreLevel(level: number): void {
+    if (level === 0) return;
+    const version = userVersionOf(this.#driver);
+    const marked = level * FORMATS_PER_LEVEL + (version % FORMATS_PER_LEVEL);
+    if (marked > version) this.#driver.pragma(`user_version = ${marked}`);
+  }
+
+  /**
+   * Like `maintain`, but flushes the database on another thread, which takes most of the time. Only for databases opened with
+   * NORMAL.
+   *
+   * The guarantees are those of SQLite's own flushes. The log must be on stable storage before its frames replace pages of the
+   * database, so all transactions must be durable (`sync`) before the call. The log must not be overwritten before the copied
+   * pages are on stable storage, so no transaction may run until the promise resolves.
+   * @throws QdfsError STORAGE_FULL: try again later; DATA_DIR_UNUSABLE, also as a rejection
+   */
+  checkpoint(): Promise<void> {
+    const file = this.#openFile();
+    this.reading(() => {
+      this.#driver.pragma("synchronous = OFF");
+      try {
+        this.#driver.pragma("wal_checkpoint(PASSIVE)");
+      } finally {
+        this.#driver.pragma("synchronous = NORMAL");
+      }
+    });
+    this.#logBytes = 0;
+    this.#unflushed = true;
+    return this.#flush(file).then(() => {
+      this.#unflushed = false;
+    });
+  }
+
+  /** The size of the database without free pages. */
+  usedBytes(): number {
+    const pages = Number(this.#driver.pragma("page_count", { simple: true }));
+    return pages * this.pageBytes - this.freePagesBytes();
+  }
+
+  freePagesBytes(): number {
+    return Number(this.#driver.pragma("freelist_count", { simple: true })) * this.pageBytes;
+  }
+
+  /** Whether `shrinkStep` works. It does after a `vacuum`, and in the copy of a `vacuumInto`. */
+  get shrinks(): boolean {
+    return this.reading(() => this.#driver.pragma("auto_vacuum", { simple: true })) === INCREMENTAL;
+  }
+
+  /** Moves some pages from the end into free ones. The next checkpoint truncates the file. @throws as `transaction` */
+  shrinkStep(): void {
+    const { bytesMax, msMax, pagesAtOnce } = SHRINK_STEP;
+    const endMs = performance.now() + msMax;
+    this.transaction(() => {
+      for (let bytes = 0; bytes < bytesMax; bytes += pagesAtOnce * this.pageBytes) {
+        this.#driver.exec(`PRAGMA incremental_vacuum(${pagesAtOnce})`);
+        if (performance.now() > endMs) return;
+      }
+    }, bytesMax);
+  }
+
+  /** Copies the database without its free pages into an empty file, with the same encryption key. */
+  vacuumInto(path: string): void {
+    this.reading(() => {
+      this.#driver.pragma(`auto_vacuum = ${INCREMENTAL}`);
+      this.#driver.prepare("VACUUM INTO ?").run(path);
+    });
+  }
+
+  /** Rewrites the database without its free pages, in one transaction, and empties the log. A full disk leaves it as it was. */
+  vacuum(): void {
+    try {
+      this.reading(() => this.#driver.exec(`PRAGMA auto_vacuum = ${INCREMENTAL}; VACUUM`));
+    } catch (error) {
+      if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
+    }
+    this.settleLog();
+  }
+
+  /** Closes the database. Further calls throw, but a second `close` does nothing. */
+  close(): void {
+    if (this.#unflushed && this.#file !== undefined) fdatasyncSync(this.#file); // because SQLite removes the log
+    this.#unflushed = false;
+    if (this.#driver.open) closeDriver(this.#driver, this.path);
+    for (const file of [this.#log, this.#file]) if (file !== undefined) closeSync(file);
+    this.#log = undefined;
+    this.#file = undefined;
+  }
+
+  #migrate(from: number, migrations: readonly string[]): void {
+    for (const [index, sql] of migrations.entries()) {
+      if (index < from) continue;
+      this.transaction(() => {
+        try {
+          this.#driver.exec(sql);
+        } catch (error) {
+          throw schemaFailure(error, this.path);
+        }
+        this.#driver.pragma(`user_version = ${userVersionOf(this.#driver) + 1}`);
+      }, 0);
+    }
+  }
+}
+
+/** True if the log of a killed process was removed. The database still opens, but lacks the latest acknowledged data. */
+export function lostItsLog(path: string): boolean {
+  return existsSync(openMark(path)) && !existsSync(`${path}-wal`);
+}
+
+const openMark = (path: string) => `${path}-open`;
+
+/** Creates the marker file that says that the write-ahead log must exist. It is durable after the next directory flush. */
+function markOpen(path: string): void {
+  try {
+    closeSync(openSync(openMark(path), "a"));
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error; // without the mark, a lost log would not be noticed this time
+  }
+}
+
+/** SQLite copies the log into the database and removes it. The mark that the log must exist has to be gone by then. */
+function closeDriver(driver: Connection, path: string): void {
+  if (existsSync(openMark(path))) {
+    rmSync(openMark(path));
+    syncDirectoryNow(dirname(path));
+  }
+  driver.close();
+}
+
+function userVersionOf(driver: Connection): number {
+  return Number(driver.pragma("user_version", { simple: true }));
+}
+
+/** `format`: the file's `user_version`. `newest`: the newest format of its tables. @throws QdfsError DATA_DIR_UNUSABLE */
+export function refuseNewerFormat(path: string, format: number, newest: number): void {
+  if (format % FORMATS_PER_LEVEL <= newest && Math.floor(format / FORMATS_PER_LEVEL) <= STORE_LEVEL) return;
+  throw new QdfsError(
+    "DATA_DIR_UNUSABLE",
+    `${path} has format ${format} of a newer qdfs; this version supports formats up to ${newest}, and store levels up to ${STORE_LEVEL}`,
+    {
+      path,
+      format,
+    },
+  );
+}
+
+function pageBytesOf(driver: Connection): number {
+  return Number(driver.pragma("page_size", { simple: true }));
+}
+
+/** The driver's default is synchronous=NORMAL, which loses acknowledged commits. So we set the mode and read it back. */
+function setModes(driver: Connection, path: string, synchronous: "FULL" | "NORMAL"): void {
+  const journal = driver.pragma("journal_mode = WAL", { simple: true });
+  driver.pragma(`synchronous = ${synchronous}`);
+  const level = driver.pragma("synchronous", { simple: true });
+  if (journal !== "wal" || level !== SYNCHRONOUS_LEVEL[synchronous]) {
+    throw new QdfsError("DATA_DIR_UNUSABLE", `${path} cannot be written durably: journal ${journal}, synchronous ${level}`, {
+      path,
+    });
+  }
+  driver.pragma(`wal_autocheckpoint = ${Math.floor(WAL_BYTES_MAX / pageBytesOf(driver))}`);
+  driver.pragma(`cache_size = -${Math.floor(budgeted("databaseCache", PAGE_CACHE_BYTES) / 1024)}`);
+  driver.pragma("temp_store = MEMORY");
+}
+
+/**
+ * Checks without writing whether a database is readable and intact, and which format it has. May leave `-wal` and `-shm` files,
+ * which the caller removes.
+ * @returns its format, 0 for an empty one
+ * @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED
+ */
+export function inspectDatabase(path: string, thorough: boolean, key?: SealingKey): number {
+  let driver: Connection | undefined;
+  try {
+    driver = openConnection(path, { timeout: 0, readonly: true, fileMustExist: true }, key);
+    const format = userVersionOf(driver);
+    driver.prepare("SELECT count(*) FROM sqlite_schema").get();
+    if (thorough) {
+      const verdict = driver.pragma("quick_check(1)", { simple: true });
+      if (verdict !== "ok") throw new QdfsError("DATA_DIR_UNUSABLE", `the database is damaged: ${path} (${verdict})`, { path });
+    }
+    return format;
+  } catch (error) {
+    throw schemaFailure(error, path);
+  } finally {
+    driver?.close();
+  }
+}
+
+/**
+ * The first row that a query finds in the content of a database. `path`: where it comes from, for errors.
+ * @throws QdfsError DATA_DIR_UNUSABLE
+ */
+export function rowIn<Row extends readonly unknown[]>(content: Buffer, path: string, sql: string): Row | undefined {
+  let driver: Connection | undefined;
+  try {
+    driver = openConnection(content, {}, undefined);
+    return decodedStatement<Row>(driver.prepare(sql)).row();
+  } catch (error) {
+    throw schemaFailure(error, path);
+  } finally {
+    driver?.close();
+  }
+}
+
+/**
+ * Locks a file exclusively for as long as the process lives. Uses SQLite's own locking, which works on every platform and ends
+ * with the process in any case.
+ * @returns a function that releases the lock
+ * @throws QdfsError DATA_DIR_LOCKED, DATA_DIR_UNUSABLE
+ */
+export function lockFile(path: string): () => void {
+  let driver: Connection | undefined;
+  try {
+    driver = openConnection(path, { timeout: 0 }, undefined);
+    // Only the lock matters. Nothing is ever written, so a killed process leaves no journal.
+    driver.pragma("journal_mode = MEMORY");
+    driver.exec("BEGIN EXCLUSIVE");
+  } catch (error) {
+    driver?.close();
+    throw storageFailure(error, path);
+  }
+  const held = driver;
+  return () => {
+    assert(held.open, "a lock is released only once");
+    held.close();
+  };
+}

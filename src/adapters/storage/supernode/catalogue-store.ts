@@ -1,0 +1,475 @@
+/** The catalogue in SQLite. catalogue-schema.ts defines its format. */
+
+import { randomBytes } from "node:crypto";
+import { assert } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
+import { PageCache } from "../../../core/base/memory/page-cache.ts";
+import { isInternalName, isMarker, markerOf } from "../../../core/base/register-name.ts";
+import { KIB } from "../../../core/limits.ts";
+import { compareBallots } from "../../../core/register/ballot.ts";
+import type {
+  CatalogueFile,
+  CatalogueLog,
+  CataloguePage,
+  CatalogueQuery,
+  CatalogueStore,
+  CatalogueTotals,
+  CatalogueUsage,
+  CatalogueWrites,
+  ErasedFile,
+  FoundNames,
+  Heard,
+  ListedChange,
+  ListedFile,
+  NamesQuery,
+} from "../../../core/supernode-ports.ts";
+import { Kind, type NameEntry } from "../../../core/wire/messages.ts";
+import {
+  firstAfter,
+  type LogDraft,
+  type Logged,
+  noteErased,
+  noteListed,
+  parseSteps,
+  SEQUENCE_LEAP,
+  sequenceOf,
+  stepsText,
+} from "../catalogue-log.ts";
+import { DirectoryChanges } from "../directory-times.ts";
+import type { SealingKey } from "../files/sealing-key.ts";
+import { groupEntry, namePage, nameRange } from "../name-page.ts";
+import { openReplaceable } from "../sqlite/replaceable.ts";
+import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
+import { storedBallot, storedCount } from "../stored-values.ts";
+import { type Count, Counts, type DirectoryPath, directoryOf, sumOf } from "./catalogue-count.ts";
+import { listPage } from "./catalogue-list.ts";
+import {
+  APPENDED_DIRECTORY_INDEX,
+  CATALOGUE_ADDITIONS,
+  CATALOGUE_MIGRATIONS,
+  catalogueStatements,
+  checkedFileRow,
+  checkedListedRow,
+  type FileRow,
+  type ListedRow,
+} from "./catalogue-schema.ts";
+import { DeletedTotals } from "./deleted-totals.ts";
+
+/** Directory ids that the catalogue caches. A directory that was written to is likely to be written to again. */
+const DIRECTORIES_CACHED = 64 * KIB;
+
+/**
+ * The column `kind` of a regular file also holds its labels, above the lowest byte. A new column would keep earlier releases from
+ * opening the catalogue, whereas they take every kind except that of a link for a regular file.
+ */
+const LABELS_SHIFT = 8;
+
+export class SqliteCatalogueStore implements CatalogueStore {
+  readonly #database: Database;
+  readonly #sql: ReturnType<typeof catalogueStatements>;
+  /** Ids of directories. An id stays the same as long as the directory exists. */
+  readonly #ids = new BoundedCache<DirectoryPath, number>(DIRECTORIES_CACHED);
+  readonly #totals: Map<number, CatalogueTotals>;
+  readonly #deleted = new DeletedTotals();
+  readonly #cursors: Map<string, number>;
+  #log: CatalogueLog;
+  /** True once the jump in sequence numbers that this process made at its start (SEQUENCE_LEAP) is on stable storage. */
+  #hasLeapt = false;
+  /**
+   * The pages that were read since the last write. Many clients want the same one at once, because their listings waited for the
+   * same answers of the DataNodes. They share it, so that it is encoded only once, too (wire/known-pages.ts).
+   */
+  readonly #lists = new PageCache<CataloguePage>();
+  readonly #names = new PageCache<FoundNames>();
+
+  /**
+   * Opens or creates the catalogue. A damaged one is deleted: the change logs fill the new one.
+   * `key`: the directory's key, if any. @throws QdfsError DATA_DIR_UNUSABLE (of a newer format), DATA_DIR_LOCKED, STORAGE_FULL
+   */
+  static open(path: string, key?: SealingKey): SqliteCatalogueStore {
+    return openReplaceable(path, () => new SqliteCatalogueStore(path, key));
+  }
+
+  private constructor(path: string, key: SealingKey | undefined) {
+    this.#database = Database.open(path, {
+      synchronous: "NORMAL",
+      pageBytes: SMALL_PAGE_BYTES,
+      migrations: CATALOGUE_MIGRATIONS,
+      additions: CATALOGUE_ADDITIONS,
+      key,
+    });
+    try {
+      this.#sql = this.#database.reading(() => catalogueStatements(this.#database));
+      this.#totals = this.#database.reading(() => this.#readTotals());
+      this.#cursors = this.#database.reading(() => this.#readCursors());
+      this.#log = this.#database.reading(() => this.#readLog());
+      if (this.#totals.size === 0) this.#replaceDirectoryIndex();
+    } catch (error) {
+      this.#database.close();
+      throw error;
+    }
+  }
+
+  #replaceDirectoryIndex(): void {
+    const replace = (): void => {
+      for (const sql of APPENDED_DIRECTORY_INDEX) this.#database.prepare(sql).run();
+    };
+    this.#database.withReserve(() => this.#database.transaction(replace, 0));
+  }
+
+  apply(writes: CatalogueWrites): void {
+    this.#database.withReserve(() => this.#apply(writes));
+  }
+
+  #apply(writes: CatalogueWrites): void {
+    this.#forgetPages();
+    const counts = new Counts();
+    const changes = new DirectoryChanges();
+    const log = { ...this.#log };
+    const logBytes = (2 + 3 * writes.files.length + 3 * (writes.erased?.length ?? 0)) * this.#database.pageBytes;
+    try {
+      this.#database.transaction(() => {
+        for (const file of writes.files) this.#list(file, counts, log, changes);
+        for (const gone of writes.erased ?? []) this.#erase(gone, counts, log, changes);
+        this.#writeCounts(counts, changes);
+        this.#writeTimes(changes);
+        if (log.sequence > this.#log.sequence || log.erased > this.#log.erased)
+          this.#sql.putLog.run(log.id, log.sequence, log.erased);
+        for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
+        for (const [diskId, { run, commits }] of writes.heard ?? []) this.#sql.putHeard.run(diskId, run, commits);
+      }, logBytes);
+    } catch (error) {
+      // After the rollback, ids and totals from this transaction are wrong.
+      this.#deleted.clear();
+      this.#ids.clear();
+      throw error;
+    }
+    for (const [partition, count] of counts.partitions) this.#totals.set(partition, sumOf(this.#totals.get(partition), count));
+    for (const { diskId, sequence } of writes.cursors ?? []) this.#cursors.set(diskId, sequence);
+    const isFirst = !this.#hasLeapt && log.sequence > this.#log.sequence;
+    this.#log = log;
+    if (!isFirst) return;
+    this.#database.syncNow();
+    this.#hasLeapt = true;
+  }
+
+  get log(): CatalogueLog {
+    return this.#log;
+  }
+
+  changes(after: number, base: number, limit: number): readonly ListedChange[] {
+    return this.#database.reading(() =>
+      this.#sql.changes.rows(after, limit).map((row) => {
+        const { file, steps } = loggedIn(row);
+        return { sequence: sequenceOf(steps), file, first: steps === undefined ? 1 : firstAfter(steps, base) };
+      }),
+    );
+  }
+
+  entry(path: Path): CatalogueFile | undefined {
+    return this.#database.reading(() => this.#entry(path));
+  }
+
+  list(query: CatalogueQuery): CataloguePage {
+    return cached(this.#lists, query, () => this.#database.reading(() => listPage(this.#sql, query)));
+  }
+
+  names(query: NamesQuery): FoundNames {
+    return cached(this.#names, query, () => this.#readNames(query));
+  }
+
+  #readNames(query: NamesQuery): FoundNames {
+    const { prefix, delimiter, limit } = query;
+    const { from, end, behind } = nameRange(query);
+    const rows = (deleted: 0 | 1): ListedRow[] => {
+      if (delimiter === "") return this.#sql.names.rows(deleted, from, end, limit + 1);
+      return this.#sql.groupedNames.rows(deleted, from, end, [...prefix].length, delimiter, behind, limit + 1);
+    };
+    const found = this.#database.reading(() => (query.deleted ? [...rows(0), ...rows(1)] : rows(0)));
+    return namePage(query, found.map(nameEntry));
+  }
+
+  subdirectories(marker: Path, limit: number): readonly NameEntry[] {
+    return this.#database.reading(() => {
+      const id = this.#sql.directory.row(directoryOf(marker))?.[0];
+      return id === undefined ? [] : this.#sql.listed.rows(id, "", null, null, limit).map(([path]) => groupEntry(`${path}/`));
+    });
+  }
+
+  changedAtUs(marker: Path): number {
+    return this.#database.reading(() => this.#changedAtUs(marker));
+  }
+
+  #changedAtUs(marker: Path): number {
+    return storedCount(this.#sql.changedAt.row(marker)?.[0] ?? 0, "time of a directory", this.#database.path);
+  }
+
+  usage(prefix: Path): CatalogueUsage {
+    return this.#database.reading(() => {
+      const [, files, size, stored, old] = this.#sql.directory.row(directoryOf(markerOf(prefix))) ?? [0, 0, 0, 0, 0];
+      const below = { files, sizeBytes: size, storedBytes: stored, oldVersions: old };
+      const self = this.#fileAt(prefix);
+      if (self === undefined || self.tombstone) return below;
+      const { sizeBytes, storedBytes, oldVersions } = self;
+      return { ...sumOf(below, { files: 1, sizeBytes, storedBytes }), oldVersions: old + oldVersions };
+    });
+  }
+
+  trashUsage(prefix: Path, beforeMs = Number.MAX_SAFE_INTEGER): CatalogueTotals {
+    return this.#database.reading(() => {
+      const base = directoryOf(markerOf(prefix));
+      const below = this.#deleted.of(base, beforeMs, () => {
+        // "0" is the character after "/".
+        const [files, sizeBytes, storedBytes] = this.#sql.trashBelow.row(`${base}/`, `${base}0`, beforeMs) ?? [0, 0, 0];
+        return { files, sizeBytes, storedBytes };
+      });
+      const self = this.#fileAt(prefix);
+      return self?.tombstone && self.writtenAtMs < beforeMs ? sumOf(below, { ...self, files: 1 }) : below;
+    });
+  }
+
+  totals(): ReadonlyMap<number, CatalogueTotals> {
+    return this.#totals;
+  }
+
+  heard(diskId: string): Heard | undefined {
+    const [row] = this.#database.reading(() => this.#sql.heard.rows(diskId));
+    return row && { run: row[0], commits: storedCount(row[1], "commit count", this.#database.path) };
+  }
+
+  cursor(diskId: string): number {
+    return this.#cursors.get(diskId) ?? 0;
+  }
+
+  clear(): void {
+    this.#forgetPages();
+    this.#database.transaction(() => {
+      for (const statement of this.#sql.clear) statement.run();
+    }, 0);
+    this.#ids.clear();
+    this.#totals.clear();
+    this.#deleted.clear();
+    this.#cursors.clear();
+    this.#log = newLog();
+    this.#database.syncNow(); // a rebuild must survive a crash, because its cause may not be detected again
+  }
+
+  maintain(): void {
+    this.#database.maintain();
+  }
+
+  close(): void {
+    this.#database.close();
+  }
+
+  #forgetPages(): void {
+    this.#lists.clear();
+    this.#names.clear();
+  }
+
+  #readTotals(): Map<number, CatalogueTotals> {
+    const totals = new Map<number, CatalogueTotals>();
+    for (const [partition, files, sizeBytes, storedBytes] of this.#sql.totals.rows()) {
+      for (const count of [partition, files, sizeBytes, storedBytes]) storedCount(count, "total", this.#database.path);
+      totals.set(partition, { files, sizeBytes, storedBytes });
+    }
+    return totals;
+  }
+
+  #readCursors(): Map<string, number> {
+    const rows = this.#sql.cursors.rows();
+    return new Map(rows.map(([disk, sequence]) => [disk, storedCount(sequence, "cursor", this.#database.path)]));
+  }
+
+  #readLog(): CatalogueLog {
+    const [row] = this.#sql.log.rows();
+    if (row === undefined) return newLog();
+    const [id, sequence, erased] = row;
+    for (const count of [sequence, erased]) storedCount(count, "log", this.#database.path);
+    return { id, sequence: sequence + SEQUENCE_LEAP, erased };
+  }
+
+  #logged(path: Path): Logged | undefined {
+    const row = this.#sql.entry.row(path);
+    return row && loggedIn(row);
+  }
+
+  #entry(path: Path): CatalogueFile | undefined {
+    return this.#logged(path)?.file;
+  }
+
+  #fileAt(path: Path): CatalogueFile | undefined {
+    return isMarker(path) ? undefined : this.#entry(path);
+  }
+
+  #list(file: ListedFile, counts: Counts, log: LogDraft, changes: DirectoryChanges): void {
+    const logged = this.#logged(file.path);
+    const before = logged?.file;
+    if (before !== undefined) {
+      if (compareBallots(file.ballot, before.ballot) <= 0) return;
+      counts.add(before, -1);
+      this.#deleted.add(before, -1);
+      if (before.tombstone !== file.tombstone) this.#sql.remove.run(before.tombstone ? 1 : 0, file.path);
+    }
+    counts.add(file, 1);
+    this.#deleted.add(file, 1);
+    changes.listed(before, file);
+    const steps = noteListed(log, logged, file);
+    const { ballot, partition, version, sizeBytes, storedBytes, modifiedAtMs, writtenAtMs, by, checksum, kind } = file;
+    const directory = isInternalName(file.path) ? 0 : this.#directoryId(directoryOf(file.path));
+    const { configuration, counter, node } = ballot;
+    const key = [file.tombstone ? 1 : 0, file.path, directory, configuration, counter, node] as const;
+    this.#sql.replace.run(
+      ...key,
+      partition,
+      version,
+      sizeBytes,
+      storedBytes,
+      modifiedAtMs,
+      writtenAtMs,
+      by,
+      checksum,
+      kind | ((file.labels ?? 0) << LABELS_SHIFT),
+      file.oldVersions,
+      file.etag,
+      sequenceOf(steps),
+      steps === undefined ? "" : stepsText(steps),
+    );
+  }
+
+  #erase(gone: ErasedFile, counts: Counts, log: LogDraft, changes: DirectoryChanges): void {
+    const logged = this.#logged(gone.path);
+    if (logged === undefined || compareBallots(logged.file.ballot, gone.ballot) > 0) return;
+    counts.add(logged.file, -1);
+    this.#deleted.add(logged.file, -1);
+    changes.erased(logged.file, gone);
+    noteErased(log, logged, gone);
+    this.#sql.remove.run(logged.file.tombstone ? 1 : 0, gone.path);
+  }
+
+  /** The id of a directory. If it has no row, creates it and the rows of its parents. */
+  #directoryId(path: DirectoryPath): number {
+    const cached = this.#ids.get(path);
+    if (cached !== undefined) return cached;
+    let id = this.#sql.directory.row(path)?.[0];
+    if (id === undefined) {
+      const parent = path === "" ? 0 : this.#directoryId(directoryOf(path));
+      id = this.#sql.addDirectory.row(parent, path)?.[0] ?? 0;
+    }
+    this.#ids.set(path, id);
+    return id;
+  }
+
+  #countDirectory(path: DirectoryPath, count: Count, changes: DirectoryChanges): void {
+    const { files, markers, deleted, sizeBytes, storedBytes, oldVersions } = count;
+    const counted = this.#sql.countDirectory.row(files, markers, deleted, sizeBytes, storedBytes, oldVersions, path);
+    assert(counted !== undefined, "a listed file's directory has a row");
+    const [id, presentNow, deletedNow, listed, trashed] = counted;
+    const flags = [presentNow > 0 ? 1 : 0, deletedNow > 0 ? 1 : 0] as const;
+    if (flags[0] !== listed) changes.appearedOrVanished(`${path}/`);
+    if (presentNow === 0 && deletedNow === 0) {
+      this.#sql.dropChangedAt.run(`${path}/`);
+      this.#sql.dropDirectory.run(id);
+      this.#ids.delete(path);
+    } else if (flags[0] !== listed || flags[1] !== trashed) {
+      this.#sql.flagDirectory.run(...flags, id);
+    }
+  }
+
+  /** A directory's time is kept only as long as its row. */
+  #writeTimes(changes: DirectoryChanges): void {
+    for (const [marker, atUs] of changes.times((one) => this.#changedAtUs(one)))
+      if (this.#sql.directory.row(directoryOf(marker)) !== undefined) this.#sql.putChangedAt.run(marker, atUs);
+  }
+
+  #writeCounts({ directories, partitions }: Counts, changes: DirectoryChanges): void {
+    for (const [path, count] of directories) this.#countDirectory(path, count, changes);
+    for (const [partition, count] of partitions) {
+      const { files, sizeBytes, storedBytes } = sumOf(this.#totals.get(partition), count);
+      this.#sql.putTotals.run(partition, files, sizeBytes, storedBytes);
+    }
+  }
+}
+
+function cached<Page extends CataloguePage | FoundNames>(pages: PageCache<Page>, query: object, read: () => Page): Page {
+  const key = JSON.stringify(query, (_, value) => (value instanceof Set ? [...value] : value));
+  const known = pages.get(key);
+  if (known !== undefined) return known;
+  const page = read();
+  pages.set(key, page);
+  return page;
+}
+
+function newLog(): CatalogueLog {
+  return { id: randomBytes(8).toString("hex"), sequence: 1, erased: 0 };
+}
+
+/** @throws QdfsError DATA_DIR_UNUSABLE if the row is damaged */
+function loggedIn(row: FileRow): Logged {
+  const [path, sequence, text] = [row[1], row[17], row[18]];
+  const steps = sequence === 0 ? undefined : parseSteps(text);
+  if (sequenceOf(steps) !== sequence) throw damaged("catalogue.db", `the steps of ${path}`);
+  return { file: fileOf(row), steps };
+}
+
+/** @throws QdfsError DATA_DIR_UNUSABLE if the row is damaged */
+function fileOf(row: FileRow): CatalogueFile {
+  const [
+    deleted,
+    path,
+    ,
+    configuration,
+    counter,
+    node,
+    partition,
+    version,
+    size,
+    stored,
+    modified,
+    written,
+    author,
+    checksum,
+    kind,
+    oldVersions,
+    etag,
+  ] = checkedFileRow(row);
+  return {
+    path,
+    ballot: storedBallot(configuration, counter, node, "catalogue.db"),
+    partition,
+    version,
+    tombstone: deleted === 1,
+    sizeBytes: size,
+    storedBytes: stored,
+    oldVersions,
+    modifiedAtMs: modified,
+    writtenAtMs: written,
+    by: author,
+    checksum,
+    kind: kind === Kind.LINK ? Kind.LINK : Kind.FILE,
+    etag,
+    ...labelsIn(kind),
+  };
+}
+
+function labelsIn(kind: number): { readonly labels?: number } {
+  const labels = kind >>> LABELS_SHIFT;
+  return labels === 0 ? {} : { labels };
+}
+
+function nameEntry(row: ListedRow): NameEntry {
+  const [deleted, name, version, sizeBytes, modifiedAtMs, writtenAtMs, , checksum, kind, etag] = checkedListedRow(row);
+  return {
+    name,
+    group: false,
+    deleted: deleted === 1,
+    sizeBytes,
+    version,
+    writtenAtMs,
+    modifiedAtMs,
+    checksum,
+    etag,
+    ...labelsIn(kind),
+  };
+}

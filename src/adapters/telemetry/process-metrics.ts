@@ -1,0 +1,67 @@
+/** What every server reports at /metrics about its process. Names without `qdfs` are standard among Prometheus clients. */
+import { readdirSync } from "node:fs";
+import { untilNextTickMs } from "../../core/base/concurrency/sleep.ts";
+import { durations, metric } from "../../core/base/metrics/exposition.ts";
+import { Histogram } from "../../core/base/metrics/histogram.ts";
+import { VERSION } from "../../core/base/version.ts";
+import type { Cancel, Runtime, Tracer } from "../../core/ports.ts";
+import { traffic } from "./traffic.ts";
+
+const startedSec = Date.now() / 1_000 - process.uptime();
+
+/** Measures event loop delay. A server does nearly all its work in one thread, so blocking that thread delays all requests. */
+export class EventLoopWatch {
+  readonly #runtime: Runtime;
+  readonly #delays = new Histogram();
+  #cancel: Cancel = () => undefined;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+    this.#arm();
+  }
+
+  #arm(): void {
+    const { clock, timers } = this.#runtime;
+    const delayMs = untilNextTickMs(clock.monotonicMs());
+    const dueMs = clock.monotonicMs() + delayMs;
+    this.#cancel = timers.after(delayMs, () => {
+      this.#delays.observe(Math.max(0, clock.monotonicMs() - dueMs));
+      this.#arm();
+    });
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  metrics(): string {
+    const help = "How long a task that was due had to wait for others, sampled five times a second.";
+    return durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]);
+  }
+}
+
+export function processMetrics(tracer?: Tracer): string {
+  const { user, system } = process.cpuUsage();
+  const files = openFiles();
+  return [
+    metric("qdfs_build_info", "The version of the program, as a label.", [[`{version="${VERSION}"}`, 1]]),
+    metric("qdfs_received_bytes_total", "Bytes of chunks, of S3 objects, and of requests on sessions.", [
+      ["", traffic.receivedBytes],
+    ]),
+    metric("qdfs_sent_bytes_total", "Bytes of chunks, of S3 objects, and of answers on sessions.", [["", traffic.sentBytes]]),
+    metric("process_start_time_seconds", "When the process started, Unix epoch.", [["", startedSec]]),
+    metric("process_cpu_seconds_total", "CPU time used.", [["", (user + system) / 1e6]]),
+    metric("process_resident_memory_bytes", "Memory in use.", [["", process.memoryUsage.rss()]]),
+    ...(files === undefined ? [] : [metric("process_open_fds", "Open files and connections.", [["", files]])]),
+    tracer?.metrics() ?? "",
+  ].join("");
+}
+
+/** The number of open file descriptors. Undefined if this system does not report it. */
+function openFiles(): number | undefined {
+  try {
+    return readdirSync("/proc/self/fd").length;
+  } catch {
+    return undefined;
+  }
+}

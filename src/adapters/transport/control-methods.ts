@@ -1,0 +1,96 @@
+/** The calls of the control plane, as functions from bytes to bytes. HTTP, gRPC and the in-memory network carry the bytes. */
+
+import { CONTROL_CALLS, callRefusalOf } from "../../core/access/control-calls.ts";
+import { withoutAccounts } from "../../core/access/map-signature.ts";
+import { checkedMap } from "../../core/cluster/levels/check-map.ts";
+import type { Caller, Credentials, Handlers } from "../../core/ports.ts";
+import {
+  type AnswerOf,
+  type Api,
+  CALL_NAMES,
+  type CallName,
+  codecsOf,
+  forEachCall,
+  methodOf,
+  type RequestOf,
+} from "../../core/wire/calls.ts";
+import type { MapReply } from "../../core/wire/messages.ts";
+
+/** A server serves the calls for which it has a handler. */
+export type ControlApi = Handlers<"getMap"> & Partial<Handlers<CallName>>;
+
+/** A method and the function that serves it. `run` rejects with QdfsError. */
+export interface ServedMethod {
+  readonly path: string;
+  /** True if the method's request may be as large as a reply. */
+  readonly isLarge: boolean;
+  readonly run: (request: Uint8Array, caller: Caller) => Promise<Buffer>;
+}
+
+/** HTTP and gRPC use the same path. */
+function pathOf(name: CallName): string {
+  return `/qdfs.v1.${methodOf(name)}`;
+}
+
+function served<Name extends CallName>(name: Name, handler: Handlers<CallName>[Name], api: ControlApi): ServedMethod {
+  const path = pathOf(name);
+  const { request, answer } = codecsOf(name);
+  const encodePage = CONTROL_CALLS[name].paging?.encoder(answer);
+  return {
+    path,
+    isLarge: CONTROL_CALLS[name].isLarge ?? false,
+    run: async (bytes, caller) => {
+      const refusal = callRefusalOf(name, caller);
+      if (refusal !== undefined) {
+        caller.note?.({ what: methodOf(name), outcome: refusal.code });
+        throw refusal;
+      }
+      const asked = request.decode(bytes);
+      const reply: AnswerOf<Name> = await handler.call(api, asked, caller);
+      return encodePage ? encodePage(reply, asked) : answer.encode(reply);
+    },
+  };
+}
+
+/** Adds the caller's permissions to a map reply, and removes the accounts for readers, writers and gateways. */
+function shownTo({ grant }: Caller, reply: MapReply): MapReply {
+  if (grant === undefined) return reply;
+  const { map } = reply;
+  const isOther = grant.role === "reader" || grant.role === "writer" || grant.role === "gateway";
+  return { ...reply, grant, map: isOther ? withoutAccounts(map) : map };
+}
+
+export function servedMethods(api: ControlApi): readonly ServedMethod[] {
+  const getMap: ControlApi["getMap"] = async (request, caller) => shownTo(caller, await api.getMap(request, caller));
+  return CALL_NAMES.flatMap((name) => {
+    const handler = name === "getMap" ? getMap : api[name];
+    return handler === undefined ? [] : [served(name, handler, api)];
+  });
+}
+
+/**
+ * Builds client stubs for a server's control API on top of `call`, and validates every map received. `checkMap` verifies a map
+ * with the caller's credentials, and is undefined in a cluster without authentication.
+ */
+export function calledApi(
+  call: (path: string, request: Buffer) => Promise<Uint8Array>,
+  checkMap?: Credentials["checkMap"],
+): Api<CallName> {
+  const stubs = forEachCall(CALL_NAMES, <Name extends CallName>(name: Name) => {
+    const path = pathOf(name);
+    const { request, answer } = codecsOf(name);
+    const { mapIn, paging } = CONTROL_CALLS[name];
+    const ask = async (message: RequestOf<Name>): Promise<AnswerOf<Name>> => {
+      const reply = answer.decode(await call(path, request.encode(message ?? {})));
+      const map = mapIn?.(reply);
+      if (map) {
+        checkMap?.(map);
+        checkedMap(map);
+      }
+      return reply;
+    };
+    const pages = paging?.cache();
+    return pages ? (message: RequestOf<Name>) => pages.ask(message, ask) : ask;
+  });
+  return stubs as Api<CallName>; // `ask` fills in a request that is left out
+}

@@ -1,0 +1,170 @@
+/**
+ * The gRPC side of the service Files: authenticates each call, hands it to the front end in src/frontends/files-service, and
+ * turns its outcome into a status. The front end uses the client, which a server may not import, so the command line passes it
+ * in.
+ */
+import {
+  Metadata,
+  type Server,
+  ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
+  type ServerInterceptor,
+  status,
+} from "@grpc/grpc-js";
+import { bearerIn } from "../../../core/access/file-credential.ts";
+import { AssertionFailed, ERRORS, ignoreFailure, isDefinite, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
+import type { Caller, Credentials, Gate, Runtime } from "../../../core/ports.ts";
+import { OpenLimit } from "../open-limit.ts";
+import { addressOf, authorizationIn } from "./callers.ts";
+import { methodDefinition } from "./options.ts";
+import { PulledCall } from "./pulled-call.ts";
+import type { Status } from "./status.ts";
+
+export const FILES_SERVICE = "qdfs.v1.Files";
+const METHODS = ["Put", "PutStream", "Get", "GetStream", "Stat", "List", "Delete", "Versions"] as const;
+export type FilesMethod = (typeof METHODS)[number];
+const METHOD_BY_PATH: ReadonlyMap<string, FilesMethod> = new Map(METHODS.map((name) => [`/${FILES_SERVICE}/${name}`, name]));
+
+const CALLS_MAX = 1_024;
+/** Clients refuse trailers above 8 KiB, and percent-encoding makes up to nine bytes of a character. */
+const DETAILS_LENGTH_MAX = 700;
+
+export interface FilesCall {
+  readonly method: FilesMethod;
+  readonly caller: Caller;
+  /** What lets this server act for the caller (access/file-credential.ts). It is undefined for an anonymous caller. */
+  readonly delegation: string | undefined;
+  readonly stream: Pick<PulledCall, "receive" | "send" | "signal">;
+}
+
+export interface FilesFrontEnd {
+  /** Resolves when the last reply has been sent. @throws QdfsError */
+  answer(call: FilesCall): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** The server in which a front end runs. */
+export interface FilesHost {
+  readonly runtime: Runtime;
+  /** HOST:PORT of its HTTP port. */
+  readonly http: string;
+  readonly credentials: Credentials | undefined;
+}
+
+export type OpenFiles = (host: FilesHost) => Promise<FilesFrontEnd>;
+
+export class FilesService {
+  readonly #runtime: Runtime;
+  readonly #open: () => Promise<FilesFrontEnd>;
+  readonly #gate: Gate | undefined;
+  readonly #hasTls: (peer: string) => boolean;
+  readonly #collector: HeapCollector;
+  readonly #slots = new OpenLimit("calls of Files in progress", CALLS_MAX);
+  readonly #calls = new Set<Promise<void>>();
+  #frontEnd: Promise<FilesFrontEnd> | undefined;
+  #isStopping = false;
+
+  /** `open` is called at the first call that is let in. */
+  constructor(runtime: Runtime, open: () => Promise<FilesFrontEnd>, gate: Gate | undefined, hasTls: (peer: string) => boolean) {
+    this.#runtime = runtime;
+    this.#collector = new HeapCollector(runtime.clock, () => Bun.gc(true));
+    this.#open = open;
+    this.#gate = gate;
+    this.#hasTls = hasTls;
+  }
+
+  /** Takes over the calls of Files, because only an interceptor can read messages one by one. */
+  readonly interceptor: ServerInterceptor = ({ path }, call) => {
+    const method = METHOD_BY_PATH.get(path);
+    return new ServerInterceptingCall(call, method && { start: () => void this.#serve(method, call) });
+  };
+
+  /** grpc-js only intercepts methods that it knows. Their handlers never run. */
+  addTo(server: Server): void {
+    for (const path of METHOD_BY_PATH.keys()) server.addService({ call: methodDefinition(path, true) }, {});
+  }
+
+  /** Refuses new calls, waits up to `spanMs` for those in progress, and closes the front end. */
+  async drain(spanMs: number): Promise<void> {
+    if (this.#isStopping) return;
+    this.#isStopping = true;
+    const late = Promise.withResolvers<void>();
+    const cancel = this.#runtime.timers.after(spanMs, late.resolve);
+    await Promise.race([Promise.allSettled(this.#calls), late.promise]);
+    cancel();
+    await (await this.#frontEnd)?.close();
+  }
+
+  async #serve(method: FilesMethod, call: ServerInterceptingCallInterface): Promise<void> {
+    const address = addressOf(call);
+    const hasTls = this.#hasTls(call.getPeer());
+    const stream = new PulledCall(call, this.#runtime.timers, this.#collector);
+    const authorization = authorizationIn({ metadata: await stream.metadata });
+    const identify = (): Promise<Identity> => this.#identify(authorization, address, hasTls);
+    let identity: Identity | undefined;
+    try {
+      identity = await identify();
+      await this.#answer({ method, stream, ...identity });
+      stream.end({ code: status.OK, details: "OK", metadata: new Metadata() });
+    } catch (error) {
+      const failure = this.#failureOf(error, method);
+      // The credential may have expired or been revoked during the call.
+      const lacksRight = failure.code === "ACCESS_DENIED" && identity && (await identify().catch(ignoreFailure));
+      stream.end({ ...filesStatusOf(failure), ...(lacksRight && { code: status.PERMISSION_DENIED }) });
+    }
+  }
+
+  async #answer(call: FilesCall): Promise<void> {
+    const { address } = call.caller;
+    const refusal = this.#isStopping ? new QdfsError("SHUTTING_DOWN", "the server is stopping") : this.#slots.enter(address);
+    if (refusal !== undefined) throw refusal;
+    this.#frontEnd ??= this.#open();
+    const answered = this.#frontEnd.then((frontEnd) => frontEnd.answer(call));
+    this.#calls.add(answered);
+    try {
+      await answered;
+    } finally {
+      this.#calls.delete(answered);
+      this.#slots.leave(address);
+    }
+  }
+
+  /** @throws QdfsError ACCESS_DENIED, CLUSTER_WAITING, SUPERSEDED */
+  async #identify(authorization: string | undefined, address: string, hasTls: boolean): Promise<Identity> {
+    const gate = this.#gate;
+    if (authorization === undefined && (gate === undefined || gate.isMixed))
+      return { caller: gate?.callerOf(null, address) ?? { address, node: 0 }, delegation: undefined };
+    if (gate?.bearerOf === undefined)
+      throw new QdfsError("ACCESS_DENIED", "this server is open, and cannot check a credential. Call it without one");
+    if (!hasTls) throw new QdfsError("ACCESS_DENIED", "Files takes a credential only over TLS");
+    const credential = bearerIn(authorization) ?? "";
+    await gate.catchUpFor?.(authorization ?? null);
+    const caller = gate.bearerOf(credential, address);
+    return { caller, delegation: caller.proved?.owner };
+  }
+
+  #failureOf(error: unknown, method: FilesMethod): QdfsError {
+    if (error instanceof QdfsError) return error;
+    if (error instanceof AssertionFailed) throw error;
+    this.#runtime.log.warn(`a bug has ended a call of Files/${method}`, { error: messageOf(error) });
+    return new QdfsError("BUG", messageOf(error));
+  }
+}
+
+type Identity = Pick<FilesCall, "caller" | "delegation">;
+
+/**
+ * A client's library reports a lost connection as UNAVAILABLE, too, so a status code alone cannot promise that nothing was done.
+ * A trailer does. FAILED_PRECONDITION is kept for what a retry cannot change.
+ */
+export function filesStatusOf({ code, message }: QdfsError): Status {
+  const metadata = new Metadata();
+  metadata.set("qdfs-error", code);
+  metadata.set("qdfs-outcome", isDefinite(code) ? "refused" : "unknown");
+  const details = message.slice(0, DETAILS_LENGTH_MAX).toWellFormed();
+  const { grpc, retry } = ERRORS[code];
+  if (retry === "check") return { code: status.UNKNOWN, details, metadata };
+  const isTransient = code === "SUPERSEDED" || (retry === "later" && grpc === status.FAILED_PRECONDITION);
+  return { code: isTransient ? status.UNAVAILABLE : grpc, details, metadata };
+}

@@ -1,0 +1,77 @@
+/**
+ * Listens for gRPC. HTTP/2 connections go to grpc-js. HTTP/1 requests are redirected to the HTTP port (server-hints.ts). In a
+ * secure cluster, only connections with TLS go to grpc-js. Plain ones are redirected or closed.
+ */
+import type { Server, Socket } from "node:net";
+import { createSecureContext, TLSSocket } from "node:tls";
+import type { Gate } from "../../../core/ports.ts";
+import { peekingServer, TLS } from "../first-bytes.ts";
+import { SERVER_HEADER } from "../server-hints.ts";
+
+/** The first bytes of each HTTP/2 connection (RFC 9113 section 3.4). No HTTP/1 request begins like this. */
+const HTTP2 = "PRI ";
+
+export interface GrpcPortOptions {
+  readonly host: string;
+  readonly port: number;
+  /** `HOST:PORT` of the HTTP port, or `:PORT` on the host that the client used. Undefined: there is none. */
+  readonly http: string | undefined;
+  readonly gate: Gate | undefined;
+  /** Receives each gRPC connection, and owns it from then on. */
+  readonly grpc: (socket: Socket) => void;
+}
+
+/** Starts listening on the gRPC port. Rejects with the operating system's error. */
+export async function listenForGrpc({ host, port, http, gate, grpc }: GrpcPortOptions): Promise<Server> {
+  const begin = gate && securely(gate, grpc);
+  const server = peekingServer((socket, first) => {
+    if (begin !== undefined && first[0] === TLS) {
+      begin(socket, first);
+      return;
+    }
+    const isHttp2 = first.toString("latin1", 0, HTTP2.length) === HTTP2;
+    if (http !== undefined && !isHttp2) {
+      socket.resume(); // reads the rest of the request. Otherwise the system might cut our answer short.
+      socket.end(redirect(first.toString("latin1"), http, gate));
+      return;
+    }
+    if (gate !== undefined && !gate.isMixed) {
+      socket.destroy();
+      return;
+    }
+    socket.setTimeout(0);
+    socket.pause();
+    grpc(socket);
+    socket.unshift(first);
+    socket.resume();
+  });
+  await new Promise<void>((resolve, reject) => {
+    server.once("error", reject);
+    server.listen({ host, port }, resolve);
+  });
+  return server;
+}
+
+/** Passes a connection on after its TLS handshake. `first`: what was already read from it. */
+function securely(gate: Gate, grpc: (socket: Socket) => void): (socket: Socket, first: Buffer) => void {
+  const { cert, key } = gate.tls;
+  const secureContext = createSecureContext({ cert, key, minVersion: "TLSv1.3" });
+  return (socket, first) => {
+    socket.pause();
+    socket.unshift(first);
+    const secure = new TLSSocket(socket, { isServer: true, secureContext, ALPNProtocols: ["h2"] });
+    secure.on("error", () => socket.destroy());
+    secure.once("secure", () => {
+      socket.setTimeout(0);
+      grpc(secure);
+    });
+  };
+}
+
+function redirect(request: string, http: string, gate: Gate | undefined): string {
+  const target = /^\S+ (\/\S*) HTTP\/1/.exec(request)?.[1] ?? "/";
+  const named = /\r\nhost:[ \t]*([^\s/]+?)(?::\d+)?[ \t]*\r\n/i.exec(request)?.[1] ?? "localhost";
+  const location = `${gate && !gate.isMixed ? "https" : "http"}://${http.startsWith(":") ? named : ""}${http}${target}`;
+  const server = gate ? `${SERVER_HEADER}: ${gate.server}\r\n` : "";
+  return `HTTP/1.1 307 Temporary Redirect\r\nlocation: ${location}\r\n${server}content-length: 0\r\nconnection: close\r\n\r\n`;
+}

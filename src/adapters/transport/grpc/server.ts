@@ -1,0 +1,190 @@
+/**
+ * The gRPC port of a server, for programs in other languages (docs/guides/grpc.md): Files, sessions, control calls, health
+ * checks and reflection. Our own programs use the HTTP port (http/server.ts).
+ */
+import type { Socket, Server as TcpServer } from "node:net";
+import { TLSSocket } from "node:tls";
+import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
+import { formatAddress } from "../../../core/base/units.ts";
+import { BATCH_BYTES_MAX, DRAIN_MS } from "../../../core/limits.ts";
+import type { Caller, Gate, Runtime } from "../../../core/ports.ts";
+import type { ControlApi } from "../control-methods.ts";
+import { listenFailure } from "../listen-failure.ts";
+import { SessionHost } from "../session/host.ts";
+import type { ServerWire, SessionService } from "../session/wire.ts";
+import { admit, authorizationIn, type CallerOf, callersBehind, callersOrBearers } from "./callers.ts";
+import { addControlService } from "./control.ts";
+import { FILES_SERVICE, type FilesFrontEnd, FilesService } from "./files.ts";
+import { Health } from "./health.ts";
+import { methodDefinition, SERVER_OPTIONS } from "./options.ts";
+import { listenForGrpc } from "./port.ts";
+import { addReflection } from "./reflection.ts";
+import { SESSION_PATH } from "./session.ts";
+import { limitSlowRequests } from "./slow-requests.ts";
+import { statusOf } from "./status.ts";
+
+export interface GrpcServerOptions {
+  readonly host: string;
+  /** 0 means any free port. */
+  readonly port: number;
+  /** Serves `DataNode.Session`. If undefined, that service is not available. */
+  readonly sessions?: SessionService;
+  /** The control calls that this server handles. */
+  readonly control?: ControlApi;
+  /** Opens the front end of the service Files. If undefined, that service is not available. */
+  readonly files?: (() => Promise<FilesFrontEnd>) | undefined;
+  /** Where HTTP/1 requests are redirected to: `HOST:PORT`, or `:PORT` on the same host. */
+  readonly http?: string;
+  /** Set in a secure cluster, where gRPC requires TLS and authentication. */
+  readonly gate?: Gate | undefined;
+}
+
+type Stream = ServerDuplexStream<Buffer, Buffer>;
+
+export class GrpcServer {
+  readonly #runtime: Runtime;
+  readonly #options: GrpcServerOptions;
+  readonly #server: Server;
+  readonly #health: Health;
+  readonly #sessions: SessionHost | undefined;
+  readonly #files: FilesService | undefined;
+  /** The connections with TLS, by the name that `getPeer` of their calls returns. */
+  readonly #tlsPeers = new Set<string>();
+  #port: TcpServer | undefined;
+
+  constructor(runtime: Runtime, options: GrpcServerOptions) {
+    this.#runtime = runtime;
+    this.#options = options;
+    const { sessions, control, files, gate } = options;
+    const hasTls = (peer: string): boolean => this.#tlsPeers.has(peer);
+    this.#files = files && new FilesService(runtime, files, gate, hasTls);
+    const interceptors = [...(this.#files ? [this.#files.interceptor] : []), limitSlowRequests(runtime)];
+    this.#server = new Server({ ...SERVER_OPTIONS, interceptors });
+    this.#files?.addTo(this.#server);
+    const callerOf = callersBehind(gate);
+    const services: string[] = [];
+    if (files !== undefined) services.push(FILES_SERVICE);
+    if (sessions !== undefined) services.push("qdfs.v1.DataNode");
+    if (control !== undefined) services.push("qdfs.v1.Cluster");
+    if (control !== undefined && "follow" in control) services.push("qdfs.v1.Member", "qdfs.v1.Maintenance");
+    if (control !== undefined && "join" in control) services.push("qdfs.v1.SuperNode");
+    this.#health = new Health(services);
+    this.#sessions = sessions && new SessionHost(runtime, sessions);
+    if (this.#sessions !== undefined) this.#addSessions(this.#sessions, callerOf);
+    if (control !== undefined) addControlService(this.#server, control, callerOf, gate);
+    this.#health.addTo(this.#server);
+    addReflection(
+      this.#server,
+      [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"],
+      callersOrBearers(gate, hasTls),
+    );
+  }
+
+  /**
+   * Starts to listen. Resolves with `HOST:PORT`.
+   * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE (the host is not an address of this machine, or not allowed)
+   */
+  async start(): Promise<string> {
+    const { host, port, http, gate } = this.#options;
+    const { injectConnection } = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
+    const grpc = (socket: Socket): void => {
+      if (socket instanceof TLSSocket) {
+        const peer = `${socket.remoteAddress}:${socket.remotePort}`;
+        this.#tlsPeers.add(peer);
+        socket.once("close", () => this.#tlsPeers.delete(peer));
+      }
+      injectConnection(socket);
+    };
+    try {
+      this.#port = await listenForGrpc({ host, port, http, gate, grpc });
+    } catch (error) {
+      throw listenFailure(error, host, port);
+    }
+    const bound = this.#port.address();
+    return formatAddress(host, typeof bound === "object" && bound !== null ? bound.port : port);
+  }
+
+  /** The status that health checks see. True from the start. */
+  setServing(serving: boolean): void {
+    this.#health.setServing(serving);
+  }
+
+  /** Closes the sessions of callers whose access has changed or was revoked. Call it after every change of accounts. */
+  recheck(): void {
+    if (this.#options.gate !== undefined) this.#sessions?.recheck(this.#options.gate);
+  }
+
+  /** Finishes the calls of Files. Call this before the rest of the server drains, because they need its HTTP port. */
+  async drainFiles(): Promise<void> {
+    await this.#files?.drain(DRAIN_MS / 4);
+  }
+
+  /** Refuses new requests, waits up to `spanMs` for those in progress, and closes. */
+  async drain(spanMs: number): Promise<void> {
+    this.#health.setServing(false);
+    const cancel = this.#runtime.timers.after(spanMs, () => this.stop());
+    await this.#close();
+    cancel();
+    this.stop();
+  }
+
+  /** Stops the server immediately, without waiting for requests in progress. */
+  stop(): void {
+    void this.#files?.drain(0);
+    this.#sessions?.stop();
+    this.#port?.close();
+    this.#server.forceShutdown();
+  }
+
+  async #close(): Promise<void> {
+    this.#port?.close();
+    await this.#sessions?.drain();
+    this.#health.endWatches();
+    await new Promise<void>((resolve) => this.#server.tryShutdown(() => resolve()));
+  }
+
+  #addSessions(sessions: SessionHost, callerOf: CallerOf): void {
+    const session = (stream: Stream): void => {
+      const caller = admit(stream, callerOf);
+      if (caller !== undefined) serve(stream, sessions, caller);
+    };
+    this.#server.addService({ session: methodDefinition(SESSION_PATH, true) }, { session });
+  }
+}
+
+function serve(stream: Stream, sessions: SessionHost, caller: Caller): void {
+  const session = sessions.begin(wireOver(stream, caller, () => session.drained()));
+  const gone = (): void => sessions.gone(session);
+  stream.on("data", (batch: Buffer) => session.received(batch));
+  stream.on("end", () => void session.finish());
+  stream.on("cancelled", gone);
+  stream.on("close", gone);
+  stream.on("error", gone);
+}
+
+/** Counts the bytes that the client has not taken. A stream of grpc-js is only full after 16 messages, whatever their size. */
+function wireOver(stream: Stream, caller: Caller, drained: () => void): ServerWire {
+  let unsentBytes = 0;
+  let full = false;
+  return {
+    caller,
+    authorization: authorizationIn(stream),
+    write: (batch) => {
+      unsentBytes += batch.length;
+      full = unsentBytes >= BATCH_BYTES_MAX;
+      stream.write(batch, () => {
+        unsentBytes -= batch.length;
+        if (!full || unsentBytes > 0) return;
+        full = false;
+        drained();
+      });
+      return !full;
+    },
+    end: (error) => {
+      if (error === undefined) stream.end();
+      else stream.emit("error", statusOf(error));
+    },
+    pause: () => void stream.pause(),
+    resume: () => void stream.resume(),
+  };
+}

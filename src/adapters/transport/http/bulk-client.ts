@@ -1,0 +1,193 @@
+/** The client side of chunk transfers over HTTP. Connections are kept and shared: see connections.ts. */
+import { QdfsError } from "../../../core/base/errors.ts";
+import type { ChunkId, Path } from "../../../core/base/ids.ts";
+import { formatDuration } from "../../../core/base/units.ts";
+import {
+  CHUNK_BYTES_DEFAULT,
+  CHUNK_BYTES_MAX,
+  CHUNK_STALL_MS,
+  CONNECT_MS,
+  HTTP_FAILURE_BYTES_MAX,
+} from "../../../core/limits.ts";
+import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "../../../core/ports.ts";
+import type { FetchRequest } from "../fetch-options.ts";
+import { HttpRequests, HttpTimeout, httpFailure, type SetRequestTimeout, unlessAborted } from "../http-requests.ts";
+import { ask, findLink, type Link, openLink } from "../links.ts";
+import {
+  ACCEPT_STRIPE_HEADER,
+  CHECKSUM_HEADER,
+  chunkTarget,
+  OWNER_HEADER,
+  parseReceipt,
+  STRIPE_STATUS,
+  stripeCodec,
+  TICKET_HEADER,
+} from "./bulk-wire.ts";
+import { HttpConnections } from "./connections.ts";
+import { errorIn } from "./errors.ts";
+
+/** Time limit for a transfer of this size. A slower one counts as stalled. */
+function spanMs(sizeBytes: number): number {
+  return CHUNK_STALL_MS * Math.max(1, Math.ceil(sizeBytes / CHUNK_BYTES_DEFAULT));
+}
+
+interface Limits {
+  readonly sentBytes: number;
+  readonly signal?: AbortSignal;
+}
+
+function fresh(sizeBytes: number): Uint8Array {
+  return new Uint8Array(sizeBytes);
+}
+
+function traceHeader(trace: string | undefined): string {
+  return trace === undefined ? "" : `traceparent: ${trace}\r\n`;
+}
+
+/** Returns the size of a response if it is within the limit. @throws QdfsError CORRUPT */
+function checkSize(sizeBytes: number, sizeBytesMax: number, http: string, chunk: ChunkId): number {
+  if (sizeBytes > sizeBytesMax) throw new QdfsError("CORRUPT", `the answer is too large: ${sizeBytes} bytes`, { http, chunk });
+  return sizeBytes;
+}
+
+function isGood(status: number): boolean {
+  return status >= 200 && status < 300;
+}
+
+export class HttpBulkClient implements BulkClient {
+  readonly #runtime: Runtime;
+  readonly #connections: HttpConnections;
+  readonly #requests: HttpRequests;
+  readonly #credentials: Credentials | undefined;
+  /** Caches the TLS link of each secure server by its HTTP address, until a connection fails. */
+  readonly #links = new Map<string, Promise<Link>>();
+
+  constructor(runtime: Runtime, credentials?: Credentials, connections: HttpConnections = new HttpConnections()) {
+    this.#runtime = runtime;
+    this.#connections = connections;
+    this.#requests = new HttpRequests(runtime);
+    this.#credentials = credentials;
+  }
+
+  async putChunk(
+    http: string,
+    chunk: ChunkId,
+    owner: Path,
+    bytes: Uint8Array,
+    checksum: string,
+    signal?: AbortSignal,
+    trace?: string,
+    ticket?: string,
+  ): Promise<Receipt> {
+    let headers = `${OWNER_HEADER}: ${encodeURIComponent(owner)}\r\n${CHECKSUM_HEADER}: ${checksum}\r\n${traceHeader(trace)}`;
+    if (ticket !== undefined) headers += `${TICKET_HEADER}: ${ticket}\r\n`;
+    const { status, body } = await this.#within(http, { sentBytes: bytes.length, signal }, (link, signal) => {
+      const request = { target: chunkTarget(chunk), headers, body: bytes };
+      const bufferFor = (_: number, sizeBytes: number) => fresh(checkSize(sizeBytes, HTTP_FAILURE_BYTES_MAX, http, chunk));
+      return this.#connections.send(link, request, bufferFor, signal);
+    });
+    if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());
+    const receipt = parseReceipt(Buffer.from(body).toString());
+    if (receipt?.chunk === chunk && receipt.checksum === checksum) return receipt;
+    throw new QdfsError("CORRUPT", "the receipt does not match the chunk", { http, chunk });
+  }
+
+  async getChunk(http: string, chunk: ChunkId, request: ChunkRequest = {}): Promise<Uint8Array> {
+    const { range, signal, allocate = fresh, onCached, trace } = request;
+    const readStripe = range === undefined ? request.readStripe : undefined;
+    let headers = range === undefined ? "" : `range: bytes=${range.start}-${range.end}\r\n`;
+    if (readStripe !== undefined) headers += `${ACCEPT_STRIPE_HEADER}: 1\r\n`;
+    headers += traceHeader(trace);
+    const { status, body } = await this.#within(http, { sentBytes: 0, signal }, async (link, signal, within) => {
+      const bufferFor = (status: number, sizeBytes: number): Uint8Array => {
+        const isChunk = isGood(status);
+        checkSize(sizeBytes, isChunk ? CHUNK_BYTES_MAX : HTTP_FAILURE_BYTES_MAX, http, chunk);
+        within(spanMs(sizeBytes));
+        return isChunk ? allocate(sizeBytes) : fresh(sizeBytes);
+      };
+      return await this.#connections.send(link, { target: chunkTarget(chunk), headers, onCached }, bufferFor, signal);
+    });
+    if (status === STRIPE_STATUS && readStripe !== undefined) return await readStripe(stripeCodec.decode(body));
+    if (!isGood(status)) throw errorIn(status, Buffer.from(body).toString());
+    return body;
+  }
+
+  async chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string> {
+    const target = `${chunkTarget(chunk)}/sha256`;
+    return await this.#exchange(http, target, { method: "GET" }, { sentBytes: 0, signal }, (response) => response.text());
+  }
+
+  async reportChunk(http: string, chunk: ChunkId): Promise<void> {
+    try {
+      await this.#exchange(http, `${chunkTarget(chunk)}/report`, { method: "POST" }, { sentBytes: 0 }, async () => {});
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      this.#runtime.log.debug("a bad copy could not be reported", { http, chunk, error });
+    }
+  }
+
+  close(): void {
+    this.#requests.close();
+    this.#connections.close();
+  }
+
+  /** Sends one request. `take` reads a successful response. */
+  async #exchange<T>(
+    http: string,
+    target: string,
+    asked: Omit<FetchRequest, "signal">,
+    limits: Limits,
+    take: (response: Response) => Promise<T>,
+  ): Promise<T> {
+    return await this.#within(http, limits, async (link, signal) => {
+      const response = await ask(link, target, { ...asked, signal });
+      if (!response.ok) throw errorIn(response.status, await response.text());
+      return await take(response);
+    });
+  }
+
+  /** Runs `run` with a time limit. `run` may set a new limit for the rest of its work by calling `within`. */
+  async #within<T>(
+    http: string,
+    { sentBytes, signal }: Limits,
+    run: (link: Link, signal: AbortSignal, within: SetRequestTimeout) => Promise<T>,
+  ): Promise<T> {
+    if (this.#requests.closed) throw new QdfsError("NODE_UNREACHABLE", "the client was closed", { http });
+    const credentials = this.#credentials;
+    try {
+      return await this.#requests.run(
+        spanMs(sentBytes),
+        async (signal, within) => {
+          const link = credentials ? await unlessAborted(this.#linkTo(http, credentials), signal) : openLink(http);
+          return await run(link, signal, within);
+        },
+        signal,
+      );
+    } catch (error) {
+      if (error instanceof QdfsError) throw error;
+      if (signal?.aborted) throw new QdfsError("NODE_SILENT", "cancelled", { http });
+      this.#links.delete(http);
+      throw this.#failure(http, error);
+    }
+  }
+
+  #linkTo(http: string, credentials: Credentials): Promise<Link> {
+    const known = this.#links.get(http);
+    if (known !== undefined) return known;
+    const link = this.#requests.run(CONNECT_MS, async (signal) => {
+      return (await findLink(http, signal, credentials)) ?? openLink(http);
+    });
+    this.#links.set(http, link);
+    const forget = (): void => void this.#links.delete(http);
+    link.then(({ tls }) => tls ?? forget(), forget); // an open server may get keys at any time
+    return link;
+  }
+
+  #failure(http: string, error: unknown): QdfsError {
+    if (this.#requests.closed) return new QdfsError("NODE_SILENT", "the client was closed", { http });
+    if (error instanceof HttpTimeout)
+      return new QdfsError("NODE_SILENT", `timed out after ${formatDuration(error.afterMs)}`, { http });
+    const { reason, sent } = httpFailure(error);
+    return new QdfsError(sent ? "NODE_SILENT" : "NODE_UNREACHABLE", reason, { http });
+  }
+}

@@ -1,0 +1,86 @@
+/** What client and server of the bulk plane share: paths, headers, ranges and receipts. */
+import { QdfsError } from "../../../core/base/errors.ts";
+import type { ChunkId } from "../../../core/base/ids.ts";
+import { KIB } from "../../../core/limits.ts";
+import type { Receipt, StagedChunk } from "../../../core/ports.ts";
+import { type Codec, codecOf } from "../../../core/wire/codec.ts";
+import type { Stripe } from "../../../core/wire/messages.ts";
+
+/** The path of the file that owns the chunk, percent-encoded. */
+export const OWNER_HEADER = "x-qdfs-owner";
+/** `xxh3:` and 16 hex digits, for the whole chunk. */
+export const CHECKSUM_HEADER = "x-qdfs-checksum";
+/** The ticket with which a writer stores a shard (P57). */
+export const TICKET_HEADER = "x-qdfs-ticket";
+/** Present if the client reads shards itself. A replica without a copy then answers with STRIPE_STATUS and the stripe. */
+export const ACCEPT_STRIPE_HEADER = "x-qdfs-accept-stripe";
+/** The HTTP status (Multiple Choices) of a reply that carries a chunk's shard locations instead of its bytes. */
+export const STRIPE_STATUS = 300;
+export const stripeCodec: Codec<Stripe> = codecOf("Stripe");
+/** Replaces the body of a PUT: the name, size and checksum of a file in the DataNode's staging directory (local-chunks.ts). */
+export const STAGED_HEADER = "x-qdfs-staged";
+/** Present if the client can read the DataNode's files. The DataNode may then answer with FILE_STATUS and the chunk's size. */
+export const ACCEPT_FILE_HEADER = "x-qdfs-accept-file";
+/** The HTTP status (See Other) that tells the client to read the chunk's file. For a range, its body is `SIZE START`. */
+export const FILE_STATUS = 303;
+/** Smaller chunks always go through the socket, because opening their file would cost more than the copy. */
+export const LOCAL_BYTES_MIN = 256 * KIB;
+
+/** Parses the value of STAGED_HEADER. @throws QdfsError BAD_REQUEST */
+export function parseStaged(header: string): StagedChunk {
+  const [, name, size, checksum] = /^([0-9a-f-]{36}) (\d{1,15}) (xxh3:[0-9a-f]{16})$/.exec(header) ?? [];
+  if (name === undefined || checksum === undefined)
+    throw new QdfsError("BAD_REQUEST", `the header ${STAGED_HEADER} is malformed`);
+  return { name, sizeBytes: Number(size), checksum };
+}
+
+const CHUNK_PATH = /^\/chunks\/([0-9a-f]{16}-(?:0|[1-9]\d{0,8})(?:-[0-9a-f]{32}-[0-9a-f]{16})?)(\/report|\/sha256)?$/;
+
+/** Parses /chunks/<id>, and what may follow it. The id may be a shard's name. Undefined for any other path. */
+export function parseChunkPath(pathname: string): { chunk: ChunkId; about: "" | "/report" | "/sha256" } | undefined {
+  const [, chunk, about = ""] = CHUNK_PATH.exec(pathname) ?? [];
+  return chunk === undefined ? undefined : { chunk, about: about === "/report" || about === "/sha256" ? about : "" };
+}
+
+export function chunkTarget(chunk: ChunkId): string {
+  return `/chunks/${chunk}`;
+}
+
+export interface ByteRange {
+  readonly start: number;
+  /** Inclusive. */
+  readonly end: number;
+}
+
+/**
+ * The bytes that a Range header requests, limited to those that exist. Undefined means the whole chunk: there is no header, or
+ * one that a server may ignore (RFC 9110 section 14.2). "unsatisfiable" means that none of the requested bytes exist.
+ */
+export function parseRange(header: string | null, sizeBytes: number): ByteRange | "unsatisfiable" | undefined {
+  const match = header === null ? null : /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header);
+  const [from, to] = [match?.[1] ?? "", match?.[2] ?? ""];
+  if (from === "" && to === "") return undefined;
+  const last = sizeBytes - 1;
+  if (from === "") {
+    const wanted = Math.min(Number(to), sizeBytes);
+    return wanted === 0 ? "unsatisfiable" : { start: sizeBytes - wanted, end: last };
+  }
+  const start = Number(from);
+  if (to !== "" && Number(to) < start) return undefined;
+  if (start > last) return "unsatisfiable";
+  return { start, end: to === "" ? last : Math.min(Number(to), last) };
+}
+
+/** Undefined if this is not a receipt. */
+export function parseReceipt(text: string): Receipt | undefined {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  if (typeof parsed !== "object" || parsed === null) return undefined;
+  const { chunk, diskId, sizeBytes, checksum } = parsed as Partial<Record<keyof Receipt, unknown>>;
+  if (typeof chunk !== "string" || typeof diskId !== "string" || typeof checksum !== "string") return undefined;
+  return typeof sizeBytes === "number" ? { chunk, diskId, sizeBytes, checksum } : undefined;
+}

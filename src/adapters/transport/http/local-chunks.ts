@@ -1,0 +1,97 @@
+/**
+ * Chunk transfers of a client that can open the files of its DataNode. The requests stay the same, so the DataNode still checks
+ * permissions and free space, flushes the file and commits its row. Only the bytes take a shorter way: through the file instead
+ * of the socket. If that fails, the request is sent again in the usual way.
+ */
+import { NO_BYTES } from "../../../core/base/bytes.ts";
+import { checksumOf } from "../../../core/base/checksum.ts";
+import type { ChunkId } from "../../../core/base/ids.ts";
+import type { LocalChunkFiles } from "../../../core/ports.ts";
+import { hasZerosIndex } from "../../../core/wire/extents.ts";
+import { isShardName } from "../../../core/wire/stripe.ts";
+import { unlessAborted } from "../http-requests.ts";
+import type { Link } from "../links.ts";
+import { ACCEPT_FILE_HEADER, FILE_STATUS, LOCAL_BYTES_MIN, parseChunkPath, STAGED_HEADER } from "./bulk-wire.ts";
+import { type Allocate, HttpConnections, type HttpReply, type HttpRequest } from "./connections.ts";
+
+/** The files of the DataNode with this HTTP address. Undefined: they are not to be used. */
+export type FindLocalFiles = (http: string) => LocalChunkFiles | undefined;
+
+type Send = (request: HttpRequest) => Promise<HttpReply>;
+
+const PROBE = new Uint8Array(1);
+
+export class LocalChunkConnections extends HttpConnections {
+  readonly #findFiles: FindLocalFiles;
+  /** Whether the DataNode has accepted the last chunk. If not, its disk may be full, so nothing is written there unasked. */
+  #isAccepting = false;
+
+  constructor(findFiles: FindLocalFiles) {
+    super();
+    this.#findFiles = findFiles;
+  }
+
+  override async send(link: Link, request: HttpRequest, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
+    const send: Send = (sent) => super.send(link, sent, allocate, signal);
+    const chunk = parseChunkPath(request.target)?.chunk;
+    const files = chunk === undefined || isShardName(chunk) ? undefined : this.#findFiles(link.http);
+    if (chunk === undefined || files === undefined) return await send(request);
+    if (request.body === undefined) return await get(files, chunk, request, send, allocate, signal);
+    try {
+      // The DataNode stores chunks of zeros as sparse files.
+      const mayStage = this.#isAccepting && request.body.length >= LOCAL_BYTES_MIN && !hasZerosIndex(chunk);
+      const staged = mayStage ? await putStaged(files, request, request.body, send, signal) : undefined;
+      if (staged?.status === 200) return staged;
+      if (mayStage) this.#isAccepting = false;
+      const reply = await send(request);
+      this.#isAccepting = reply.status === 200;
+      return reply;
+    } catch (error) {
+      this.#isAccepting = false;
+      throw error;
+    }
+  }
+}
+
+/** Writes the bytes to a file, and sends its name in their place. Undefined: the file could not be written. */
+async function putStaged(
+  files: LocalChunkFiles,
+  { target, headers }: HttpRequest,
+  bytes: Uint8Array,
+  send: Send,
+  signal: AbortSignal,
+): Promise<HttpReply | undefined> {
+  signal.throwIfAborted();
+  const file = await unlessAborted(files.stage(bytes), signal, (late) => late?.release());
+  if (file === undefined) return undefined;
+  try {
+    // The checksum is computed after the write. So the DataNode notices if the buffer has changed, as it does with a body.
+    const staged = `${STAGED_HEADER}: ${file.name} ${bytes.length} ${checksumOf(bytes)}\r\n`;
+    return await send({ target, headers: headers + staged, body: NO_BYTES });
+  } finally {
+    file.release();
+  }
+}
+
+async function get(
+  files: LocalChunkFiles,
+  chunk: ChunkId,
+  request: HttpRequest,
+  send: Send,
+  allocate: Allocate,
+  signal: AbortSignal,
+): Promise<HttpReply> {
+  const reply = await send({ ...request, headers: `${request.headers}${ACCEPT_FILE_HEADER}: 1\r\n` });
+  if (reply.status !== FILE_STATUS) return reply;
+  const [, size, start = "0"] = /^(\d{1,15})(?: (\d{1,15}))?$/.exec(Buffer.from(reply.body).toString()) ?? [];
+  if (size !== undefined) {
+    // If the last byte is in the page cache, the others usually are, too.
+    if (request.onCached !== undefined && files.readCached(chunk, PROBE, Number(start) + Number(size) - 1)) {
+      request.onCached((target) => files.readCached(chunk, target, Number(start)));
+      return { status: 200, body: NO_BYTES };
+    }
+    const body = allocate(200, Number(size));
+    if (await unlessAborted(files.read(chunk, body, Number(start)), signal)) return { status: 200, body };
+  }
+  return await send(request);
+}

@@ -1,0 +1,88 @@
+/**
+ * What a server says about itself before anybody trusts it: where its HTTP port is, and which name its certificate has. Whoever
+ * has credentials verifies the name by TLS before sending anything else (links.ts).
+ *
+ * Every server has two ports. People and maps know the address of the gRPC port, but our own programs use the HTTP port. So the
+ * gRPC port redirects HTTP requests to it (grpc/port.ts). Then nobody has to load a gRPC library or remember a second address.
+ */
+import { HTTP_FAILURE_BYTES_MAX, HTTP_HEAD_BYTES_MAX } from "../../core/limits.ts";
+import { fetchFrom, unlessAborted } from "./http-requests.ts";
+import { connectTcp } from "./tcp.ts";
+
+/** The header in which a server with TLS gives its name, in unencrypted replies. */
+export const SERVER_HEADER = "x-qdfs-server";
+/** The path at which a server with TLS gives its name and its CA certificate, without authentication. */
+export const INTRODUCTION_TARGET = "/cluster";
+
+const HTTP = "HTTP/1.";
+
+/** An HTTP port, as its server describes it. */
+export interface HttpPort {
+  /** HOST:PORT. */
+  readonly http: string;
+  /** Whether it takes connections without TLS. */
+  readonly isPlain: boolean;
+  /** The name that the server claims its certificate has. Undefined if the server has no TLS. */
+  readonly server?: string | undefined;
+}
+
+/**
+ * The HTTP port of the server at `address`, which may be either of its ports. Asks in plain text. The start of the answer shows
+ * what listens there. Undefined: an older server, which only speaks gRPC. Rejects like fetch.
+ */
+export async function findHttpPort(address: string, signal: AbortSignal): Promise<HttpPort | undefined> {
+  const answer = await answerTo(`HEAD / HTTP/1.1\r\nhost: ${address}\r\nconnection: close\r\n\r\n`, address, signal);
+  if (answer === "") {
+    const { server } = await introductionOf(address, signal); // the server speaks only TLS, or has just stopped
+    return { http: address, isPlain: false, server: String(server) };
+  }
+  if (!answer.startsWith(HTTP)) return undefined;
+  const [server, location] = [SERVER_HEADER, "location"].map((name) => headerIn(answer, name));
+  if (location === undefined) return { http: address, isPlain: true, server };
+  const { protocol, host } = new URL(location);
+  const isPlain = protocol === "http:";
+  return { http: host, isPlain, server: isPlain ? server : String(server) };
+}
+
+/** What the server with this HTTP port says at INTRODUCTION_TARGET. Rejects like fetch. */
+export async function introductionOf(http: string, signal: AbortSignal): Promise<Readonly<Record<string, unknown>>> {
+  const url = `https://${http}${INTRODUCTION_TARGET}`;
+  const response = await fetchFrom(url, { method: "GET", signal }, { rejectUnauthorized: false });
+  const sizeBytes = Number(response.headers.get("content-length") ?? Number.POSITIVE_INFINITY);
+  try {
+    return Object(JSON.parse(sizeBytes <= HTTP_FAILURE_BYTES_MAX ? await response.text() : ""));
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
+
+/** The beginning of the answer, up to the end of its head if it is HTTP. Empty: the server has closed the connection. */
+async function answerTo(request: string, address: string, signal: AbortSignal): Promise<string> {
+  // parseAddress would reject port 0, which the map gives a DataNode without an address. Such a node should just look down.
+  const { hostname, port } = new URL(`http://${address}`);
+  let answer = "";
+  let finish: () => void = () => {};
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  const received = (bytes: Uint8Array): void => {
+    answer += Buffer.from(bytes).toString("latin1");
+    const isHttp = HTTP.startsWith(answer.slice(0, HTTP.length));
+    if (!isHttp || answer.includes("\r\n\r\n") || answer.length > HTTP_HEAD_BYTES_MAX) finish();
+  };
+  const connecting = connectTcp(hostname.replace(/^\[|\]$/g, ""), Number(port), { received, closed: finish, failed: finish });
+  const socket = await unlessAborted(connecting, signal, (late) => late.terminate());
+  try {
+    socket.write(request);
+    await unlessAborted(finished, signal);
+    return answer;
+  } finally {
+    socket.terminate();
+  }
+}
+
+function headerIn(head: string, name: string): string | undefined {
+  const [, value] = new RegExp(`\r\n${name}:[ \t]*([^\r]*?)[ \t]*\r\n`, "i").exec(head) ?? [];
+  return value || undefined;
+}

@@ -1,0 +1,67 @@
+import { Command, Option } from "clipanion";
+import { formatToken, type Token, tokenIn } from "../../../core/access/token.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { parseAddresses } from "../../../core/base/units.ts";
+import { readSecretFile, STDIN } from "../../../host/local/small-file.ts";
+import { QdfsCommand } from "../../base-command.ts";
+import { type Clusters, readClusters, writeClusters } from "../../locations/clusters.ts";
+import type { Output } from "../../output/output.ts";
+
+const MAIN = "main";
+
+export class LoginCommand extends QdfsCommand {
+  static override paths = [["login"]];
+  static override usage = Command.Usage({
+    details: `
+      Saves a token on this machine, so that all later commands use its cluster. The first SuperNode of a secure cluster prints
+      the token of its administrator. Other users get their tokens from \`qdfs token create\`.
+
+      The cluster gets the name NAME, or "main" (see \`qdfs help cluster\`). If you are logged in to another cluster as "main",
+      that one keeps its name and its token, and the new one is "main-2". \`qdfs cluster rm NAME\` logs out, and deletes the
+      saved token.
+    `,
+    examples: [
+      ["Use a secure cluster", "$0 login qdfs1-…@10.0.0.9:7000"],
+      ["Keep the token out of the process list", "$0 login - < token"],
+    ],
+  });
+
+  readonly token = Option.String({ name: "TOKEN" });
+  readonly name = Option.String({ name: "NAME", required: false });
+
+  override async run(output: Output): Promise<Exit> {
+    const addresses = parseAddresses(this.token === "-" ? readSecretFile(STDIN) : this.token);
+    const token = tokenIn(addresses);
+    if (token === undefined)
+      throw new QdfsError("BAD_USAGE", "login takes a token, as in qdfs1-…@10.0.0.9:7000. An open cluster needs none");
+    const { connect } = await import("../../../client/connect.ts");
+    const client = await connect({ addresses });
+    const { clusterId, supernodes } = client.map;
+    await client.close();
+    const clusters = readClusters();
+    const name = this.name ?? nameFor(token, clusters);
+    const others = [...clusters].filter(([other]) => other !== name);
+    // Save the addresses of all current SuperNodes, because some may have joined since the token was issued.
+    const saved = formatToken({
+      ...token,
+      addresses: [...new Set([...token.addresses, ...(supernodes.length > 1 ? supernodes : [])])],
+    });
+    writeClusters(new Map([[name, saved], ...others])); // the first one is used if a command names none
+    const then = process.env.QDFS_SUPERNODE
+      ? "Commands use it once you have unset QDFS_SUPERNODE"
+      : "All commands use it from now on";
+    output.row({ cluster: name, clusterId }, `logged in to cluster ${clusterId}${name === MAIN ? "" : ` as ${name}`}. ${then}`);
+    return Exit.DONE;
+  }
+}
+
+/** The default name for a cluster. A name that another cluster has is never reused, since that would overwrite its token. */
+export function nameFor({ fingerprint }: Token, clusters: Clusters): string {
+  for (let number = 1; ; number += 1) {
+    const name = number === 1 ? MAIN : `${MAIN}-${number}`;
+    const known = clusters.get(name);
+    if (known === undefined) return name;
+    const itsToken = tokenIn(parseAddresses(known));
+    if (itsToken !== undefined && Buffer.compare(itsToken.fingerprint, fingerprint) === 0) return name;
+  }
+}

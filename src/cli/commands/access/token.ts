@@ -1,0 +1,169 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { requireUnusedName } from "../../../core/cluster/accounts.ts";
+import type { Account } from "../../../core/wire/messages.ts";
+import type { WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
+import { ClientCommand } from "../../base-command.ts";
+import type { CommandGroup } from "../../entry/verb.ts";
+import { CreateAccountCommand } from "../../flags/account-flags.ts";
+import { forDataNodes, newToken } from "../../locations/new-token.ts";
+import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../../output/account-rows.ts";
+import type { Output } from "../../output/output.ts";
+import { createKey, keysOf, protectUserSecrets, warnIfRootKey } from "../s3/key.ts";
+import { TokenCredentialCommand } from "./token-credential.ts";
+
+class TokenCreateCommand extends CreateAccountCommand {
+  static override paths = [["token", "create"]];
+  static override usage = Command.Usage({
+    details: `
+      Creates a token for a user, a service or new DataNodes. It is shown only once. Use it with \`qdfs login TOKEN\`, or in place of
+      an address: in QDFS_SUPERNODE or --supernode.
+
+      A reader can read files, a writer can also change them, and an admin can also manage the cluster. --prefix limits readers and
+      writers to directories. \`qdfs s3\` needs a token with the role gateway, with which it does only what the access key of each
+      request allows. With --node, the token only lets new DataNodes join, and expires after an hour.
+
+      With --s3, the command creates an S3 access key instead, as \`qdfs key create\` does. The flags for S3 keys need --s3.
+    `,
+    examples: [
+      ["Let a user read photos for a month", "$0 token create --role reader --prefix /photos --ttl 30d --name anna"],
+      ["Let a backup job write to one directory", "$0 token create --role writer --prefix /backup --name backup"],
+      ["Let new DataNodes join", "$0 token create --node"],
+      ["Create a token for qdfs s3", "$0 token create --role gateway"],
+    ],
+  });
+
+  readonly role = Option.String("--role", { description: "ROLE reader, writer, admin or gateway (default: reader)" });
+  readonly node = Option.Boolean("--node", false, { description: "create a token with which new DataNodes join" });
+  readonly s3 = Option.Boolean("--s3", false, { description: "create an S3 access key" });
+
+  override async run(output: Output): Promise<Exit> {
+    const wanted = this.#wanted();
+    if (this.s3) {
+      const pair = this.importedPair();
+      printNewKey(output, await this.withClient((client) => createKey(client, wanted, pair)));
+      return Exit.DONE;
+    }
+    const { account, token } = await this.withClient(async (client) => {
+      if (this.name !== undefined) requireUnusedName(await client.accounts(), this.name, client.timeMs());
+      return await newToken(client, this.addresses(), wanted);
+    });
+    output.row({ ...accountRow(account), token }, useOf(account, token));
+    return Exit.DONE;
+  }
+
+  /** @throws QdfsError BAD_USAGE, BAD_PATH */
+  #wanted(): WantedKey {
+    if (this.policies && (!this.s3 || this.role !== "writer"))
+      throw new QdfsError("BAD_USAGE", "--policies needs --s3 and --role writer");
+    if (this.signatureV2 && !this.s3) throw new QdfsError("BAD_USAGE", "--signature-v2 needs --s3");
+    if (!this.s3 && (this.accessKey ?? this.secretKey) !== undefined)
+      throw new QdfsError("BAD_USAGE", "--access-key and --secret-key need --s3");
+    if (!this.node) return this.account(this.role ?? "reader");
+    if (this.role !== undefined || this.prefix !== undefined || this.s3)
+      throw new QdfsError("BAD_USAGE", "--node cannot be combined with --role, --prefix or --s3");
+    return { ...forDataNodes(), ...(this.name === undefined ? {} : { name: this.name }), ...this.expiry() };
+  }
+}
+
+class TokenLsCommand extends ClientCommand {
+  static override paths = [["token", "ls"]];
+  static override usage = Command.Usage({
+    details: `
+      Lists all tokens and S3 access keys without their secrets, and when each was last used, to about an hour.
+    `,
+    examples: [["List the tokens", "$0 token ls"]],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    printAccounts(output, await this.withClient(tokensOf));
+    return Exit.DONE;
+  }
+}
+
+class TokenRevokeCommand extends ClientCommand {
+  static override paths = [["token", "revoke"]];
+  static override usage = Command.Usage({
+    details: `
+      Revokes a token or an S3 access key immediately.
+
+      With the name of a DataNode, as in dn-3, it revokes that DataNode's keys. The DataNode exits, and you restart it with the
+      command that is printed. It keeps its files, and the other DataNodes serve them in the meantime.
+    `,
+    examples: [
+      ["Revoke a token", "$0 token revoke anna"],
+      ["Replace the keys of dn-3, because a copy of its disk was stolen", "$0 token revoke dn-3"],
+    ],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const { name } = this;
+    if ((await this.withClient((client) => revoke(client, name))) === "datanode") {
+      const { token } = await this.withClient((client) => newToken(client, this.addresses(), forDataNodes()));
+      output.row(
+        { name, token },
+        `the keys of ${name} are revoked, and it exits. Start it again with new ones, within an hour:\n  ${joinCommand(token)}`,
+      );
+    } else {
+      output.notice(`the token ${name} is revoked`);
+      warnIfRootKey(output, name);
+      output.row({ name, revoked: true });
+    }
+    return Exit.DONE;
+  }
+}
+
+const FLAGS_OF_CREATE = "--role --prefix --ttl --name --node --s3 --policies --signature-v2 --access-key --secret-key".split(" ");
+
+export const TOKEN_COMMANDS: CommandGroup = {
+  details: `
+    Users, services and new DataNodes authenticate to a secure cluster with tokens. An open cluster has none. S3 clients use
+    access keys instead: see \`qdfs help key\`.
+  `,
+  examples: [
+    ["Let a user read photos for a month", "$0 token create --role reader --prefix /photos --ttl 30d --name anna"],
+    ["List the tokens", "$0 token ls"],
+    ["Revoke one", "$0 token revoke anna"],
+  ],
+  subcommands: [
+    { name: "token create", summary: "create a token", command: TokenCreateCommand },
+    { name: "token ls", summary: "list the tokens and S3 access keys", command: TokenLsCommand, ignoredFlags: FLAGS_OF_CREATE },
+    {
+      name: "token revoke",
+      summary: "revoke a token, or the keys of a DataNode",
+      command: TokenRevokeCommand,
+      ignoredFlags: FLAGS_OF_CREATE,
+    },
+    { name: "token credential", summary: "derive a credential for gRPC clients", command: TokenCredentialCommand },
+  ],
+};
+
+/** Lists the tokens. A cluster without authentication has only S3 keys. */
+async function tokensOf(client: Client): Promise<readonly ListedAccount[]> {
+  const keys = await keysOf(client);
+  if (!(await keys.canLimit())) return await keys.list();
+  return (await client.accounts()).map((account) => ({ ...account, accessKey: account.s3?.accessKey }));
+}
+
+/** Returns the role that the token had. */
+async function revoke(client: Client, name: string): Promise<Account["role"]> {
+  await protectUserSecrets(client, name);
+  const keys = await keysOf(client);
+  if (await keys.canLimit()) return (await client.removeAccount(name)).role;
+  await keys.revoke(name);
+  return "writer";
+}
+
+function joinCommand(token: string): string {
+  return shellCommand`qdfs datanode --data DIR --host HOST --supernode ${token}`;
+}
+
+/** Tells the owner how to use a token. All users of a machine can see the command lines of servers, but not their environment. */
+function useOf({ role }: Account, token: string): string {
+  if (role === "newcomer") return joinCommand(token);
+  return role === "gateway" ? shellCommand`QDFS_SUPERNODE=${token} qdfs s3 --host HOST` : shellCommand`qdfs login ${token}`;
+}

@@ -1,0 +1,39 @@
+import { Command, Option } from "clipanion";
+import type { Exit } from "../../../core/base/errors.ts";
+import { parseVersionedPath } from "../../../core/base/path.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { consistencyFlag, parseConsistency } from "../../flags/options.ts";
+import { followed } from "../../locations/links.ts";
+import { expanded, typedItems } from "../../locations/patterns.ts";
+import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
+import { forEachItem } from "../../output/batch-report.ts";
+import type { Output } from "../../output/output.ts";
+
+export class CatCommand extends ClientCommand {
+  static override paths = [["cat"]];
+  static override usage = Command.Usage({
+    details: `
+      Writes the files to standard output, one after the other. If one fails, the error is reported and the others are still
+      written.
+    `,
+    examples: [
+      ["Print a file", "$0 cat /hello.txt"],
+      ["Print two of its versions", "$0 cat /hello.txt@1 /hello.txt@2"],
+    ],
+  });
+
+  readonly consistency = consistencyFlag();
+  readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
+
+  override async run(output: Output): Promise<Exit> {
+    const wanted = typedItems(this.files, parseVersionedPath);
+    const consistency = parseConsistency(this.consistency);
+    return await this.withClient(async (client) => {
+      return await forEachItem(output, await expanded(client, wanted), async (file) => {
+        const get = (one: TypedFile) => onVersion(client, one, ({ path, version }) => client.get(path, { version, consistency }));
+        const { passingBody } = await followed(await get(file), (path) => get({ path, version: 0 }));
+        for await (const piece of passingBody) await output.bytes(piece);
+      });
+    });
+  }
+}

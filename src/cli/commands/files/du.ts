@@ -1,0 +1,94 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import type { Exit } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
+import { formatFiles, formatSize } from "../../../core/base/units.ts";
+import { RECLAIMABLE_COLUMNS } from "../../../core/views/files.ts";
+import { Buckets } from "../../../frontends/buckets/buckets.ts";
+import { usageOf } from "../../../frontends/buckets/usage.ts";
+import { refuseMissing } from "../../../host/sync/existence.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { habitualFlag } from "../../flags/options.ts";
+import { expanded, typedItems } from "../../locations/patterns.ts";
+import { forEachItem } from "../../output/batch-report.ts";
+import { type Output, sayIncomplete, table } from "../../output/output.ts";
+
+/** The SuperNode computes these sizes from the number of copies. The others are measured on the disks. */
+const COUNTED_AS_COPIES: readonly string[] = ["old-versions", "trash"];
+
+export class DuCommand extends ClientCommand {
+  static override paths = [["du"]];
+  static override usage = Command.Usage({
+    details: `
+      Counts the files under each DIR (default: /), and shows their logical size and the disk space that all their replicas use.
+      With erasure coding, the disk space is an estimate, based on the fraction of the whole cluster's chunks that are
+      erasure-coded.
+
+      Old versions and the trash are shown separately, with their logical sizes. In a bucket with versioning, the versions of
+      deleted objects count as old versions, unless your token is for only a part of the bucket.
+
+      --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
+      unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
+      minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can resume it. Files can share chunks,
+      so less space may be freed than the sizes say. \`qdfs purge\` frees it now.
+    `,
+    examples: [
+      ["Show the usage of the whole cluster", "$0 du"],
+      ["Show the usage of some directories", "$0 du /photos /docs"],
+      ["Show the space that will be freed", "$0 du --reclaimable"],
+    ],
+  });
+
+  readonly habitual = habitualFlag("-h,-s,--human-readable,--summarize");
+  readonly reclaimable = Option.Boolean("--reclaimable", false, {
+    description: "also show what will be deleted, and when",
+  });
+  readonly prefixes = Option.Rest({ name: "DIR" });
+
+  override async run(output: Output): Promise<Exit> {
+    const typed = this.prefixes.length === 0 ? ["/"] : this.prefixes;
+    const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }));
+    return await this.withClient(async (client) => {
+      const share = await shareOnDisks(client);
+      return await forEachItem(output, await expanded(client, wanted), ({ path }) => this.#count(client, output, path, share));
+    });
+  }
+
+  async #count(client: Client, output: Output, path: Path, share: number): Promise<void> {
+    const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
+    const { reply: usage, sizes, behindMarkersBytes } = await usageOf(client, new Buckets(client, realRuntime("quiet")), path);
+    const { files, sizeBytes, storedBytes, incomplete } = usage;
+    sayIncomplete(output, { incomplete });
+    if (files === 0 && !this.reclaimable) await refuseMissing(client, path);
+    const diskBytes = Math.round(share * storedBytes);
+    const stored =
+      share === 1
+        ? `${formatSize(storedBytes)} stored`
+        : `about ${formatSize(diskBytes)} stored, ${formatSize(storedBytes)} as copies`;
+    const old = sizes.oldVersionBytes > 0 ? `  old versions: ${formatSize(sizes.oldVersionBytes)}` : "";
+    const trash = sizes.trashBytes > 0 ? `  trash: ${formatSize(sizes.trashBytes)}` : "";
+    const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${stored})${old}${trash}`;
+    if (!this.reclaimable) return output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes }, words);
+    const reclaimable = (usage.reclaimable ?? []).map(({ why, count, sizeBytes: bytes, when }) => ({
+      why,
+      count,
+      sizeBytes: bytes,
+      diskBytes: COUNTED_AS_COPIES.includes(why) ? Math.round(share * bytes) : bytes,
+      when,
+    }));
+    const onDisks = reclaimable.map((row) => ({ ...row, sizeBytes: row.diskBytes }));
+    const note = `\nthe row "trash" includes ${formatSize(behindMarkersBytes)} of old versions behind delete markers`;
+    const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}${behindMarkersBytes > 0 ? note : ""}`;
+    output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes, reclaimable }, text);
+  }
+}
+
+/** What the cluster's chunks take on disks, as a share of what they would take as copies. */
+async function shareOnDisks(client: Client): Promise<number> {
+  const { storage } = client.map.storage ? await client.status({ eventual: true }) : {};
+  if (!storage?.shardBytes) return 1;
+  const { copyBytes, shardBytes, codedBytes } = storage;
+  const asCopiesBytes = copyBytes + client.map.policy.n * codedBytes;
+  return asCopiesBytes === 0 ? 1 : (copyBytes + shardBytes) / asCopiesBytes;
+}

@@ -1,0 +1,169 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import type { GetOptions } from "../../../client/types.ts";
+import { type Exit, QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { baseName, parseDirectoryPath, parseVersionedPath, ROOT, typedName } from "../../../core/base/path.ts";
+import { quoted } from "../../../core/base/shell.ts";
+import { foldName, TakenNames } from "../../../host/local/aliases.ts";
+import { isStandardOutput } from "../../../host/local/destination.ts";
+import { refuseExisting } from "../../../host/local/existing-file.ts";
+import { localFailure } from "../../../host/local/local-failure.ts";
+import { isLocalDirectory } from "../../../host/local/local-source.ts";
+import { locationBelow } from "../../../host/local/local-tree.ts";
+import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
+import { LocalSide } from "../../../host/sync/local-side.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
+import { consistencyFlag, habitualFlag, parseConsistency, parseRange } from "../../flags/options.ts";
+import { expanded, typedItems } from "../../locations/patterns.ts";
+import { forEachItem } from "../../output/batch-report.ts";
+import type { Output } from "../../output/output.ts";
+import { copyTree } from "../../output/tree-report.ts";
+import { SingleFiles } from "../../single-files.ts";
+
+const FOR_DIRECTORIES = "use -r to get everything below it";
+
+export class GetCommand extends ClientCommand {
+  static override paths = [["get"]];
+  static override usage = Command.Usage({
+    details: `
+      Downloads PATH to the local FILE; "-" is standard output. If the target is a directory, the file goes into it and keeps
+      its name. The file appears only when it is complete and verified. PATH@V is an earlier version. If PATH is a symbolic
+      link, its target is downloaded.
+
+      With PATH alone, the file or directory keeps its name in the current directory. If that name exists there, the command
+      fails, unless --force is given. A target that you name is always replaced.
+
+      To resume an interrupted download, run the same command again. Until then, the downloaded part of a large file stays next
+      to the target, in a hidden file whose name ends with .part. With -r and PATH alone, resuming needs --force.
+
+      With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, it goes into a directory inside
+      DIR that has the name of PATH. Symbolic links stay links. If the local file system cannot distinguish two names, such as
+      README and readme, the second is skipped, and the command fails.
+    `,
+    examples: [
+      ["A file into the current directory", "$0 get /docs/report.pdf"],
+      ["All that match a pattern", "$0 get '/photos/*.raw' ."],
+      ["Several files", "$0 get /a.txt /b.txt copies/"],
+      ["An earlier version to standard output", "$0 get /notes.txt@2 -"],
+      ["A directory as it was yesterday", "$0 get -r --at 24h /docs docs-yesterday"],
+      ["Bytes 0 to 99", "$0 get /big.bin - --range 0-99"],
+      ["A whole tree", "$0 get -r /photos photos-copy"],
+    ],
+  });
+
+  readonly habitual = habitualFlag("-p,-P,--progress");
+  readonly force = Option.Boolean("-f,--force", false, { description: "with PATH alone, replace local files of the same name" });
+  readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, { description: "download everything under PATH" });
+  readonly consistency = consistencyFlag();
+  readonly range = Option.String("--range", {
+    description: "A-B get only bytes A to B, inclusive, counted from 0; A- reads from A to the end",
+  });
+  readonly at = atFlag("each file");
+  readonly collisions = Option.String("--collisions", {
+    description:
+      "ACTION with -r, what to do with a file if a directory has the same name: skip (default), or rename to NAME.file",
+  });
+  readonly locations = Option.Rest({ name: "PATH[@V]", required: 1 });
+
+  private get hasTarget(): boolean {
+    return this.locations.length > 1;
+  }
+
+  private get keepsExisting(): boolean {
+    return !this.hasTarget && !this.force;
+  }
+
+  private get files(): readonly string[] {
+    return this.hasTarget ? this.locations.slice(0, -1) : this.locations;
+  }
+
+  private get local(): string {
+    return this.locations[this.files.length] ?? "./";
+  }
+
+  override async run(output: Output): Promise<Exit> {
+    if (this.local === "") throw new QdfsError("BAD_USAGE", "the name of the local file is empty");
+    const options: GetOptions = { consistency: parseConsistency(this.consistency), range: parseRange(this.range) };
+    if (this.recursive && options.range !== undefined) throw new QdfsError("BAD_USAGE", "-r cannot be combined with --range");
+    if (this.recursive && this.local === "-") throw new QdfsError("BAD_USAGE", "-r needs a local directory");
+    if (![undefined, "skip", "rename"].includes(this.collisions))
+      throw new QdfsError("BAD_USAGE", `--collisions takes skip or rename, not ${JSON.stringify(this.collisions)}`);
+    const wanted = typedItems(this.files, (text) =>
+      this.recursive ? { path: parseDirectoryPath(text), version: 0 } : parseVersionedPath(text),
+    );
+    const isInto = this.local !== "-" && (this.local.endsWith("/") || (await isLocalDirectory(this.local)));
+    const requireInto = (count: number): void => {
+      if (count < 2 || isInto) return;
+      throw new QdfsError("BAD_USAGE", `${this.local} is not a directory: for several files, write a / at its end`);
+    };
+    requireInto(this.files.length);
+    const atMs = this.at === undefined ? undefined : parseMoment(this.at);
+    return await this.withClient(async (client) => {
+      if (atMs !== undefined) sayMoment(output, client, atMs);
+      const files = await expanded(client, wanted);
+      requireInto(files.length);
+      if (!this.hasTarget) this.#checkDefaultTargets(output, files);
+      if (this.recursive) {
+        return await this.#getTrees(client, output, files, { get: options, atMs });
+      }
+      const { keepsExisting } = this;
+      const single = new SingleFiles(client, output, { ...options, atMs, keepsExisting, instead: FOR_DIRECTORIES });
+      return this.local === "-" || isStandardOutput(this.local)
+        ? await forEachItem(output, files, (file) => single.print(file))
+        : await single.save(files, this.local, isInto);
+    });
+  }
+
+  /** Says where files go if no target is named. @throws QdfsError BAD_USAGE; LOCAL_FILE if something is there already */
+  #checkDefaultTargets(output: Output, files: readonly { readonly path: Path }[]): void {
+    if (files.some(({ path }) => path === ROOT))
+      throw new QdfsError("BAD_USAGE", "/ has no name, so get needs a local directory");
+    const targets = files.map(({ path }) => `./${baseName(path)}`);
+    if (!this.force) for (const target of targets) refuseExisting(target);
+    output.notice(`downloading to ${targets.length === 1 ? quoted(targets.join()) : "the current directory"}`);
+  }
+
+  /** Directories of the same name are merged. */
+  async #getTrees(
+    client: Client,
+    output: Output,
+    trees: readonly { readonly path: Path }[],
+    options: ClusterSideOptions,
+  ): Promise<Exit> {
+    const keepsNames = this.local.endsWith("/") || trees.length > 1;
+    const taken = new TakenNames(this.local);
+    const sources = new Map<string, readonly Path[]>();
+    return await forEachItem(output, trees, async ({ path }) => {
+      const name = baseName(path);
+      const earlier = (sources.get(name) ?? []).filter((other) => other !== path);
+      const copy = async (): Promise<void> => {
+        sources.set(name, [...earlier, path]);
+        const root = keepsNames && path !== ROOT ? locationBelow(this.local, name) : this.local;
+        const target = new LocalSide(root, { keepsExisting: this.keepsExisting });
+        const source = new ClusterSide(client, path, options);
+        (await copyTree({ source, target }, output, { renames: this.collisions === "rename" })).finish();
+      };
+      const sideOf = (directory: Path) => new ClusterSide(client, directory, options);
+      await refuseCommonFiles(sideOf(path), earlier.map(sideOf));
+      await (sources.has(name) ? copy() : taken.take(name, copy));
+    });
+  }
+}
+
+/** @throws QdfsError LOCAL_FILE if a file of the tree could replace one of the others */
+async function refuseCommonFiles(tree: ClusterSide, others: readonly ClusterSide[]): Promise<void> {
+  if (others.length === 0) return;
+  const locations = new Map<string, string>();
+  for (const side of [...others, tree]) {
+    // Ignore listing errors here, because the copy reports them.
+    for await (const { name, kind, location } of side.items(() => {})) {
+      if (kind === "directory") continue;
+      const other = locations.get(foldName(name));
+      if (side !== tree) locations.set(foldName(name), location);
+      else if (other !== undefined)
+        throw localFailure(tree.locationOf(""), `left out, because ${typedName(location)} would replace ${typedName(other)}`);
+    }
+  }
+}

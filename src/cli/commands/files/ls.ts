@@ -1,0 +1,250 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import type { ListOptions, WatchEvent } from "../../../client/types.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { parseDirectoryPath, parseName } from "../../../core/base/path.ts";
+import { markerOf, unmarked } from "../../../core/base/register-name.ts";
+import { segmentsBelow } from "../../../core/base/relative-path.ts";
+import { lineOf } from "../../../core/base/table.ts";
+import { formatDuration, parseCount } from "../../../core/base/units.ts";
+import { compareUtf8 } from "../../../core/base/utf8-order.ts";
+import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
+import type { ListEntry } from "../../../core/wire/messages.ts";
+import { refuseMissing } from "../../../host/sync/existence.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
+import { habitualFlag, parseConsistency, watchFlag } from "../../flags/options.ts";
+import { expanded, typedItems } from "../../locations/patterns.ts";
+import { BatchReport, forEachItem } from "../../output/batch-report.ts";
+import { entryRow } from "../../output/file-rows.ts";
+import { type Row, show } from "../../output/live.ts";
+import { type Output, sayIncomplete } from "../../output/output.ts";
+import { hasScreen } from "../../output/screen.ts";
+
+/** The most entries to list for a full-screen view. No screen has more lines, so a large directory need not be listed fully. */
+const SCREEN_MAX = 500;
+/** After each listing, --watch pauses for this multiple of its duration, so a large directory cannot hog the SuperNode. */
+const PAUSE_FACTOR = 9;
+/** The beginning of `.` and `./docs`. */
+const CURRENT_DIRECTORY = /^\.(?:\/|$)/;
+
+export class LsCommand extends ClientCommand {
+  static override paths = [["ls"]];
+  static override usage = Command.Usage({
+    details: `
+      Lists files and directories under each DIR (default: /), in byte order of their paths. The list contains every put that
+      returned before it began. If the SuperNode cannot guarantee that, a warning on stderr says what may be missing.
+
+      --watch lists a directory again whenever something in it changes. With --json, it prints a line for each entry that is new
+      or different. The line of a deleted entry has the field \`gone\`. \`qdfs watch\` shows every version, and can resume where
+      it stopped.
+    `,
+    examples: [
+      ["The root directory", "$0 ls"],
+      ["Everything under a directory, with sizes", "$0 ls -lr /photos"],
+      ["The newest files of a kind", "$0 ls -lt '/photos/*.jpg'"],
+      ["All files of which dn-2 is a replica", "$0 ls -r --node dn-2"],
+      ["As it was two hours ago", "$0 ls --at 2h /photos"],
+      ["Watch files arrive", "$0 ls --watch /incoming"],
+      ["The next page", "$0 ls -r /photos --limit 100 --after /photos/img-0099.jpg"],
+    ],
+  });
+
+  readonly habitual = habitualFlag("-a,-h,--all,--human-readable");
+  readonly long = Option.Boolean("-l,--long", false, { description: "also show size, version and modification time" });
+  readonly recursive = Option.Boolean("-r,-R,--recursive", false, {
+    description: "list subdirectories recursively",
+  });
+  readonly newestFirst = Option.Boolean("-t,--newest-first", false, { description: "sort by modification time" });
+  readonly node = Option.String("--node", {
+    description: "ID list only files whose versions this DataNode should record, as in dn-2",
+  });
+  readonly limit = Option.String("--limit", { description: "K list at most this many entries" });
+  readonly after = Option.String("--after", { description: "PATH list only entries after this one" });
+  readonly consistency = Option.String("--consistency", {
+    description: "LEVEL strong (default) or eventual; eventual does not wait for the DataNodes' latest changes",
+  });
+  readonly at = atFlag("the directory");
+  readonly watch = watchFlag();
+  readonly prefixes = Option.Rest({ name: "DIR" });
+
+  override async run(output: Output): Promise<Exit> {
+    const typed = this.prefixes.length === 0 ? ["/"] : this.prefixes.map((text) => text.replace(CURRENT_DIRECTORY, "/"));
+    if (this.prefixes.some((text) => CURRENT_DIRECTORY.test(text)))
+      output.notice(". stands for /, the top directory of the cluster");
+    const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }));
+    const atMs = this.at === undefined ? undefined : parseMoment(this.at);
+    const options = this.#listOptions();
+    if (this.at !== undefined && this.node !== undefined)
+      throw new QdfsError("BAD_USAGE", "--node shows what a DataNode holds now, so it cannot be combined with --at");
+    if (this.watch && (this.at ?? this.node) !== undefined)
+      throw new QdfsError("BAD_USAGE", "--watch shows files as they change, so it cannot be combined with --at or --node");
+    return await this.withClient(async (client) => {
+      if (this.watch) {
+        const [only, ...others] = await expanded(client, wanted);
+        if (only === undefined || others.length > 0) throw new QdfsError("BAD_USAGE", "--watch takes one directory");
+        await this.#watch(client, output, only.path, options);
+        return Exit.DONE;
+      }
+      if (atMs !== undefined) sayMoment(output, client, atMs);
+      return await forEachItem(output, await expanded(client, wanted), async ({ path }) => {
+        if (atMs === undefined) await this.#list(client, output, path, options);
+        else await this.#listPast(client, output, path, atMs, options);
+      });
+    });
+  }
+
+  #listOptions(): ListOptions {
+    return {
+      recursive: this.recursive,
+      node: this.node,
+      limit: this.limit === undefined ? undefined : parseCount(this.limit, "--limit", 1),
+      after: this.after === undefined ? undefined : parseName(this.after),
+      eventual: parseConsistency(this.consistency) === "eventual",
+    };
+  }
+
+  async #list(client: Client, output: Output, prefix: Path, options: ListOptions): Promise<void> {
+    const { listing, entries } = this.#listing(client, prefix, options);
+    const listed = await this.#print(output, entries);
+    sayIncomplete(output, listing);
+    if (options.eventual) output.notice(`this listing may be ${formatDuration(listing.ageMs)} old`);
+    if (listed === 0 && options.after === undefined) await refuseMissing(client, prefix);
+  }
+
+  #listing(client: Client, prefix: Path, options: ListOptions) {
+    if (!this.newestFirst) {
+      const listing = client.list(prefix, options);
+      return { listing, entries: listing };
+    }
+    const { limit, ...unlimited } = options;
+    const listing = client.list(prefix, unlimited);
+    return { listing, entries: newest(listing, limit) };
+  }
+
+  async #watch(client: Client, output: Output, prefix: Path, options: ListOptions): Promise<void> {
+    const changes = new Changes(client, prefix);
+    const limit = hasScreen(output) ? Math.min(options.limit ?? SCREEN_MAX, SCREEN_MAX) : options.limit;
+    let isKnown = false;
+    let tookMs = 0;
+    const look = async () => {
+      await changes.begin();
+      const beganMs = performance.now();
+      // Later listings can be eventual: an entry that is still missing will arrive as a change.
+      const { entries } = this.#listing(client, prefix, { ...options, limit, eventual: isKnown || options.eventual });
+      const rows: Row[] = [];
+      for await (const entry of entries)
+        rows.push({ key: formatEntryPath(entry), json: entryRow(entry), words: this.#formatEntry(entry) });
+      if (rows.length === 0 && !isKnown) await refuseMissing(client, prefix);
+      isKnown = true;
+      tookMs = performance.now() - beganMs;
+      return { rows };
+    };
+    const changed = async () => {
+      await Bun.sleep(PAUSE_FACTOR * tookMs);
+      await changes.next();
+    };
+    await show(output, { look, changed }, true);
+  }
+
+  #formatEntry(entry: ListEntry): string {
+    return this.long ? lineOf(entry, ENTRY_COLUMNS) : formatEntryPath(entry);
+  }
+
+  async #listPast(client: Client, output: Output, prefix: Path, atMs: number, options: ListOptions): Promise<void> {
+    const report = new BatchReport(output);
+    let isEmpty = true;
+    const then = async function* (): AsyncIterable<ListEntry> {
+      for await (const { path, past, isDropped } of client.past(prefix, atMs)) {
+        isEmpty = false;
+        if (isDropped) report.fail(path, new QdfsError("NOT_FOUND", "the version of that time is no longer kept", { path }));
+        if (past !== undefined && path !== markerOf(prefix)) yield past;
+      }
+    };
+    const { after = "", limit } = options;
+    const entries = entriesAfter(after, this.recursive ? then() : direct(prefix, then()));
+    await this.#print(output, this.newestFirst ? newest(entries, limit) : firstOf(entries, limit));
+    if (isEmpty) await refuseMissing(client, prefix);
+    report.finish();
+  }
+
+  async #print(output: Output, entries: AsyncIterable<ListEntry>): Promise<number> {
+    let listed = 0;
+    for await (const entry of entries) {
+      output.row(entryRow(entry), this.#formatEntry(entry));
+      listed += 1;
+      if (listed % 100 === 0) await output.drained();
+    }
+    return listed;
+  }
+}
+
+async function* entriesAfter(after: Path, entries: AsyncIterable<ListEntry>): AsyncIterable<ListEntry> {
+  for await (const entry of entries) if (compareUtf8(entry.path, after) > 0) yield entry;
+}
+
+async function* firstOf(entries: AsyncIterable<ListEntry>, limit = Number.POSITIVE_INFINITY): AsyncIterable<ListEntry> {
+  let left = limit;
+  for await (const entry of entries) {
+    yield entry;
+    left -= 1;
+    if (left <= 0) return;
+  }
+}
+
+async function* newest(entries: AsyncIterable<ListEntry>, limit?: number): AsyncIterable<ListEntry> {
+  const all = await Array.fromAsync(entries);
+  yield* all.sort((a, b) => b.modifiedAtMs - a.modifiedAtMs).slice(0, limit);
+}
+
+/** The direct children of the directory: deeper entries are collapsed into one entry per subdirectory. */
+async function* direct(prefix: Path, entries: AsyncIterable<ListEntry>): AsyncIterable<ListEntry> {
+  let last = "";
+  for await (const entry of entries) {
+    const [first = "", ...below] = segmentsBelow(prefix, entry.path);
+    const path = unmarked(`${markerOf(prefix)}${first}/`);
+    if (below.length === 0 && !entry.directory) yield entry;
+    else if (path !== last) yield { ...DIRECTORY, path };
+    if (below.length > 0 || entry.directory) last = path;
+  }
+}
+
+const DIRECTORY = {
+  directory: true,
+  link: false,
+  sizeBytes: 0,
+  version: 0,
+  modifiedAtMs: 0,
+  writtenAtMs: 0,
+  by: "",
+  checksum: "",
+};
+
+/** Reports when something below a directory has changed. Until then, nobody has to list it again. */
+class Changes {
+  readonly #client: Client;
+  readonly #directory: Path;
+  #events: AsyncIterator<WatchEvent> | undefined;
+
+  constructor(client: Client, directory: Path) {
+    this.#client = client;
+    this.#directory = directory;
+  }
+
+  /** Starts to watch for changes. @throws QdfsError ACCESS_DENIED */
+  async begin(): Promise<void> {
+    const over = new AbortController();
+    const watching = this.#client.watch(this.#directory, { signal: over.signal, onTrouble: () => over.abort() });
+    this.#events = watching[Symbol.asyncIterator]();
+    await this.#events.next(); // the first event is only a position; none comes if no server can tell
+  }
+
+  /** Resolves when something has changed, or when the watch fails. In that case the next listing reports the error. */
+  async next(): Promise<void> {
+    for (;;) {
+      const next = await this.#events?.next();
+      if (next?.value?.kind !== "position") return;
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import { Command } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { checkBucketRename } from "../../../frontends/buckets/bucket-rename.ts";
+import { habitualFlag } from "../../flags/options.ts";
+import type { TypedFile } from "../../locations/typed-files.ts";
+import type { Output } from "../../output/output.ts";
+import { TwoPathsCommand } from "../../two-paths-command.ts";
+
+export class MvCommand extends TwoPathsCommand {
+  static override paths = [["mv"]];
+  static override usage = Command.Usage({
+    details: `
+      Copies A to B, then deletes A if it has not changed in between. If the client is killed halfway, both files may exist, but
+      the content is never lost. Of several concurrent moves of one file, one succeeds, and the others change nothing. If B ends
+      with / or is a directory, A goes into it and keeps its name.
+
+      A directory is moved recursively, one file at a time. After an interruption, use -T and the whole new name to move the
+      rest, as in \`mv -T /photos /archive/photos\`.
+
+      The settings of a bucket stay with its old name. So a bucket with versioning, object lock or a policy cannot be moved.
+    `,
+    examples: [
+      ["Rename a file", "$0 mv /draft.txt /final.txt"],
+      ["Move it into another directory", "$0 mv /final.txt /archive/"],
+      ["Move all files that match a pattern", "$0 mv '/inbox/*.pdf' /archive/"],
+      ["Move a whole directory", "$0 mv /photos /pictures"],
+    ],
+  });
+
+  readonly habitual = habitualFlag("-r,-R,--recursive");
+
+  protected override readonly refusesDirectory = undefined;
+
+  protected override async checkTree(client: Client, output: Output, from: Path): Promise<void> {
+    const warning = await checkBucketRename(client, from);
+    if (warning !== undefined) output.warning(warning, { path: from, settings: warning });
+  }
+
+  protected override async carry(client: Client, { path: from }: TypedFile, to: Path, by: string) {
+    return await client.move(from, to, { by });
+  }
+}

@@ -1,0 +1,127 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { ifFound } from "../../../core/base/if-found.ts";
+import { parseDirectoryPath, parseFilePath, ROOT, typedName } from "../../../core/base/path.ts";
+import { markerOf } from "../../../core/base/register-name.ts";
+import { formatFiles } from "../../../core/base/units.ts";
+import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
+import { hasFeature } from "../../../core/cluster/levels/features.ts";
+import { author } from "../../../host/local/author.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { parseVersionCondition, type VersionCondition } from "../../flags/version-condition.ts";
+import { expanded, typedItems } from "../../locations/patterns.ts";
+import { onFile } from "../../locations/typed-files.ts";
+import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
+import { type Output, sayIncomplete } from "../../output/output.ts";
+
+export class RmCommand extends ClientCommand {
+  static override paths = [["rm"]];
+  static override usage = Command.Usage({
+    details: `
+      Deletes a file. Its versions stay in the trash for a while: \`qdfs trash\` lists deleted files, and \`qdfs restore PATH\`
+      undeletes one. --discard permanently deletes a single version, for example one that contains a secret. If that was the
+      current version, the previous one becomes current.
+
+      PATH is not treated as a glob pattern if a file or directory has exactly this name, even in the trash, or if you use
+      --discard.
+    `,
+    examples: [
+      ["Delete a file", "$0 rm /draft.txt"],
+      ["Delete several files", "$0 rm /draft.txt /notes.txt"],
+      ["Delete all files that match a pattern", "$0 rm '/photos/*.tmp'"],
+      ["Delete a directory tree", "$0 rm -r /photos"],
+      ["Permanently delete version 3 only", "$0 rm --discard 3 /notes.txt"],
+    ],
+  });
+
+  readonly recursive = Option.Boolean("-r,-R,--recursive", false, { description: "delete every file under PATH" });
+  readonly force = Option.Boolean("-f,--force", false, { description: "do not fail if there is nothing to delete" });
+  readonly ifVersion = Option.String("--if-version", {
+    description: "V delete only if the current version is V (or V#OPERATION, as stat shows it)",
+  });
+  readonly discard = Option.String("--discard", { description: "V permanently delete version V only" });
+  readonly files = Option.Rest({ name: "PATH", required: 1 });
+
+  protected override readonly mutates = true;
+
+  override async run(output: Output): Promise<Exit> {
+    if (this.recursive && this.ifVersion !== undefined)
+      throw new QdfsError("BAD_USAGE", "-r cannot be combined with --if-version");
+    const ifVersion = parseVersionCondition(this.ifVersion);
+    const discarded = parseVersionCondition(this.discard, "--discard");
+    if (discarded !== undefined && (this.recursive || ifVersion !== undefined || this.files.length > 1))
+      throw new QdfsError("BAD_USAGE", "--discard takes one file, and cannot be combined with -r or --if-version");
+    // The root is written as "/" only, so that an empty variable in a script does not delete everything.
+    const wanted = typedItems(this.files, (text) => ({
+      path: this.recursive && text !== "" ? parseDirectoryPath(text) : parseFilePath(text),
+    }));
+    return await this.withClient(async (client) =>
+      forEachItem(output, discarded === undefined ? await expanded(client, wanted) : wanted, async ({ path }) => {
+        const removeOne = () =>
+          discarded === undefined
+            ? this.#removeFile(client, output, path, ifVersion)
+            : this.#removeVersion(client, output, path, discarded);
+        const removing = this.recursive ? this.#removeTree(client, output, path) : removeOne();
+        await (this.force ? ifFound(removing) : removing);
+      }),
+    );
+  }
+
+  async #removeFile(client: Client, output: Output, path: Path, ifVersion: VersionCondition | undefined): Promise<void> {
+    const remove = () => client.remove(path, { ifVersion, by: author() });
+    const { version } = await onFile(client, path, remove, "use -r to delete it with everything below");
+    output.row({ path, version }, `${typedName(path)}@${version} deleted`);
+  }
+
+  async #removeVersion(client: Client, output: Output, path: Path, { version, random }: VersionCondition): Promise<void> {
+    const [found] = await onFile(client, path, () => client.versions(path, { below: version + 1, limit: 1 }));
+    if (found?.version !== version) throw new QdfsError("NOT_FOUND", `${typedName(path)} has no version ${version}`, { path });
+    await client.removeVersion(path, { version, random: random ?? found.operation.random }, { by: author() });
+    output.row({ path, version }, `${typedName(path)}@${version} permanently deleted`);
+  }
+
+  async #removeTree(client: Client, output: Output, directory: Path): Promise<void> {
+    const report = new BatchReport(output);
+    const by = author();
+    const struck = await strikeLeftOut(client, directory);
+    if (struck > 0) output.notice(`${formatFiles(struck)} that the move from MinIO has left out will not be fetched`);
+    const listing = client.list(directory, { recursive: true });
+    await manyAtOnce(output, directory, listing, async (entry) => {
+      if (entry.directory) return await report.attemptDirectory(entry.path, () => removeMarker(client, entry.path, by));
+      await report.attempt(entry.path, async () => {
+        // It is not an error if another client has already deleted the file.
+        const removed = await ifFound(client.remove(entry.path, { by }));
+        if (removed !== undefined) output.row({ path: removed.path, version: removed.version });
+      });
+    });
+    if (directory !== ROOT) await report.attemptDirectory(directory, () => removeMarker(client, markerOf(directory), by));
+    sayIncomplete(output, listing);
+    if (report.isEmpty && struck === 0)
+      throw new QdfsError("NOT_FOUND", `there is nothing under ${directory}`, { path: directory });
+    if (report.done + report.failed === 0) output.notice(`directory deleted`);
+    else output.notice(`${formatFiles(report.done)} deleted`);
+    report.finish();
+  }
+}
+
+/** No listing shows the objects that a move has left out. A token for a part of a bucket cannot read their record either. */
+async function strikeLeftOut(client: Client, directory: Path): Promise<number> {
+  if (!hasFeature(await client.refreshMap(), "leftOutObjects")) return 0;
+  const [{ Buckets }, { realRuntime }] = await Promise.all([
+    import("../../../frontends/buckets/buckets.ts"),
+    import("../../../adapters/runtime/runtime.ts"),
+  ]);
+  try {
+    return await new Buckets(client, realRuntime("quiet")).strikeLeftOut(directory);
+  } catch (error) {
+    if (codeOf(error) === "ACCESS_DENIED") return 0;
+    throw asQdfsError(error);
+  }
+}
+
+/** Removes a directory's marker. Returns false if there is none, as for a directory that exists only through its contents. */
+async function removeMarker(client: Client, marker: Path, by: string): Promise<boolean> {
+  return (await ifFound(client.remove(marker, { by }))) !== undefined;
+}

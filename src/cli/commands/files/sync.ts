@@ -1,0 +1,147 @@
+import { relative, resolve } from "node:path";
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import { type Exit, QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { parseDirectoryPath, ROOT } from "../../../core/base/path.ts";
+import { markerOf } from "../../../core/base/register-name.ts";
+import { nameBelow } from "../../../core/base/relative-path.ts";
+import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
+import { type FilteredTrees, filterMistakes } from "../../../host/sync/filter-mistakes.ts";
+import { type Ignored, ignoredBy } from "../../../host/sync/ignored.ts";
+import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.ts";
+import type { TreeSide } from "../../../host/sync/side.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { habitualFlag } from "../../flags/options.ts";
+import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
+import type { Output } from "../../output/output.ts";
+import { copyTree } from "../../output/tree-report.ts";
+
+export class SyncCommand extends ClientCommand {
+  static override paths = [["sync"]];
+  static override usage = Command.Usage({
+    details: `
+      Synchronizes the directory TARGET with SOURCE, and copies only the files that have changed. A path in the cluster is
+      written as qdfs:/PATH, or as NAME:/PATH for a named cluster (see \`qdfs help cluster\`). Within one cluster, \`qdfs cp
+      -r\` needs less time and space, because its copies share chunks.
+
+      A file has changed if its size or its modification time differs. If its content is still the same, only its time and its
+      permission bits are copied, and the cluster keeps no new version. If permission bits alone have changed, that is noticed
+      only with --checksum, which compares them and the content instead of times. Files without a modification time are
+      always compared by content.
+
+      Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
+
+      --delete deletes nothing if a file could not be copied, or if SOURCE has no files, which may mean that a disk is not
+      mounted.
+
+      On a case-insensitive file system, a file whose name has changed only in case is renamed. Of two names that differ only in
+      case, the second is skipped, and the command fails.
+
+      Patterns have the syntax of .gitignore. Excluded files are neither copied nor deleted. With --include alone, only matching
+      files are synchronized. Beside --exclude, --include only brings back excluded files. A pattern that cannot work, such as
+      ./uploads for /uploads, gets a warning. If it was meant to protect files from --delete, the command changes nothing and fails.
+    `,
+    examples: [
+      ["Back up a directory", "$0 sync photos qdfs:/photos"],
+      ["Also delete files that no longer exist in the source", "$0 sync --delete photos qdfs:/photos"],
+      ["Show what would happen", "$0 sync --delete --dry-run photos qdfs:/photos"],
+      ["Restore the backup", "$0 sync qdfs:/photos photos"],
+      ["Copy to another cluster", "$0 sync qdfs:/photos office:/photos"],
+      ["Exclude some files", "$0 sync --exclude node_modules --exclude '*.tmp' . qdfs:/work"],
+    ],
+  });
+
+  readonly deletes = Option.Boolean("--delete", false, { description: "delete what is in TARGET but not in SOURCE" });
+  readonly byChecksum = Option.Boolean("--checksum", false, {
+    description: "compare content and permission bits instead of times; reads all files of the same size",
+  });
+  readonly force = Option.Boolean("-f,--force", false, {
+    description: "copy to a cluster even if a file and a directory get the same name there",
+  });
+  readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
+  readonly exclude = Option.Array("--exclude", [], { description: "PATTERN exclude matching files; may be repeated" });
+  readonly include = Option.Array("--include", [], { description: "PATTERN include matching files; may be repeated" });
+  readonly habitual = habitualFlag("-a,-r,-P,--archive,--recursive,--progress");
+  readonly source = Option.String({ name: "SOURCE" });
+  readonly target = Option.String({ name: "TARGET" });
+
+  protected override readonly mutates = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const [source, target] = [parseLocation(this.source), parseLocation(this.target)];
+    if (source === undefined && target === undefined) {
+      const path = NAMED.exec(this.target)?.[2] ?? this.target;
+      const example = path.startsWith("/") ? path : `/${path}`;
+      throw new QdfsError("BAD_USAGE", `both places are local; in the cluster, TARGET is qdfs:${example}`);
+    }
+    const ignored = ignoredBy(this.exclude, this.include);
+    return await this.withClients(source, target, async (client, other) => {
+      const from = sideOf(client, this.source, source, { ignored, refusesFile: true });
+      if (source !== undefined && target !== undefined && client.map.clusterId === other.map.clusterId)
+        refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
+      const to = sideOf(other, this.target, target, { ignored, refusesCollisions: !this.force, withAbandoned: true });
+      await this.#checkFilters(output, {
+        roots: [...spellingsOf(this.source, source), ...spellingsOf(this.target, target)],
+        scan: async (see) => {
+          const watching =
+            (isInSource: boolean): Ignored =>
+            (item) => {
+              see(item, isInSource);
+              return ignored(item);
+            };
+          await readThrough(sideOf(client, this.source, source, { ignored: watching(true) }));
+          await readThrough(sideOf(other, this.target, target, { ignored: watching(false) }));
+        },
+      });
+      const report = await copyTree({ source: from, target: to }, output, {
+        same: this.byChecksum ? "content and mode" : "time",
+        delete: this.deletes,
+        dryRun: this.dryRun,
+      });
+      if (output.options.json) output.row({ event: "done", ...report.totals });
+      return report.finish();
+    });
+  }
+
+  /** @throws QdfsError BAD_USAGE: --delete would reach files that a pattern was meant to protect */
+  async #checkFilters(output: Output, trees: FilteredTrees): Promise<void> {
+    const mistakes = await filterMistakes(this, trees);
+    for (const { flag, pattern, message } of mistakes) output.warning(message, { flag, pattern, message });
+    if (this.deletes && mistakes.some(({ exposesFiles }) => exposesFiles))
+      throw new QdfsError("BAD_USAGE", "nothing was copied or deleted, because a pattern would not limit --delete", {
+        hint: "correct the pattern, and try it with --dry-run",
+      });
+  }
+}
+
+function spellingsOf(text: string, location: Location | undefined): readonly string[] {
+  if (location !== undefined) return [text, location.path, `.${location.path}`];
+  return [text, resolve(text), `~/${relative(process.env.HOME ?? "/", text)}`];
+}
+
+/** Lists a tree. Unreadable items are skipped here, because the copy reports them. */
+async function readThrough(side: TreeSide): Promise<void> {
+  if (await side.exists()) for await (const _ of side.items(() => {}));
+}
+
+/** @throws QdfsError BAD_USAGE: each sync would copy the copy again, or delete its own source */
+function refuseOverlap(source: Path, target: Path, deletes: boolean, ignored: Ignored): void {
+  const [outer, inner] = source.length < target.length ? [source, target] : [target, source];
+  if (inner === outer || !(outer === ROOT || inner.startsWith(markerOf(outer)))) return;
+  const name = nameBelow(outer, inner);
+  if ((inner === source && !deletes) || ignored({ name, kind: "directory" })) return;
+  const why =
+    inner === target ? `${source} cannot go into itself` : `${source} would be deleted itself, because it is in ${target}`;
+  throw new QdfsError("BAD_USAGE", why, { hint: `--exclude /${name} leaves it out` });
+}
+
+function sideOf(
+  client: Client,
+  text: string,
+  location: Location | undefined,
+  options: ClusterSideOptions & LocalSideOptions,
+): TreeSide {
+  if (location === undefined) return new LocalSide(text, options);
+  return new ClusterSide(client, parseDirectoryPath(location.path), options);
+}

@@ -1,0 +1,51 @@
+import { Command, Option } from "clipanion";
+import { Exit } from "../../../core/base/errors.ts";
+import { parseDirectoryPath } from "../../../core/base/path.ts";
+import { lineOf } from "../../../core/base/table.ts";
+import { isoTime, parseCount } from "../../../core/base/units.ts";
+import { TRASH_COLUMNS } from "../../../core/views/files.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { type Output, sayIncomplete } from "../../output/output.ts";
+
+export class TrashCommand extends ClientCommand {
+  static override paths = [["trash"]];
+  static override usage = Command.Usage({
+    details: `
+      Lists deleted files under DIR (default: /), each with its last version before the deletion. \`qdfs restore PATH\`
+      undeletes it, and \`qdfs purge\` empties the trash.
+    `,
+    examples: [
+      ["All deleted files", "$0 trash"],
+      ["Restore one", "$0 restore /draft.txt"],
+    ],
+  });
+
+  readonly limit = Option.String("--limit", { description: "K list at most this many files" });
+  readonly prefix = Option.String({ name: "DIR", required: false });
+
+  override async run(output: Output): Promise<Exit> {
+    const prefix = parseDirectoryPath(this.prefix ?? "/");
+    const limit = this.limit === undefined ? undefined : parseCount(this.limit, "--limit", 1);
+    return await this.withClient(async (client) => {
+      let listed = 0;
+      const listing = client.trash(prefix, { limit });
+      for await (const entry of listing) {
+        const { path, version, sizeBytes, modifiedAtMs, writtenAtMs, by } = entry;
+        const row = {
+          path,
+          version,
+          sizeBytes,
+          modifiedAt: isoTime(modifiedAtMs),
+          deletedAt: isoTime(writtenAtMs),
+          deleted: true,
+          by,
+        };
+        output.row(row, lineOf(entry, TRASH_COLUMNS));
+        listed += 1;
+        if (listed % 100 === 0) await output.drained();
+      }
+      sayIncomplete(output, listing);
+      return Exit.DONE;
+    });
+  }
+}

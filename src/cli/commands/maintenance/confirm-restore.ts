@@ -1,0 +1,26 @@
+import { Command } from "clipanion";
+import { Exit } from "../../../core/base/errors.ts";
+import { ClientCommand } from "../../base-command.ts";
+import type { Output } from "../../output/output.ts";
+
+export class ConfirmRestoreCommand extends ClientCommand {
+  static override paths = [["confirm-restore"]];
+  static override usage = Command.Usage({
+    details: `
+      A server with one DataNode that finds its directory rolled back, as after the restore of a file backup, continues with that
+      data. It pauses lifecycle rules, the expiry of the trash and the deletion of unreferenced chunks until you run this command.
+
+      First check that this is the right backup: \`qdfs doctor\` shows its age. Revoke the keys and users again that you have
+      revoked since the backup. After this command, everything that has expired in the meantime is deleted.
+    `,
+    examples: [["The restored data is what you expected", "$0 confirm-restore"]],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    return await this.withClient(async (client) => {
+      const changed = await client.confirmRestore();
+      output.row({ changed }, changed ? "expiry and garbage collection run again" : "there was no restore to confirm");
+      return Exit.DONE;
+    });
+  }
+}

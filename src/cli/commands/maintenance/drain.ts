@@ -1,0 +1,74 @@
+import { Command, Option } from "clipanion";
+import { drained } from "../../../client/admin/goals.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { withStanding } from "../../../core/cluster/membership/leave.ts";
+import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { formatLeavePlan, leaveProgress, leaveRow } from "../../leave.ts";
+import type { Output } from "../../output/output.ts";
+import { checkRoom, ignoreSpaceFlag } from "../../room-check.ts";
+import { waitFor } from "../../wait.ts";
+
+export class DrainCommand extends ClientCommand {
+  static override paths = [["drain"]];
+  static override usage = Command.Usage({
+    details: `
+      Moves all data off a DataNode, so that you can decommission it with \`qdfs remove\`, and waits until it is empty. The
+      DataNode keeps serving in the meantime, and files stay readable and writable and keep their N replicas. A drain is refused
+      if it would leave fewer than N DataNodes or too few for the erasure code, or if the data does not fit on the others.
+      The DataNode must be running to hand over its shards.
+
+      The cluster moves the data in the background, and continues if this command is interrupted or servers restart. Run the
+      same command again to wait for it. \`qdfs nodes\` shows how much is left. --cancel stops the drain, and moves the data
+      back.
+    `,
+    examples: [
+      ["Show what would be moved, and how long it may take", "$0 drain dn-2 --dry-run"],
+      ["Move everything off it", "$0 drain dn-2"],
+      ["Start, and do not wait", "$0 drain dn-2 --no-wait"],
+      ["Cancel the drain", "$0 drain dn-2 --cancel"],
+    ],
+  });
+
+  readonly node = Option.String({ name: "NODE" });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
+  readonly cancel = Option.Boolean("--cancel", false, { description: "cancel the drain, and move the data back" });
+  readonly noWait = Option.Boolean("--no-wait", false, { description: "start, and do not wait until it has finished" });
+  readonly ignoreSpace = ignoreSpaceFlag();
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const number = nodeNamed(this.node);
+    const name = nodeName(number);
+    const step = this.cancel ? LeaveStep.CANCEL : LeaveStep.DRAIN;
+    if (this.cancel && this.noWait) throw new QdfsError("BAD_USAGE", "--cancel never waits: leave out --no-wait");
+    return await this.withClient(async (client) => {
+      const leave = (dryRun: boolean) => client.leave({ node: number, step, dryRun, acceptLoss: false });
+      if (!this.cancel) {
+        await leave(true); // the other refusals come first, because more room would not lift them
+        await checkRoom(client, output, (map) => withStanding(map, number, Standing.DRAINING), { onlyWarn: this.ignoreSpace });
+      }
+      const reply = await leave(this.dryRun);
+      const row = leaveRow(number, this.dryRun, reply);
+      const plan = `${name}: ${formatLeavePlan(row)}`;
+      if (this.dryRun || this.cancel || this.noWait) {
+        // The plan does not count the partitions that are moving already, so only the status can say that none is left.
+        const mayBeEmpty = !this.cancel && !this.dryRun && row.partitions === 0;
+        const isEmpty = mayBeEmpty && drained(number).isReached(await client.status({ eventual: true }));
+        output.row({ ...row, state: this.cancel ? "staying" : isEmpty ? "drained" : "draining" }, plan);
+        return Exit.DONE;
+      }
+      output.notice(plan);
+      const { mapVersion } = await waitFor(client, output, drained(number), leaveProgress(number));
+      output.row(
+        { ...row, state: "drained", mapVersion },
+        `${name} holds nothing any more; remove it with "${shellCommand`qdfs remove ${name}`}"`,
+      );
+      return Exit.DONE;
+    });
+  }
+}

@@ -1,0 +1,157 @@
+import { Command, Option } from "clipanion";
+import { quorumInForce } from "../../../client/admin/goals.ts";
+import type { Client } from "../../../client/connect.ts";
+import { Exit } from "../../../core/base/errors.ts";
+import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../core/base/units.ts";
+import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
+import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
+import { type QuorumTimes, timesWith } from "../../../core/views/response-times.ts";
+import type { SetQuorumReply } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import type { CommandGroup } from "../../entry/verb.ts";
+import { newestMap } from "../../newest-map.ts";
+import type { Output } from "../../output/output.ts";
+import { checkRoom, ignoreSpaceFlag } from "../../room-check.ts";
+import { type Progress, waitFor } from "../../wait.ts";
+
+const PROGRESS: Progress = {
+  lines: ({ rebalance }) => (rebalance === null ? [] : formatRebalance(rebalance)),
+  shownBy: "qdfs quorum",
+};
+
+class QuorumShowCommand extends ClientCommand {
+  static override paths = [["quorum", "show"]];
+  static override usage = Command.Usage({
+    details: `
+      Shows the current quorum, since when it has applied, the expected latencies, and any change in progress.
+    `,
+    examples: [["Show the quorum", "$0 quorum"]],
+  });
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    await this.withClient((client) => show(output, client));
+    return Exit.DONE;
+  }
+}
+
+class QuorumSetCommand extends ClientCommand {
+  static override paths = [["quorum", "set"]];
+  static override usage = Command.Usage({
+    details: `
+      Changes the replication factor (N) and the write and read quorums (W and R) while the cluster is running.
+
+      SPEC is n=3,w=2,r=2, or majority, read-optimized (r=1, w=n), write-optimized (w=1, r=n) or adaptive. Each name can be
+      followed by a replication factor, as in majority,n=5. A quorum that needs more DataNodes than the cluster has is refused,
+      and so are additional copies that do not fit on the disks. w=2,r=2, or just 2, keeps the current N.
+
+      The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, it needs
+      both quorums. Reads and writes continue, and no acknowledged write is lost. Some changes, such as a larger W or a smaller R,
+      scan all files first. If N grows, files are also copied to more DataNodes. --dry-run also estimates the read and write
+      latency, from the current round-trip times between the DataNodes.
+
+      The command waits, and reports the progress on stderr. If you interrupt it, the change continues, even if servers fail. A
+      second \`set\` replaces the first one at any time. To undo a change, set the previous quorum again.
+    `,
+    examples: [
+      ["Show what a change to five replicas would take", "$0 quorum set n=5,w=3,r=3 --dry-run"],
+      ["Read from one replica", "$0 quorum set read-optimized"],
+      ["Start a change, and do not wait for it", "$0 quorum set n=3,w=2,r=2 --no-wait"],
+    ],
+  });
+
+  readonly spec = Option.String({ name: "SPEC" });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show what would change, and change nothing" });
+  readonly noWait = Option.Boolean("--no-wait", false, {
+    description: "return when the change is recorded, not when it has taken effect",
+  });
+  readonly ignoreSpace = ignoreSpaceFlag();
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const complete = omitsReplicas(this.spec) ? undefined : parseQuorumSpec(this.spec);
+    await this.withClient(async (client) => {
+      const wanted = complete ?? parseQuorumSpec(this.spec, (await client.status({ eventual: true })).policy.n);
+      await this.#set(output, client, wanted);
+    });
+    return Exit.DONE;
+  }
+
+  async #set(output: Output, client: Client, wanted: QuorumSpec): Promise<void> {
+    const startedMs = performance.now();
+    await checkRoom(client, output, (map) => ({ ...map, policy: { ...map.policy, ...wanted } }), { onlyWarn: this.ignoreSpace });
+    const reply = await client.setQuorum({ ...wanted, dryRun: this.dryRun });
+    const { before, after, partitions, placements, files, sizeBytes, aboutMs } = reply;
+    const fields = { from: numbersOf(before), to: numbersOf(after), partitions, placements, files, sizeBytes, aboutMs };
+    if (this.dryRun) {
+      const status = await client.status({ eventual: true, peers: true });
+      const map = await newestMap(client, status);
+      const times = (quorum: QuorumSpec) => timesWith(map, status.nodes, quorum.n)(quorum);
+      const [now, then] = [times(before), times(after)];
+      const words = [formatQuorumPlan(reply, true), timesLine("now", now), timesLine("then", then)];
+      output.row({ ...fields, dryRun: true, inForce: false, now, then }, words.filter(Boolean).join("\n"));
+      return;
+    }
+    // Partitions may also move for other reasons, and a cluster that waits for DataNodes has none, so their number says nothing.
+    const isInForce = Boolean(before.sinceMs) && before.n === after.n && before.w === after.w && before.r === after.r;
+    if (this.noWait) {
+      output.row({ ...fields, dryRun: false, inForce: isInForce }, formatQuorumPlan(reply, false));
+      return;
+    }
+    if (!isInForce) output.notice(formatQuorumPlan(reply, false));
+    const { policy } = await waitFor(client, output, quorumInForce(after), PROGRESS);
+    const elapsedMs = Math.round(performance.now() - startedMs);
+    const isUnchanged = isInForce && before.name === after.name;
+    const words = `the quorum ${formatQuorum(policy)} is ${isUnchanged ? "already in force" : `in force after ${formatDuration(elapsedMs)}`}`;
+    output.row({ ...fields, dryRun: false, inForce: true, elapsedMs }, words);
+  }
+}
+
+export const QUORUM_COMMANDS: CommandGroup = {
+  details: `
+    Each file has N replicas. A write needs W of them, and a read needs R. All three numbers can be changed while the cluster is
+    running.
+  `,
+  examples: [
+    ["Show the quorum, and any change in progress", "$0 quorum"],
+    ["Keep five replicas", "$0 quorum set majority,n=5"],
+  ],
+  subcommands: [
+    { name: "quorum show", summary: "show the quorum, and any change in progress", command: QuorumShowCommand },
+    { name: "quorum set", summary: "change the quorum while the cluster is running", command: QuorumSetCommand },
+  ],
+  byDefault: "quorum show",
+};
+
+async function show(output: Output, client: Client): Promise<void> {
+  const status = await client.status({ eventual: true, peers: true });
+  const { rebalance, nodes, policy } = status;
+  const now = timesWith(await newestMap(client, status), nodes, policy.n)(policy);
+  const words = [formatQuorumStatus(status), timesLine("now", now), ...(rebalance === null ? [] : formatRebalance(rebalance))];
+  output.row({ ...quorumRow(status), ...now, rebalance }, words.filter(Boolean).join("\n"));
+}
+
+/** Describes the expected read and write latency. Empty if the DataNodes have too few measurements. */
+function timesLine(when: "now" | "then", { readMs, writeMs }: QuorumTimes): string {
+  if (readMs === null && writeMs === null) return "";
+  const words = (ms: number | null) => (ms === null ? "an unknown time" : `about ${formatDuration(ms)}`);
+  return `${when}, a read takes ${words(readMs)}, and a write ${words(writeMs)}`;
+}
+
+function numbersOf({ n, w, r, name }: QuorumSpec) {
+  return { n, w, r, name };
+}
+
+function formatQuorumPlan(reply: SetQuorumReply, dryRun: boolean): string {
+  const { before, after, partitions, placements, files, sizeBytes, aboutMs } = reply;
+  const head = `from ${formatQuorum(before)} to ${formatQuorum(after)}: ${formatMany(partitions, "partition")} ${dryRun ? "would change" : "to change"}`;
+  if (partitions === 0) return head;
+  const looked = files === 0 ? "no files to scan" : `${formatFiles(files)} to scan`;
+  const copied =
+    placements === 0 ? "nothing to copy" : `${formatCopies(placements)} of partitions to create, about ${formatSize(sizeBytes)}`;
+  return `${head}; ${looked}, ${copied}; takes roughly ${formatDuration(aboutMs)}`;
+}

@@ -1,0 +1,131 @@
+import { Command, Option } from "clipanion";
+import { replaced } from "../../../client/admin/goals.ts";
+import { Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { andList } from "../../../core/base/text.ts";
+import { parseSuperNodeName, superNodeName } from "../../../core/cluster/map/supernodes.ts";
+import { withStanding } from "../../../core/cluster/membership/leave.ts";
+import { accountsOf, machineOf, nodesOn, superNodesOn } from "../../../core/cluster/membership/machines.ts";
+import type { ClusterMap } from "../../../core/wire/messages.ts";
+import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { chunksShortOfShards, formatLeavePlan, formatLoss, formatShardsLacking, leaveProgress, leaveRow } from "../../leave.ts";
+import type { Output } from "../../output/output.ts";
+import { checkRoom } from "../../room-check.ts";
+import { waitFor } from "../../wait.ts";
+
+export class RemoveCommand extends ClientCommand {
+  static override paths = [["remove"]];
+  static override usage = Command.Usage({
+    details: `
+      Permanently removes an empty DataNode (see \`qdfs drain\`) from the cluster. Its name and its data directory are rejected
+      from then on. The same machine may join again as a new DataNode, with an empty data directory.
+
+      Use --dead for a failed DataNode that will never return. You confirm that it is not running anywhere, and will never run
+      again with that disk, because the cluster proceeds on that assumption. Its data is re-replicated to other DataNodes from
+      the remaining copies. The command waits until every file has all its replicas again, and the shards are rebuilt. If some
+      shards cannot be rebuilt, for example because there is no spare DataNode, the last line says so. The removal cannot be
+      cancelled.
+
+      If W or more replicas of a partition are dead (with w=1: one), there may be acknowledged writes that no other replica has.
+      The command then shows how many partitions are affected, and requires --accept-loss. It also requires that flag if chunks
+      may have too few shards left.
+
+      One of several SuperNodes can be removed at any time, as long as a majority of them is reachable. It may be down, or be
+      the leader. Its process exits, and its data directory is rejected from then on. With \`qdfs server\`, the first three machines of the
+      list replace a removed SuperNode by a new one. To remove a whole machine, use \`qdfs retire\`.
+    `,
+    examples: [
+      ["Remove a drained DataNode", "$0 remove dn-2"],
+      ["Show what removing a dead DataNode means", "$0 remove --dead dn-3 --dry-run"],
+      ["Remove a dead DataNode", "$0 remove --dead dn-3"],
+      ["Remove a SuperNode", "$0 remove sn-2"],
+    ],
+  });
+
+  readonly node = Option.String({ name: "NODE" });
+  readonly dead = Option.Boolean("--dead", false, {
+    description: "the DataNode has failed permanently: re-replicate its data to other DataNodes",
+  });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
+  readonly acceptLoss = Option.Boolean("--accept-loss", false, {
+    description: "with --dead: continue even if acknowledged writes may be lost",
+  });
+  readonly noWait = Option.Boolean("--no-wait", false, {
+    description: "with --dead: start, and do not wait until it has finished",
+  });
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    if (/^sn/i.test(this.node)) return await this.#removeSuperNode(output);
+    const number = nodeNamed(this.node);
+    const name = nodeName(number);
+    const step = this.dead ? LeaveStep.REMOVE_DEAD : LeaveStep.REMOVE;
+    if (!this.dead && (this.acceptLoss || this.noWait))
+      throw new QdfsError("BAD_USAGE", "--accept-loss and --no-wait need --dead");
+    return await this.withClient(async (client) => {
+      const before = client.map;
+      // Giving up a lost disk can end an outage, so a lack of room does not prevent it.
+      if (this.dead) await checkRoom(client, output, (map) => withStanding(map, number, Standing.DEAD), { onlyWarn: true });
+      const reply = await client.leave({ node: number, step, dryRun: this.dryRun, acceptLoss: this.acceptLoss });
+      const row = {
+        ...leaveRow(number, this.dryRun, reply),
+        dead: this.dead,
+        losingPartitions: reply.losing,
+        shardLoss: reply.shardLoss || null,
+      };
+      const plan = `${name}: ${formatLeavePlan(row)}${formatLoss(reply)}`;
+      if (this.dryRun || (this.dead && this.noWait)) {
+        output.row({ ...row, state: this.dryRun ? "planned" : "removing" }, plan);
+        return Exit.DONE;
+      }
+      if (this.dead) output.notice(plan);
+      const status = this.dead ? await waitFor(client, output, replaced(number), leaveProgress(number)) : undefined;
+      await releaseDisk(output, before, number, formatLoss(reply) !== "");
+      const fields = { ...row, state: "removed", chunksShortOfShards: chunksShortOfShards(status?.storage) };
+      output.row(fields, `${name} was removed${status === undefined ? "" : formatShardsLacking(status)}`);
+      return Exit.DONE;
+    });
+  }
+
+  /** Removes a SuperNode. --dead is accepted but has no effect, because a SuperNode holds no data that must be copied. */
+  async #removeSuperNode(output: Output): Promise<Exit> {
+    const { node, dryRun } = this;
+    const number = parseSuperNodeName(node);
+    if (number === undefined)
+      throw new QdfsError("BAD_USAGE", `"${node}" is not the name of a SuperNode; the names are sn-1, sn-2, …`);
+    if (this.acceptLoss || this.noWait) throw new QdfsError("BAD_USAGE", "--accept-loss and --no-wait are only for DataNodes");
+    const reply = await this.withClient((client) => client.removeSuperNode(number, { dryRun }));
+    const [remaining, voters] = [reply.remaining.map(superNodeName), reply.voters.map(superNodeName)];
+    const left = `${andList(remaining)} ${remaining.length === 1 ? "is" : "are"} left`;
+    const risk = voters.length === 1 ? `. Without ${voters[0]}, the cluster cannot change` : "";
+    const row = { node, dryRun, remaining, voters, state: dryRun ? "planned" : "removed" };
+    output.row(row, `${node} ${dryRun ? "can be removed; then" : "was removed;"} ${left}${risk}`);
+    return Exit.DONE;
+  }
+}
+
+/** A disk of `qdfs server` also holds the machine's token, and perhaps its SuperNode, which the server moves to another disk. */
+async function releaseDisk(output: Output, before: ClusterMap, number: number, mayHoldLostData: boolean): Promise<void> {
+  const node = before.nodes.find((one) => one.number === number);
+  const machine = node && machineOf(node);
+  if (node === undefined || machine === undefined || accountsOf(before, machine).length === 0) return;
+  if (nodesOn(before, machine).length === 1)
+    return output.notice(shellCommand`that was the last disk of ${machine}. If the machine leaves, run: qdfs retire ${machine}`);
+  const [{ localRepair }, { formatSecretsLeft }] = await Promise.all([
+    import("../../machines/local-repair.ts"),
+    import("../../machines/departure.ts"),
+  ]);
+  const hadSuperNode = superNodesOn(before, machine).length > 0;
+  const repair = hadSuperNode ? await localRepair(before.clusterId, machine).catch(ignoreFailure) : undefined;
+  const isReleased = await repair?.({ step: "release-disks" }).then(() => true, ignoreFailure);
+  if (hadSuperNode && !isReleased)
+    output.notice(
+      `if the disk has a directory "super", keep it mounted until ${machine} has moved that SuperNode to another disk`,
+    );
+  output.notice("take its directory off the list first, or the empty disk joins again as a new DataNode");
+  output.notice(formatSecretsLeft({ machine, nodes: [node.number], hadSuperNode, keepsAccounts: true, mayHoldLostData }));
+}

@@ -1,0 +1,136 @@
+import { Command, Option } from "clipanion";
+import type { Client, NodeRepair } from "../../../client/connect.ts";
+import { withOldNames } from "../../../client/old-names.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { worseOf } from "../../../core/base/failure.ts";
+import { type NodeNumber, nodeName, type Path } from "../../../core/base/ids.ts";
+import { parseFilePath } from "../../../core/base/path.ts";
+import { formatCount, formatFiles } from "../../../core/base/units.ts";
+import type { ClusterMap } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { nodesFor } from "../../flags/node-flag.ts";
+import { formatFinding } from "../../output/format-finding.ts";
+import { type Output, sayIncomplete } from "../../output/output.ts";
+import { startProgress } from "../../output/progress.ts";
+
+/** Files in one request to a DataNode. */
+const BATCH = 100;
+
+export class RepairCommand extends ClientCommand {
+  static override paths = [["repair"]];
+  static override usage = Command.Usage({
+    details: `
+      Compares the replicas of a file: the metadata, the content of every stored version, and every chunk. Copies that are
+      stale, missing or corrupt are repaired from good ones. Without PATH it covers every file, including deleted ones that can
+      be restored, on all DataNodes or on --node.
+
+      The cluster is also self-healing: readers report bad copies, DataNodes catch up, and \`qdfs scrub\` finds corruption in
+      files that nobody reads.
+
+      Exit code 9 if something could not be repaired, 5 if a DataNode does not answer.
+    `,
+    examples: [
+      ["One file, at every replica", "$0 repair /photos/1.jpg"],
+      ["Everything that one DataNode holds", "$0 repair --node dn-2"],
+      ["Everything on all DataNodes", "$0 repair"],
+    ],
+  });
+
+  readonly node = Option.String("--node", { description: "ID repair only the copies on this DataNode, as in dn-2" });
+  readonly remote = Option.String({ name: "PATH", required: false });
+
+  override async run(output: Output): Promise<Exit> {
+    const path = this.remote === undefined ? undefined : parseFilePath(this.remote);
+    return await this.withClient(async (client) => {
+      const worst = path === undefined ? await this.#all(client, output) : await this.#one(client, output, path);
+      if (worst !== undefined) throw worst;
+      return Exit.DONE;
+    });
+  }
+
+  /** Prints a line for each replica. */
+  async #one(client: Client, output: Output, path: Path): Promise<QdfsError | undefined> {
+    const repairs =
+      this.node === undefined
+        ? await client.repair(path)
+        : await Promise.all(nodesFor(client, this.node).map((node) => client.repairAt(node, [path])));
+    let worst: QdfsError | undefined;
+    for (const repair of repairs) {
+      const { node, findings, failure } = repair;
+      const state = stateOf(repair);
+      const words = [`${node}: ${failure ?? STATE_LABELS[state]}`, ...findings.map((finding) => `  ${formatFinding(finding)}`)];
+      output.row(withOldNames({ path, node, state, findings, failure }), words.join("\n"));
+      worst = worseFor(worst, repair, client.map);
+    }
+    return worst;
+  }
+
+  /** Prints a line for each bad copy, and a summary for each DataNode. */
+  async #all(client: Client, output: Output): Promise<QdfsError | undefined> {
+    let worst: QdfsError | undefined;
+    for (const number of nodesFor(client, this.node)) {
+      const totals = { files: 0, found: 0, repaired: 0, unrepaired: 0 };
+      const node = nodeName(number);
+      const progress = startProgress(output, node, "files");
+      try {
+        for await (const paths of batches(client, output, number)) {
+          const repair = await client.repairAt(number, paths);
+          if (repair.failure === undefined) totals.files += paths.length;
+          totals.found += repair.findings.length;
+          totals.repaired += repair.findings.filter(({ repaired }) => repaired).length;
+          totals.unrepaired += repair.unrepaired.length;
+          for (const finding of repair.findings)
+            output.row(withOldNames({ node, ...finding }), `${node}: ${formatFinding(finding)}`);
+          progress.advance(paths.length);
+          worst = worseFor(worst, repair, client.map);
+          if (repair.failure !== undefined) break;
+        }
+      } finally {
+        progress.stop();
+      }
+      const words = `${node}: ${formatFiles(totals.files)} compared; ${formatCount(totals.found)} bad, old or missing ${totals.found === 1 ? "copy" : "copies"}, ${formatCount(totals.repaired)} repaired`;
+      const left = totals.unrepaired === 0 ? "" : `; ${formatFiles(totals.unrepaired)} could not be repaired yet`;
+      output.row(withOldNames({ node, ...totals }), words + left);
+    }
+    return worst;
+  }
+}
+
+async function* batches(client: Client, output: Output, node: NodeNumber): AsyncGenerator<readonly Path[]> {
+  let batch: Path[] = [];
+  for (const listing of [client.list("/", { recursive: true, node }), client.trash("/", { node })]) {
+    for await (const { path, directory } of listing) {
+      if (directory) continue;
+      batch.push(path);
+      if (batch.length < BATCH) continue;
+      yield batch;
+      batch = [];
+    }
+    sayIncomplete(output, listing);
+  }
+  if (batch.length > 0) yield batch;
+}
+
+const STATE_LABELS = {
+  whole: "all copies are good",
+  repaired: "repaired",
+  unrepaired: "not repaired yet",
+  unreachable: "no answer",
+} as const;
+
+function stateOf({ findings, unrepaired, failure }: NodeRepair): keyof typeof STATE_LABELS {
+  if (failure !== undefined) return "unreachable";
+  if (unrepaired.length > 0) return "unrepaired";
+  return findings.length > 0 ? "repaired" : "whole";
+}
+
+/** The worse of `worst` and the failure of this repair, if it has one. */
+export function worseFor(worst: QdfsError | undefined, repair: NodeRepair, { nodes }: ClusterMap): QdfsError | undefined {
+  const { node, unrepaired, failure, findings } = repair;
+  if (failure !== undefined) return worseOf(worst, new QdfsError("CLUSTER_UNREACHABLE", `${node}: ${failure}`, { node }));
+  if (unrepaired.length === 0) return worst;
+  const example = findings.find(({ repaired }) => !repaired);
+  const words = example === undefined ? `its copies of ${unrepaired.join(", ")} are not repaired yet` : formatFinding(example);
+  const why = nodes.some(({ number, full }) => full && nodeName(number) === node) ? "; its disk is full" : "";
+  return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}${why}; it keeps trying`, withOldNames({ node, unrepaired })));
+}

@@ -1,0 +1,158 @@
+import { Command, Option } from "clipanion";
+import { restored } from "../../../client/admin/goals.ts";
+import {
+  failedNodes,
+  replaceNodes,
+  requireRestorable,
+  silentNodes,
+  successorOf,
+  type Target,
+  untilSuperNodesUp,
+} from "../../../client/admin/replace.ts";
+import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
+import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
+import { andList } from "../../../core/base/text.ts";
+import { formatCopies } from "../../../core/base/units.ts";
+import { hostOf } from "../../../core/cluster/map/hosts.ts";
+import { accountsOf, machineOf, superNodesOn } from "../../../core/cluster/membership/machines.ts";
+import { lastAddressOf } from "../../../core/cluster/membership/replacement.ts";
+import { isListed } from "../../../core/doctor/launch.ts";
+import type { Observations } from "../../../core/doctor/observations.ts";
+import { canFollowNewSuperNode } from "../../../core/doctor/supernodes.ts";
+import type { ClusterMap, Node, StatusReply } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { adviseIfInterrupted } from "../../entry/signals.ts";
+import { chunksShortOfShards, formatLoss, formatShardsLacking, REPAIR_PROGRESS } from "../../leave.ts";
+import type { Output } from "../../output/output.ts";
+import { checkRoom } from "../../room-check.ts";
+import { waitFor } from "../../wait.ts";
+
+export class ReplaceCommand extends ClientCommand {
+  static override paths = [["replace"]];
+  static override usage = Command.Usage({
+    details: `
+      Replaces a failed disk or machine by a new, empty one, and waits until every file has all its copies again. NAME is the
+      DataNode of the disk, such as dn-3, or the host name of a machine. \`qdfs doctor\` prints the command with the right name.
+
+      First mount the new disk at the path of the old one, or start the new machine with the old one's host name and command.
+      \`qdfs server\` does not use an empty directory in place of a member, because the disk may only be unmounted. This command
+      lets it start a new DataNode there, and a new SuperNode if the old one was on that disk. It then removes the old DataNode
+      permanently, like \`qdfs remove --dead\`. Healthy disks are not restarted. The accounts of a replaced machine are revoked.
+
+      You confirm that the old disk will never be used again. If data may be lost without it, the command refuses unless you add
+      --accept-loss. If you interrupt the command, run it again. After the loss of most machines, use \`qdfs recover\` instead.
+    `,
+    examples: [
+      ["Replace the disk of dn-3", "$0 replace dn-3"],
+      ["Replace the machine node2, with all its disks and its SuperNode", "$0 replace node2"],
+      ["Replace two disks that held copies of the same files", "$0 replace dn-1 dn-3 --accept-loss"],
+      ["Show what would be replaced, and whether data may be lost", "$0 replace node2 --dry-run"],
+    ],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+  readonly moreNames = Option.Rest({ name: "NAME" });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
+  readonly acceptLoss = Option.Boolean("--accept-loss", false, {
+    description: "continue even if acknowledged writes may be lost",
+  });
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const { name, dryRun, acceptLoss } = this;
+    const names = [name, ...this.moreNames];
+    const targets = names.map(targetOf);
+    const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
+    return await this.withClient(async (client) => {
+      const ports = { client, runtime: realRuntime("quiet") };
+      const before = await client.examine(0, 1);
+      await this.#rebuildSuperNode(output, before, targets);
+      const failed = await failedNodes(ports, targets).catch(async (error: unknown) => {
+        // The SuperNode of a failed disk still answers for some seconds, until its machine ends it.
+        if (codeOf(error) !== "CLUSTER_WAITING") throw error;
+        if (!(await this.#rebuildSuperNode(output, await client.examine(0, 1), targets))) throw error;
+        return await failedNodes(ports, targets);
+      });
+      const nodes = failed.map(({ number }) => number);
+      const loss = await client.vacate({ nodes, acceptLoss, dryRun: true, cancel: false });
+      const row = { name, dryRun, nodes: nodes.map(nodeName), losingPartitions: loss.losing, shardLoss: loss.shardLoss || null };
+      const places = andList(failed.map((node) => `${nodeName(node.number)} at ${lastAddressOf(node)}`));
+      const plan =
+        failed.length === 0 ? `nothing of ${andList(names)} is left to replace` : `to be replaced: ${places}${formatLoss(loss)}`;
+      if (dryRun) {
+        output.row({ ...row, state: "planned" }, plan);
+        return Exit.DONE;
+      }
+      output.notice(plan);
+      adviseIfInterrupted("the replacement is not finished; run the same command again");
+      await replaceNodes(ports, failed, acceptLoss);
+      requireRestorable(await client.examine(0, 1));
+      // The size of a new disk is known only after it has joined.
+      await checkRoom(client, output, (map) => map, { onlyWarn: true });
+      const status = await waitFor(client, output, restored(nodes), REPAIR_PROGRESS);
+      await untilSuperNodesUp(ports, [...names, ...failed.map(machineOf)]);
+      for (const machine of new Set(isListed(before.map) ? failed.map(machineOf) : []))
+        output.notice(await formatOldDisks(machine, failed, before.map, await client.refreshMap(), formatLoss(loss) !== ""));
+      const copies = `every file has ${formatCopies(status.policy.n)}${formatShardsLacking(status)}`;
+      const fields = { ...row, state: "replaced", chunksShortOfShards: chunksShortOfShards(status.storage) };
+      output.row(fields, [...failed.map((node) => formatReplaced(node, status)), copies].join("; "));
+      return Exit.DONE;
+    });
+  }
+
+  /**
+   * With fewer than three machines, there is only one SuperNode. If it was on the failed disk, nobody can change the map.
+   * Returns whether it has been rebuilt.
+   */
+  async #rebuildSuperNode(output: Output, observations: Observations, targets: readonly Target[]): Promise<boolean> {
+    const { map, superNodes } = observations;
+    const [only, other] = superNodes;
+    if (!isListed(map) || only === undefined || other !== undefined || typeof only.answer !== "string") return false;
+    if (!canFollowNewSuperNode(observations)) return false; // that needs `qdfs recover`, as the next step says
+    const replaced = silentNodes(observations, targets).map(lastAddressOf);
+    const { localRepair, rebuildRequest } = await import("../../machines/local-repair.ts");
+    const repair = await localRepair(map.clusterId, hostOf(only.address));
+    if (repair === undefined || this.dryRun) {
+      const how = `run this command on ${hostOf(only.address)}, without --dry-run, to rebuild it first`;
+      throw new QdfsError("CLUSTER_WAITING", `the only SuperNode does not answer. If it was on the failed disk, ${how}`);
+    }
+    await repair({ ...rebuildRequest(map), replaced });
+    output.notice("the SuperNode was on the failed disk, and has been rebuilt from the DataNodes");
+    return true;
+  }
+}
+
+/** @throws QdfsError BAD_USAGE */
+function targetOf(name: string): Target {
+  if (/^sn-\d+$/.test(name))
+    throw new QdfsError("BAD_USAGE", "a SuperNode is replaced with the disk or the machine that it was on: name one of those");
+  return /^dn-\d+$/.test(name) ? { node: nodeNamed(name) } : { machine: name };
+}
+
+function formatReplaced(failed: Node, status: StatusReply): string {
+  const successor = successorOf({ nodes: status.nodes.map(({ node }) => node) }, failed);
+  return `${nodeName(failed.number)} was ${successor === undefined ? "removed" : `replaced by ${nodeName(successor.number)}`}`;
+}
+
+/** A new machine revokes the accounts of its predecessor itself, because only it knows which are its own. */
+async function formatOldDisks(
+  machine: string,
+  failed: readonly Node[],
+  before: ClusterMap,
+  after: ClusterMap,
+  mayHoldLostData: boolean,
+): Promise<string> {
+  const { formatSecretsLeft } = await import("../../machines/departure.ts");
+  const oldest = accountsOf(before, machine).find(({ role }) => role === "admin");
+  const keepsAccounts = oldest === undefined || accountsOf(after, machine).some(({ name }) => name === oldest.name);
+  const nodes = failed.filter((node) => machineOf(node) === machine).map(({ number }) => number);
+  return formatSecretsLeft({
+    machine,
+    nodes,
+    hadSuperNode: superNodesOn(before, machine).length > 0,
+    keepsAccounts,
+    mayHoldLostData,
+  });
+}

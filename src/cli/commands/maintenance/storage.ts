@@ -1,0 +1,163 @@
+import { Command, Option } from "clipanion";
+import { isSettled, stored } from "../../../client/admin/goals.ts";
+import type { Client } from "../../../client/connect.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { formatDuration } from "../../../core/base/units.ts";
+import { formatCode } from "../../../core/cluster/capacity/storage.ts";
+import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
+import {
+  DIRECT_SHARDS,
+  formatDropTime,
+  formatScheme,
+  formatStoragePlan,
+  formatStorageStatus,
+  schemeRow,
+} from "../../../core/views/storage.ts";
+import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import type { CommandGroup } from "../../entry/verb.ts";
+import { storageOf, storageOptions } from "../../flags/storage-flags.ts";
+import { newestMap } from "../../newest-map.ts";
+import type { Output } from "../../output/output.ts";
+import { STORAGE_PROGRESS, setStorage } from "../../storage.ts";
+import { waitFor } from "../../wait.ts";
+
+function untilDoneFlag() {
+  return Option.Boolean("--until-done", false, { description: "wait until all files are stored with the configured scheme" });
+}
+
+class StorageShowCommand extends ClientCommand {
+  static override paths = [["storage", "show"]];
+  static override usage = Command.Usage({
+    details: `
+      Shows whether large files are stored as copies or erasure-coded, which failures that survives, and any conversion in progress.
+    `,
+    examples: [
+      ["Show how files are stored", "$0 storage"],
+      ["Wait for a conversion to finish", "$0 storage --until-done"],
+    ],
+  });
+
+  readonly untilDone = untilDoneFlag();
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    await this.withClient((client) => this.#show(output, client));
+    return Exit.DONE;
+  }
+
+  async #show(output: Output, client: Client): Promise<void> {
+    // Fail at once if no SuperNode answers. Only the later polls of --until-done wait for one.
+    const first = await client.status({ eventual: true });
+    const status = this.untilDone ? await waitFor(client, output, stored(), STORAGE_PROGRESS) : first;
+    const map = await newestMap(client, status);
+    const [scheme, fitting] = [schemeOf(map), fittingCode(map)];
+    const words = [
+      formatScheme(scheme),
+      ...(scheme.k === 0 ? [] : [formatDropTime(scheme)]),
+      ...(scheme.directShards ? [DIRECT_SHARDS] : []),
+      ...formatStorageStatus(status.storage),
+      ...(fitting
+        ? [`${formatCode(fitting)} would fit this cluster: ${shellCommand`qdfs storage set ${formatCode(fitting)} --dry-run`}`]
+        : []),
+    ];
+    const fields = {
+      settled: isSettled(status),
+      status: status.storage ? { uncheckedBytes: 0, ...status.storage } : null,
+      fits: fitting ? formatCode(fitting) : null,
+    };
+    output.row({ ...schemeRow(scheme), ...fields }, words.join("\n"));
+  }
+}
+
+class StorageSetCommand extends ClientCommand {
+  static override paths = [["storage", "set"]];
+  static override usage = Command.Usage({
+    details: `
+      Changes how large files are stored, both existing and new ones, while the cluster is running.
+
+      CODE is copies, or an erasure code K+M: each chunk is split into K data shards, M parity shards are added, and each shard is
+      stored on a different DataNode. Any K shards are enough to read the chunk. 4+2 takes half the space of three copies, and
+      needs six DataNodes. 2+2 needs four, and 2+1 needs three.
+
+      The command first shows how much space the code saves, and which failures it survives. A code is refused if too many shards
+      would share a host or a zone. One that survives fewer disk failures than copies do, or fewer than M, needs --accept-risk.
+      Copies are refused if there is not enough space for them.
+
+      With --direct-shards, clients encode large files themselves and write no copies, so a put with 4+2 writes a third as much.
+      The DataNodes check the parity afterwards. A disk snapshot can lose the files that are written while it is taken.
+
+      The DataNodes convert the files in the background, and the files stay readable and writable. --until-done (or --wait without
+      a value) returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
+      --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
+    `,
+    examples: [
+      ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
+      ["Use half the space, with six DataNodes or more", "$0 storage set 4+2"],
+      ["Write large files as shards from the start", "$0 storage set 4+2 --direct-shards"],
+      ["Return to copies, and wait for the conversion", "$0 storage set copies --until-done"],
+    ],
+  });
+
+  /** A CODE may be several words, because people type `4 + 2`. */
+  readonly words = Option.Rest({ name: "CODE", required: 1 });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show what would change, and change nothing" });
+  readonly acceptRisk = storageOptions.acceptRisk();
+  readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
+  readonly directShards = storageOptions.directShards();
+  readonly untilDone = untilDoneFlag();
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    if (this.dryRun && this.untilDone)
+      throw new QdfsError("BAD_USAGE", "--dry-run changes nothing to wait for: leave out --until-done");
+    const wanted = storageOf(this.words.join(" "), this);
+    await this.withClient((client) => (this.dryRun ? this.#plan(output, client, wanted) : this.#set(output, client, wanted)));
+    return Exit.DONE;
+  }
+
+  async #plan(output: Output, client: Client, wanted: SetStorageRequest): Promise<void> {
+    const reply = await client.setStorage({ ...wanted, dryRun: true });
+    const risk = reply.risk === "" ? [] : [`needs --accept-risk: ${reply.risk}`];
+    output.row(
+      { ...rowOf(reply), dryRun: true, settled: false },
+      [...formatStoragePlan(reply, client.map.policy.n), ...risk].join("\n"),
+    );
+  }
+
+  async #set(output: Output, client: Client, wanted: SetStorageRequest): Promise<void> {
+    const startedMs = performance.now();
+    const fields = { ...rowOf(await setStorage(client, wanted, (text) => output.notice(text))), dryRun: false };
+    const code = formatCode(wanted);
+    if (!this.untilDone)
+      return output.row({ ...fields, settled: false }, `the storage is set to ${code}; \`qdfs storage\` shows the progress`);
+    await waitFor(client, output, stored(wanted), STORAGE_PROGRESS);
+    const elapsedMs = Math.round(performance.now() - startedMs);
+    output.row({ ...fields, settled: true, elapsedMs }, `everything is stored as ${code} after ${formatDuration(elapsedMs)}`);
+  }
+}
+
+export const STORAGE_COMMANDS: CommandGroup = {
+  details: `
+    Large files are stored as full copies, or with erasure coding, which needs less space. You can change between the two while
+    the cluster is running. See docs/operations/erasure-coding.md.
+  `,
+  examples: [
+    ["Show how files are stored", "$0 storage"],
+    ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
+  ],
+  subcommands: [
+    { name: "storage show", summary: "show how large files are stored", command: StorageShowCommand },
+    { name: "storage set", summary: "change to copies or to an erasure code", command: StorageSetCommand, args: "<CODE>" },
+  ],
+  byDefault: "storage show",
+};
+
+function rowOf({ before, after, risk, sizeBytes, chunkBytes = 0, diskBytes = 0 }: SetStorageReply): object {
+  return { from: schemeRow(before), to: schemeRow(after), risk, sizeBytes, chunkBytes, diskBytes };
+}

@@ -1,0 +1,74 @@
+import { Command, Option } from "clipanion";
+import { Exit } from "../../../core/base/errors.ts";
+import { nodeName } from "../../../core/base/ids.ts";
+import { formatCount, formatDuration, formatMany, formatSize } from "../../../core/base/units.ts";
+import { withWeights } from "../../../core/cluster/capacity/weights.ts";
+import type { ClusterMap, NodeWeight, SetWeightsReply } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { isBySize } from "../../flags/weights-rule.ts";
+import { type Output, table } from "../../output/output.ts";
+import { checkRoom, ignoreSpaceFlag } from "../../room-check.ts";
+
+export class WeightsCommand extends ClientCommand {
+  static override paths = [["weights"]];
+  static override usage = Command.Usage({
+    details: `
+      Sets the weights of all DataNodes, which decide their shares of the data. The cluster then rebalances in the background.
+      \`qdfs nodes\` shows the current weights.
+
+      With the RULE size, disks of unequal size fill evenly, as far as the copies of a file can still go to different machines and
+      disks. The size of a DataNode is that of its file system, or its --capacity. DataNodes that join later get a weight by their
+      size, too, and --weight has no effect. Existing weights never change by themselves, so run the command again after you have
+      resized a disk. A cluster that \`qdfs server\` creates from a list of directories has this rule from the start.
+
+      With the RULE equal, every weight becomes 1. The --weight of a DataNode applies again from its next start.
+    `,
+    examples: [
+      ["Show what weights by size would gain, and how much would move", "$0 weights size --dry-run"],
+      ["Let the disks fill evenly", "$0 weights size"],
+    ],
+  });
+
+  readonly rule = Option.String({ name: "RULE" });
+  readonly dryRun = Option.Boolean("--dry-run", false, { description: "show the plan and do nothing" });
+  readonly ignoreSpace = ignoreSpaceFlag();
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const { rule, dryRun } = this;
+    const bySize = isBySize(rule);
+    const reply = await this.withClient(async (client) => {
+      const plan = await client.setWeights({ bySize, dryRun: true });
+      const weights = new Map(plan.nodes.map(({ node, weight }) => [node, weight]));
+      const change = (map: ClusterMap): ClusterMap => withWeights(map, ({ number, weight }) => weights.get(number) ?? weight);
+      await checkRoom(client, output, change, { onlyWarn: this.ignoreSpace });
+      return dryRun ? plan : await client.setWeights({ bySize, dryRun });
+    });
+    const nodes = reply.nodes.map((row) => ({ ...row, node: nodeName(row.node) }));
+    output.row({ ...reply, nodes, limiting: nodeName(reply.limiting), rule, dryRun }, formatWeights(reply, dryRun));
+    return Exit.DONE;
+  }
+}
+
+function formatWeights(reply: SetWeightsReply, dryRun: boolean): string {
+  const { nodes, fitsBytes, fitsBytesBefore, limiting, partitions, sizeBytes, aboutMs } = reply;
+  const total = nodes.reduce((sum, { share }) => sum + share, 0);
+  const percent = (share: number): string => `${((100 * share) / total).toFixed(1)}%`;
+  const rows = table<NodeWeight>(nodes, [
+    { title: "node", cell: ({ node }) => nodeName(node) },
+    { title: "size", cell: ({ capacityBytes }) => formatSize(capacityBytes), right: true },
+    { title: "old weight", cell: ({ weightBefore }) => formatCount(weightBefore), right: true },
+    { title: "new weight", cell: ({ weight }) => formatCount(weight), right: true },
+    { title: "old share", cell: ({ shareBefore }) => percent(shareBefore), right: true },
+    { title: "new share", cell: ({ share }) => percent(share), right: true },
+  ]);
+  const moves = `${formatMany(partitions, "partition")} to move, about ${formatSize(sizeBytes)} and ${formatDuration(aboutMs)}`;
+  return [
+    rows,
+    `${formatSize(fitsBytes)} of files fit until the first disk (${nodeName(limiting)}) is full; with the old weights, ${formatSize(fitsBytesBefore)}`,
+    partitions === 0 ? "no partition has to move" : moves,
+    dryRun ? "nothing was changed" : "the weights are set; `qdfs status` shows the rebalancing",
+  ].join("\n");
+}

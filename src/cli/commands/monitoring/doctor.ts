@@ -1,0 +1,201 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import { withOldNames } from "../../../client/old-names.ts";
+import { codeOf, Exit, ignoreFailure } from "../../../core/base/errors.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { fitProse } from "../../../core/base/terminal.ts";
+import { oneLine } from "../../../core/base/text.ts";
+import { formatCount, formatFiles, formatMany, parseCount } from "../../../core/base/units.ts";
+import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
+import { type BackupAge, backupAge } from "../../../core/doctor/backup.ts";
+import { byCause } from "../../../core/doctor/causes.ts";
+import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
+import type { DoctorFinding } from "../../../core/doctor/finding.ts";
+import { headline } from "../../../core/doctor/headline.ts";
+import { type HealthRow, type HostRow, healthRows, hostRows } from "../../../core/doctor/health-rows.ts";
+import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
+import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../../core/views/servers.ts";
+import { formatSuperNodes, superNodeRows } from "../../../core/views/supernodes.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { askForDiskProblems } from "../../disk-problems.ts";
+import { mirrorsIfAny } from "../../mirrors-if-any.ts";
+import { type Output, table } from "../../output/output.ts";
+
+/** Files whose replicas are compared by default, which takes about two seconds. */
+const DOCTOR_FILES_DEFAULT = 10_000;
+
+export class DoctorCommand extends ClientCommand {
+  static override paths = [["doctor"]];
+  static override usage = Command.Usage({
+    details: `
+      Troubleshoots the cluster: lists its problems, most serious first, with the commands that fix them. It also shows
+      under-replicated files, what would be lost or unavailable if one more DataNode or machine failed, clock skew, disk usage,
+      and the age of the newest backup of the SuperNode's state. An administrator of a secure cluster also sees which tokens
+      expire soon, and which are unused. The command queries every server directly, so it works while all SuperNodes are down.
+      It changes nothing.
+
+      "critical" means that files cannot be read or written, or that the last copy of a file is at risk. "warning" means that
+      something needs attention. A "note" is only informational.
+
+      The exit code is 0 if there are at most notes, 11 if there are warnings or critical problems, and 5 if the cluster could
+      not be reached.
+    `,
+    examples: [
+      ["Find problems, and how to fix them", "$0 doctor"],
+      ["Compare the replicas of at most 100,000 files", "$0 doctor --limit 100000"],
+      ["For scripts and monitoring", "$0 doctor --json || echo 'check the cluster'"],
+    ],
+  });
+
+  readonly limit = Option.String("--limit", {
+    description: `K compare the replicas of at most this many files (default: ${formatCount(DOCTOR_FILES_DEFAULT)}; 0: none)`,
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);
+    // A machine that waits with a new address looks lost from its old one, and the whole cluster may be unreachable.
+    const moved = await (await import("../../machines/moved-machines.ts")).movedFindings(
+      this.wait === undefined ? this.addresses() : [],
+    );
+    return await this.#examine(output, filesMax, moved).catch((error: unknown) => {
+      if (moved.length > 0 && codeOf(error) === "CLUSTER_UNREACHABLE")
+        output.row({ healthy: false, findings: moved }, fitProse(moved.flatMap(findingLines).join("\n")));
+      throw error;
+    });
+  }
+
+  async #examine(output: Output, filesMax: number, moved: readonly DoctorFinding[]): Promise<Exit> {
+    return await this.withClient(async (client) => {
+      const examined = await client.examine(filesMax);
+      const diskProblems = await askForDiskProblems(examined.map);
+      const observations = { ...examined, diskProblems, ...(await examineBuckets(client, examined)) };
+      // The usual advice would give up the servers that only wait at their new addresses.
+      const findings = [...moved, ...diagnose(observations).map((one) => (moved.length > 0 ? { ...one, fix: [] } : one))];
+      const healthy = isHealthy(findings);
+      const nodes = healthRows(observations);
+      const hosts = hostRows(observations);
+      const { checked = 0, isAll = false } = observations.files ?? {};
+      const { clusterId, version: mapVersion } = observations.map;
+      const files = observations.files === undefined ? null : { checked, all: isAll, belowN: observations.files.thin.length };
+      const backup = backupAge(observations);
+      const { status = {} } = observations;
+      const members = { supernodes: superNodeRows(status), supernodesMayFail: observations.status?.supernodesMayFail ?? 0 };
+      output.row(
+        {
+          clusterId,
+          mapVersion,
+          healthy,
+          findings: withOldNames(findings),
+          nodes,
+          hosts,
+          files,
+          backup: backup ?? null,
+          mirrors: observations.mirrors?.map(mirrorRow) ?? null,
+          ...members,
+        },
+        formatDiagnosis(
+          observations,
+          findings.map((one) => forCluster(one, this.cluster)),
+          nodes,
+          hosts,
+          backup,
+        ),
+      );
+      return healthy ? Exit.DONE : Exit.VIOLATION;
+    });
+  }
+}
+
+/** Skipped during an outage, when listing the buckets would only wait for a timeout. */
+async function examineBuckets(client: Client, observations: Observations): Promise<Partial<Observations>> {
+  if (ledStatus(observations) === undefined) return {};
+  const mirrors = await mirrorsIfAny(client, observations.status);
+  if (answering(observations).size < observations.nodes.size) return { mirrors };
+  const [{ lapsedPolicies }, { usersProblem }, { webhookRefusals }, { realRuntime }] = await Promise.all([
+    import("../../../frontends/iam/policy/authors.ts"),
+    import("../../../frontends/iam/users/account.ts"),
+    import("../../../frontends/s3/webhooks/refusals.ts"),
+    import("../../../adapters/runtime/runtime.ts"),
+  ]);
+  const runtime = realRuntime("quiet");
+  return {
+    mirrors,
+    purgeableBytes: mayNeedAutoPurge(observations)
+      ? await (await import("../../../frontends/buckets/purgeable.ts")).purgeableBytes(client, runtime)
+      : undefined,
+    publicAcls: await (await import("../../../frontends/buckets/public-acls.ts")).publicAcls(client, runtime),
+    endedAllows: await (await import("../../../frontends/iam/ended-allows.ts")).endedAllows(client, runtime),
+    lapsedPolicies: await lapsedPolicies(client, runtime),
+    invalidBuckets: await (await import("../../../frontends/buckets/invalid-buckets.ts")).invalidBuckets(client, runtime),
+    partialQuotas: await (await import("../../../frontends/buckets/partial-quotas.ts")).partialQuotas(client, runtime),
+    policyWarnings: await (await import("../../../frontends/iam/stored-policy-warnings.ts")).storedPolicyWarnings(
+      client,
+      runtime,
+    ),
+    withLeftOut: await bucketsWithLeftOut(client, runtime),
+    movedWithAcls: await (await import("../../../frontends/buckets/minio-acls.ts")).movedWithAcls(client, runtime),
+    usersProblem: await usersProblem(client, runtime),
+    refusals: await webhookRefusals(client, runtime),
+  };
+}
+
+/** Adds `-c NAME` to the suggested commands, which would otherwise change the default cluster. Server commands take addresses. */
+function forCluster(finding: DoctorFinding, cluster: string | undefined): DoctorFinding {
+  if (cluster === undefined) return finding;
+  const named = () => shellCommand`qdfs -c ${cluster} `;
+  return { ...finding, fix: finding.fix.map((command) => command.replace(/^qdfs (?!supernode|datanode|server|help)/, named)) };
+}
+
+const MARKS = { critical: "!!", warning: "! ", note: "- " } as const;
+
+function formatDiagnosis(
+  observations: Observations,
+  all: readonly DoctorFinding[],
+  rows: readonly HealthRow[],
+  hosts: readonly HostRow[],
+  backup: BackupAge | undefined,
+): string {
+  const { map, files, status } = observations;
+  const findings = byCause(all);
+  const wrong = findings.filter(({ severity }) => severity !== "note").length;
+  const verdict = wrong === 0 ? "healthy" : formatMany(wrong, "problem");
+  const looked = files === undefined ? "no files were compared" : `the replicas of ${formatFiles(files.checked)} were compared`;
+  const lines = [
+    headline(map, answering(observations), status, files).sentence,
+    `cluster ${map.clusterId}: ${verdict}; ${looked}`,
+    ...formatSuperNodes(status ?? {}),
+    ...(observations.mirrors ?? []).map(formatMirrorLine),
+    ...findings.flatMap((finding) => ["", ...findingLines(finding)]),
+    "",
+    table(rows, SERVER_COLUMNS),
+    ...hostLines(hosts),
+    ...(backup === undefined ? [] : ["", `${backup.words}   # ${backup.make}`]),
+  ];
+  return fitProse(lines.join("\n"));
+}
+
+/** Empty if all DataNodes run on one machine, or each on its own: then the table of DataNodes is enough. */
+function hostLines(hosts: readonly HostRow[]): readonly string[] {
+  if (hosts.length < 2 || hosts.every(({ nodes }) => nodes.length === 1)) return [];
+  return ["", table(hosts, MACHINE_COLUMNS)];
+}
+
+function findingLines({ severity, what, count, examples, fix }: DoctorFinding): readonly string[] {
+  const more = count > examples.length && examples.length > 1 ? [`     … of ${formatCount(count)}`] : [];
+  return [
+    `${MARKS[severity]} ${oneLine(what)}`,
+    ...examples.map((one) => `     ${oneLine(one)}`),
+    ...more,
+    ...fix.map((command) => `   > ${command}`),
+  ];
+}
+
+/** Returns undefined if the buckets cannot be listed. */
+async function bucketsWithLeftOut(client: Client, runtime: Runtime): Promise<readonly string[] | undefined> {
+  const { Buckets } = await import("../../../frontends/buckets/buckets.ts");
+  const buckets = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+  return buckets?.filter(({ leftOut }) => leftOut === "pending").map(({ name }) => name);
+}

@@ -1,0 +1,132 @@
+import { Command, Option } from "clipanion";
+import { withOldNames } from "../../../client/old-names.ts";
+import { Exit } from "../../../core/base/errors.ts";
+import { oneLine } from "../../../core/base/text.ts";
+import { formatFiles, formatSize } from "../../../core/base/units.ts";
+import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
+import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
+import { formatTrashReach } from "../../../core/cluster/retention/retention.ts";
+import { diskFindings } from "../../../core/doctor/disks.ts";
+import { statusHeadline } from "../../../core/doctor/headline.ts";
+import {
+  clusterNews,
+  formatAdaptive,
+  formatBadCopies,
+  formatGarbage,
+  formatQuorumStatus,
+  formatRebalance,
+  nodeColumns,
+  nodeRow,
+  quorumRow,
+} from "../../../core/views/cluster.ts";
+import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
+import { formatStorageStatus } from "../../../core/views/storage.ts";
+import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../../core/views/supernodes.ts";
+import { formatWorkers, workerRows } from "../../../core/views/workers.ts";
+import type { ClusterMap, StatusReply } from "../../../core/wire/messages.ts";
+import { ClientCommand } from "../../base-command.ts";
+import { askForDiskProblems } from "../../disk-problems.ts";
+import { watchFlag } from "../../flags/options.ts";
+import { mirrorsIfAny } from "../../mirrors-if-any.ts";
+import { newestMap } from "../../newest-map.ts";
+import { type Row, show } from "../../output/live.ts";
+import { type Output, sayIncomplete, table } from "../../output/output.ts";
+
+export class StatusCommand extends ClientCommand {
+  static override paths = [["status"]];
+  static override usage = Command.Usage({
+    details: `
+      Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies or shards
+      are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The exit
+      code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
+
+      A store level is shown once a feature is in use that older servers do not support. From then on, no server can be
+      downgraded to an older release. With several SuperNodes, the output names the leader, and says how many more of them may
+      fail before the cluster can no longer be reconfigured.
+
+      --workers adds the background workers of each DataNode and of the SuperNode that answers, such as scrub, repair,
+      rebalancing and garbage collection, with their state and progress.
+
+      Without a terminal, --watch prints the state again when a server goes up or down, an alarm is raised or cleared, or the
+      quorum changes. Changes of the load or the number of files do not print it again.
+    `,
+    examples: [
+      ["The cluster at a glance", "$0 status"],
+      ["See it change", "$0 status --watch"],
+      ["What runs in the background", "$0 status --workers"],
+      ["Print JSON, for scripts", "$0 status --json"],
+    ],
+  });
+
+  readonly watch = watchFlag();
+  readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers and their progress" });
+
+  override async run(output: Output): Promise<Exit> {
+    return await this.withClient(async (client) => {
+      const look = async () => {
+        const status = await client.status({ partitions: true, eventual: this.watch, workers: this.workers });
+        if (!this.watch) sayIncomplete(output, status); // it is among the alarms, too
+        const map = await newestMap(client, status);
+        const mirrors = await mirrorsIfAny(client, status);
+        const disks = diskFindings({ map, diskProblems: await askForDiskProblems(map) });
+        const alarms = [...disks.map(({ what }) => what), ...status.alarms];
+        return { rows: [rowOf(map, { ...status, alarms }, this.workers, mirrors)] };
+      };
+      await show(output, { look }, this.watch);
+      return Exit.DONE;
+    });
+  }
+}
+
+function rowOf(map: ClusterMap, status: StatusReply, withWorkers: boolean, mirrors?: readonly MirrorStatus[]): Row {
+  const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
+  const nodes = status.nodes.map(nodeRow);
+  const supernodes = superNodeRows(status);
+  const storeLevel = storeLevelOf(map);
+  const words = [
+    statusHeadline(map, status).sentence,
+    `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
+    ...formatSuperNodes(status),
+    formatQuorumStatus(status),
+    ...(adaptive === null ? [] : [formatAdaptive(policy, adaptive)]),
+    `${formatFiles(files)}, ${formatSize(bytes)}`,
+    ...(waitingFor === "" ? [] : [`waiting: ${waitingFor}`]),
+    ...(rebalance === null ? [] : formatRebalance(rebalance)),
+    ...formatStorageStatus(status.storage),
+    ...formatGarbage(garbage),
+    ...(garbage?.trashReachMs ? [formatTrashReach(policy, garbage.trashReachMs)] : []),
+    ...(mirrors ?? []).map(formatMirrorLine),
+    ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
+    ...formatBadCopies(nodes),
+    ...(supernodes.length < 2 ? [] : ["", table(supernodes, SUPERNODE_COLUMNS)]),
+    ...(withWorkers ? ["", ...formatWorkers(status)] : []),
+    ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
+  ];
+  const quorum = quorumRow(status);
+  const fields = {
+    clusterId,
+    mapVersion,
+    quorum,
+    state,
+    files,
+    bytes,
+    nodes,
+    supernodes,
+    supernodesMayFail: status.supernodesMayFail ?? 0,
+    alarms,
+    waitingFor,
+    rebalance,
+    garbage,
+    autoPurge: policy.autoPurge ?? false,
+    storeLevel,
+    storage: status.storage ?? null,
+    mirrors: mirrors?.map(mirrorRow) ?? null,
+    ...(withWorkers && { workers: workerRows(status) }),
+  };
+  return {
+    key: clusterId,
+    json: withOldNames(fields),
+    words: words.join("\n"),
+    news: [clusterNews(status), superNodeNews(status)],
+  };
+}

@@ -1,0 +1,299 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import { several } from "../../../core/base/concurrency/parallel.ts";
+import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { parseDirectoryPath } from "../../../core/base/path.ts";
+import { markerOf } from "../../../core/base/register-name.ts";
+import { formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
+import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
+import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
+import {
+  applyOptions,
+  type BucketOptions,
+  optionsOf,
+  parseOptions,
+  type ShownOptions,
+} from "../../../frontends/buckets/bucket-options.ts";
+import { type Bucket, Buckets } from "../../../frontends/buckets/buckets.ts";
+import { openedByAcls, publicAclsOf } from "../../../frontends/buckets/public-acls.ts";
+import { type SizesByKind, usageInBucket } from "../../../frontends/buckets/usage.ts";
+import { author } from "../../../host/local/author.ts";
+import { ClientCommand } from "../../base-command.ts";
+import type { CommandGroup } from "../../entry/verb.ts";
+import { printAccess } from "../../output/access-rows.ts";
+import { warnOfLapsedPolicies } from "../../output/lapsed-policies.ts";
+import { type Output, table } from "../../output/output.ts";
+import { formatPurged } from "../../output/purged.ts";
+
+const SETTINGS_HELP = `
+  With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still needs one.
+  A URL that ends with a slash returns the index.html there, so a bucket can host a static website. --public none also removes
+  anonymous access that a policy or an ACL grants, which the list shows as custom.
+
+  With --public-acls ignore, the bucket accepts public ACLs, but neither new nor existing ones make anything public. Buckets
+  that come from MinIO start with this setting. With --public-acls honor, such ACLs take effect, also for users from MinIO.
+
+  With --versions on, the bucket keeps every new version until somebody deletes exactly that version, for example with
+  \`qdfs rm --discard\`. With --versions off, it keeps new versions as any other directory does.
+
+  With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. Those that it
+  has now are permanently deleted. This cannot be combined with versioning, object lock or notifications.
+
+  With --quota 500GiB, gateways, mounts and the web console reject an object that would take the bucket over this size. The quota
+  counts all versions if the bucket has versioning. It does not limit \`qdfs put\` and \`qdfs import\`.
+`;
+
+abstract class BucketCommand extends ClientCommand {
+  protected override readonly mutates: boolean = true;
+
+  /** Connects, and translates the errors of buckets. `name` is the bucket that the work is about, if there is one. */
+  protected async withBuckets(
+    name: string | undefined,
+    work: (buckets: Buckets, client: Client) => Promise<void>,
+  ): Promise<Exit> {
+    const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
+    return await this.withClient(async (client) => {
+      try {
+        await work(new Buckets(client, realRuntime("quiet")), client);
+      } catch (error) {
+        throw asQdfsError(error, name);
+      }
+      return Exit.DONE;
+    });
+  }
+}
+
+/** The arguments that `create` and `set` share. */
+abstract class BucketSettingsCommand extends BucketCommand {
+  readonly bucket = Option.String({ name: "NAME" });
+  readonly public = Option.String("--public", { description: "read|none anonymous access, without an access key" });
+  readonly publicAcls = Option.String("--public-acls", { description: "ignore|honor whether ACLs can make data public" });
+  readonly versions = Option.String("--versions", { description: "on|off versioning: whether to keep every version" });
+  readonly trash = Option.String("--trash", {
+    description: "on|off whether deleted files and old versions are kept for a while",
+  });
+  readonly quota = Option.String("--quota", { description: "SIZE|off maximum size of the bucket" });
+
+  /** Applies the options to an existing bucket, and prints its row. */
+  protected async apply(buckets: Buckets, client: Client, output: Output, name: string, options: BucketOptions): Promise<void> {
+    await applyOptions(buckets, name, options, author());
+    // To MinIO, 0 means no quota.
+    if (options.quotaBytes === 0) output.notice("with a quota of 0, the bucket cannot grow. For no quota, write --quota off");
+    if (options.hasTrash === false) await emptyTrash(client, output, name);
+    list(output, [rowOf({ ...(await buckets.require(name)), name })]);
+  }
+}
+
+class BucketLsCommand extends BucketCommand {
+  static override paths = [["bucket", "ls"]];
+  static override usage = Command.Usage({
+    details: `
+      Lists the buckets with their settings, and the logical sizes of their current objects, their old versions and their trash.
+      The versions behind delete markers count as old versions. Sizes that cannot be counted are empty, or null in JSON.
+    `,
+    examples: [["List the buckets and their settings", "$0 bucket ls"]],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    return await this.withBuckets(undefined, async (buckets, client) => {
+      const all = await buckets.list();
+      const sizes = new Map<string, SizesByKind>();
+      await several(all, FILES_IN_FLIGHT, async ({ name, versioned }) => {
+        const usage = await usageInBucket(client, `/${name}`, versioned).catch(ignoreFailure);
+        if (usage?.reply.incomplete === "") sizes.set(name, usage.sizes);
+      });
+      const rows = all.map((bucket) => ({ ...rowOf(bucket), ...(sizes.get(bucket.name) ?? UNKNOWN_SIZES) }));
+      list(output, rows, SIZE_COLUMNS);
+      for (const { what, fix } of publicAclsOf(all)) output.notice(`${what}. To end all anonymous access: ${fix}`);
+      // A bucket still shows as `custom` when its policy no longer allows anything.
+      if (rows.some((row) => row.public === "custom")) await warnOfLapsedPolicies(client, output);
+    });
+  }
+}
+
+class BucketCreateCommand extends BucketSettingsCommand {
+  static override paths = [["bucket", "create"]];
+  static override usage = Command.Usage({
+    details: `
+      Creates a bucket, which is a top-level directory, and applies the settings that you give.
+
+      ${SETTINGS_HELP}
+    `,
+    examples: [
+      ["Create a bucket", "$0 bucket create photos"],
+      ["Create one that keeps nothing that is deleted or overwritten", "$0 bucket create cache --trash off"],
+    ],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    const [name, options] = [parseBucketName(this.bucket), parseOptions(this)];
+    return await this.withBuckets(name, async (buckets, client) => {
+      await buckets.create(name, author());
+      await this.apply(buckets, client, output, name, options);
+    });
+  }
+}
+
+class BucketSetCommand extends BucketSettingsCommand {
+  static override paths = [["bucket", "set"]];
+  static override usage = Command.Usage({
+    details: `
+      Changes the settings that you give, and keeps the others. Gateways apply a change within a second.
+
+      ${SETTINGS_HELP}
+    `,
+    examples: [
+      ["Let everybody read the objects", "$0 bucket set photos --public read"],
+      ["Keep all versions", "$0 bucket set photos --versions on"],
+      ["Keep nothing that is deleted or overwritten", "$0 bucket set cache --trash off"],
+      ["Limit the size", "$0 bucket set photos --quota 500GiB"],
+    ],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    const [name, options] = [parseBucketName(this.bucket), parseOptions(this)];
+    if (Object.values(options).every((option) => option === undefined))
+      throw new QdfsError("BAD_USAGE", "bucket set needs a setting: --public, --public-acls, --versions, --trash or --quota");
+    return await this.withBuckets(name, (buckets, client) => this.apply(buckets, client, output, name, options));
+  }
+}
+
+class BucketAccessCommand extends BucketCommand {
+  static override paths = [["bucket", "access"]];
+  static override usage = Command.Usage({
+    details: `
+      Lists who can reach a bucket, and by which policy, ACL or role: everybody, groups, users, service accounts, S3 keys and
+      tokens. It asks the same code as a gateway. In a secure cluster, it needs an administrator's token.
+
+      A grant is listed if it applies to any possible object. Conditions are shown and assumed to be satisfiable, except those on
+      the caller's name, which are evaluated. What everybody may do is not repeated for each user. A group shows what a new
+      member would get. Sessions and presigned URLs count as the key that made them. With --json, each line is one grant with all
+      its actions. The command fails if it cannot make a complete list.
+    `,
+    examples: [["Who can reach this bucket?", "$0 bucket access photos"]],
+  });
+
+  protected override readonly mutates = false;
+  readonly bucket = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const name = parseBucketName(this.bucket);
+    const [{ bucketAccess }, { realRuntime }] = await Promise.all([
+      import("../../../frontends/iam/bucket-access.ts"),
+      import("../../../adapters/runtime/runtime.ts"),
+    ]);
+    return await this.withBuckets(name, async (_, client) => {
+      const { rows, incomplete } = await bucketAccess(client, realRuntime("quiet"), name);
+      printAccess(output, rows);
+      if (incomplete.length === 0) return;
+      const why = `the policies for ${incomplete.join(", ")} have too many overlapping wildcards`;
+      throw new QdfsError("WRONG_STATE", `the list may be incomplete, because ${why}`, {
+        hint: "`qdfs user can` checks one object",
+      });
+    });
+  }
+}
+
+class BucketRmCommand extends BucketCommand {
+  static override paths = [["bucket", "rm"]];
+  static override usage = Command.Usage({
+    details: `
+      Deletes a bucket with its settings and its policy. The bucket must have neither objects nor versions.
+    `,
+    examples: [["Delete an empty bucket", "$0 bucket rm cache"]],
+  });
+
+  readonly bucket = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const name = parseBucketName(this.bucket);
+    return await this.withBuckets(name, async (buckets) => {
+      await buckets.remove(name, author());
+      output.notice(`the bucket ${name} is deleted`);
+      output.row({ name, removed: true });
+    });
+  }
+}
+
+export const BUCKET_COMMANDS: CommandGroup = {
+  details: `
+    Every top-level directory is an S3 bucket. These commands manage buckets and their settings: anonymous access, versioning,
+    trash and quota.
+  `,
+  examples: [
+    ["List the buckets", "$0 bucket ls"],
+    ["Create one", "$0 bucket create photos"],
+    ["Let everybody read its objects", "$0 bucket set photos --public read"],
+  ],
+  subcommands: [
+    { name: "bucket ls", summary: "list the buckets and their settings", command: BucketLsCommand },
+    { name: "bucket create", summary: "create a bucket", command: BucketCreateCommand },
+    { name: "bucket set", summary: "change the settings of a bucket", command: BucketSetCommand },
+    { name: "bucket access", summary: "list who can reach a bucket", command: BucketAccessCommand },
+    { name: "bucket rm", summary: "delete an empty bucket", command: BucketRmCommand },
+  ],
+};
+
+/** @throws QdfsError BAD_USAGE, BAD_PATH */
+function parseBucketName(typed: string): string {
+  const name = parseDirectoryPath(typed).slice(1);
+  if (name !== "" && !name.includes("/")) return name;
+  throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top-level directories are, such as /photos`);
+}
+
+function rowOf(bucket: Bucket): Row {
+  return {
+    name: bucket.name,
+    createdAt: isoTime(bucket.createdAtMs),
+    ...optionsOf(bucket),
+    ...(openedByAcls(bucket) && { publicByAcl: true }),
+  };
+}
+
+/** The DataNodes would do this by themselves, but only when they next read the settings. */
+async function emptyTrash(client: Client, output: Output, bucket: string): Promise<void> {
+  const kinds = { trash: true, versions: true, uploads: false };
+  try {
+    const purged = await client.purge(markerOf(`/${bucket}`), kinds);
+    if (purged.trashFiles + purged.oldVersions > 0) output.notice(formatPurged(purged, kinds, false));
+    for (const { node, why } of purged.absent)
+      output.warning(`the setting is stored, but ${node} does not apply it yet: ${why}`, { node });
+  } catch (error) {
+    if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    output.notice("the DataNodes purge what the bucket has kept within ten minutes");
+  }
+}
+
+const UNKNOWN_SIZES = { currentBytes: null, oldVersionBytes: null, trashBytes: null };
+const SIZE_COLUMNS = (
+  [
+    ["current", "currentBytes"],
+    ["old versions", "oldVersionBytes"],
+    ["in trash", "trashBytes"],
+  ] as const
+).map(([title, field]) => ({
+  title,
+  cell: ({ [field]: sizeBytes }: Row) => (typeof sizeBytes === "number" ? formatSize(sizeBytes) : ""),
+}));
+
+interface Row extends ShownOptions, Partial<Record<keyof SizesByKind, number | null>> {
+  readonly name: string;
+  readonly createdAt: string | null;
+  readonly publicByAcl?: boolean;
+}
+
+function list(output: Output, rows: readonly Row[], more: typeof SIZE_COLUMNS = []): void {
+  if (output.options.json) for (const row of rows) output.row(row);
+  else {
+    const columns = [
+      { title: "name", cell: (row: Row) => row.name },
+      { title: "public", cell: (row: Row) => (row.publicByAcl ? `${row.public} (ACL)` : row.public) },
+      { title: "versions", cell: (row: Row) => row.versions },
+      { title: "quota", cell: (row: Row) => (row.quotaBytes === null ? "off" : formatSize(row.quotaBytes)) },
+      { title: "created", cell: (row: Row) => (row.createdAt === null ? "" : formatTime(Date.parse(row.createdAt))) },
+      { title: "trash", cell: (row: Row) => row.trash },
+      ...more,
+    ];
+    output.text(table(rows, columns));
+  }
+}

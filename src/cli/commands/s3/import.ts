@@ -1,0 +1,120 @@
+import { Command, Option } from "clipanion";
+import { type Exit, QdfsError } from "../../../core/base/errors.ts";
+import { parseDirectoryPath } from "../../../core/base/path.ts";
+import { isMinioVolume } from "../../../host/minio/move-record.ts";
+import { ClientCommand } from "../../base-command.ts";
+import type { Output } from "../../output/output.ts";
+
+export class ImportCommand extends ClientCommand {
+  static override paths = [["import"]];
+  static override usage = Command.Usage({
+    details: `
+      Migrates a bucket from another S3 service, such as MinIO, with versions, metadata, tags and ETags. URL is
+      https://HOST[:PORT]/BUCKET, the same with http://, or s3://BUCKET for a bucket at --endpoint-url, at AWS_ENDPOINT_URL, or
+      else at Amazon. A name after s3:// that has a dot or a port, or is that of a known machine, is a host with TLS. TARGET is
+      the directory for the objects (default: /BUCKET).
+
+      To copy only some objects, add the prefix of their names. With BUCKET/2025/, the contents of that directory are copied
+      into TARGET. With BUCKET/2025, all objects with that prefix are copied, such as 2025/a and 2025.txt.
+
+      The credentials for the other service are taken from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, and
+      its region from AWS_REGION. Without them, the profile in ~/.aws is used.
+
+      If the source bucket has versioning, it is enabled for the bucket of TARGET, too, and the versions are copied in their
+      order, with their locks. Lifecycle rules are copied last, unless the bucket has its own.
+
+      By default, versions get the time of the import and new IDs, and the bucket is private. --preserve keeps more. times: the
+      times of versions, from which lifecycle rules then count, so they may delete objects at once. ids: the old version IDs
+      still work, although listings show new ones. policy: the bucket's policy, which may make it public. quota: MinIO's quota.
+      tags: the tags of the bucket. With times, the servers cannot be downgraded to a release before 0.3.0 any more.
+
+      Only new and changed objects are copied. To resume an interrupted import, run the same command again. To migrate with
+      little downtime, run it while the old service is still in use, and once more after the last change there. Do not run it
+      later, because it overwrites newer objects in the cluster.
+
+      --delete asks the other service about each file before it deletes any. It deletes nothing if the listing was broken or
+      empty, or if an object could not be copied.
+
+      Instead of a URL, you can name the data directory of a single-drive MinIO that is stopped. All its buckets are then
+      checked and copied, with everything that --preserve keeps, and so are its users. --dry-run needs no cluster for that.
+
+      A copy of MinIO's directory with --leave-out records the objects that stay behind. --left-out fetches exactly those from the
+      running MinIO, for all buckets or for the one in URL. It skips every object that was written or deleted here since, so you
+      can run it while your programs use the cluster.
+    `,
+    examples: [
+      ["Copy a bucket from a MinIO server", "$0 import http://10.0.0.7:9000/photos"],
+      ["Keep times, version IDs, policy, quota and tags, too", "$0 import --preserve all http://10.0.0.7:9000/photos"],
+      ["Copy what has changed, and delete what was deleted at the source", "$0 import --delete http://10.0.0.7:9000/photos"],
+      ["Copy one directory of a bucket at Amazon", "$0 import --profile work s3://photos/2025/ /photos/2025"],
+      ["See what MinIO's directory holds, and what cannot be copied", "$0 import --dry-run /old/minio"],
+      ["Fetch the objects that a move has left out", "$0 import --left-out http://10.0.0.7:9100"],
+    ],
+  });
+
+  readonly deletes = Option.Boolean("--delete", false, { description: "delete what is in TARGET but no longer in the bucket" });
+  readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
+  readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the service that hosts s3://BUCKET" });
+  readonly profile = Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
+  readonly preserve = Option.String("--preserve", {
+    description: "LIST also keep these, separated by commas: times, ids, policy, quota, tags, or all",
+  });
+  readonly leaveOut = Option.Boolean("--leave-out", false, {
+    description: "copy MinIO's directory although some of it cannot be copied; the users that this concerns are disabled",
+  });
+  readonly leftOut = Option.Boolean("--left-out", false, {
+    description: "fetch only the objects that --leave-out has left in MinIO, unless they were written or deleted since",
+  });
+  readonly rootUser = Option.String("--root-user", {
+    description: "NAME the root user of MinIO's directory, who may own service accounts (default: MINIO_ROOT_USER)",
+  });
+  readonly url = Option.String({ name: "URL" });
+  readonly target = Option.String({ name: "TARGET", required: false });
+
+  protected override readonly mutates = true;
+
+  override async run(output: Output): Promise<Exit> {
+    if (this.leftOut) return await this.fetchLeftOut(output);
+    if (!this.url.includes("://") && (/^[./]/.test(this.url) || isMinioVolume(this.url))) return await this.fromDirectory(output);
+    if (this.leaveOut || this.rootUser !== undefined)
+      throw new QdfsError("BAD_USAGE", "--leave-out and --root-user apply only to a directory of MinIO", {
+        hint: "--left-out fetches the objects that a move has left out",
+      });
+    const { importBucket, openSource, parsePreserve } = await import("../../import-bucket.ts");
+    const keep = parsePreserve(this.preserve);
+    const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
+    const directory = parseDirectoryPath(this.target ?? `/${source.bucket}`);
+    const options = { ...source, directory, deletes: this.deletes, dryRun: this.dryRun, keep };
+    return await this.withClient(async (client) => {
+      if (!keep.policy || this.dryRun) return await importBucket(client, output, options);
+      const { withPolicyAuthor } = await import("../../policy-author.ts");
+      const cluster = { client, addresses: this.addresses(), runtime: source.runtime };
+      return await withPolicyAuthor(cluster, (policyAuthor) => importBucket(client, output, { ...options, policyAuthor }));
+    });
+  }
+
+  private async fetchLeftOut(output: Output): Promise<Exit> {
+    const { target, endpointUrl, profile, preserve, rootUser } = this;
+    if (this.deletes || this.leaveOut || [target, preserve, rootUser].some((value) => value !== undefined))
+      throw new QdfsError("BAD_USAGE", "--left-out takes no TARGET, --delete, --preserve, --leave-out or --root-user");
+    if (!this.url.includes("://"))
+      throw new QdfsError("BAD_USAGE", "--left-out needs the URL of the running MinIO, such as http://HOST:PORT", {
+        hint: "to copy a directory without what cannot be copied, use --leave-out",
+      });
+    const { openSource } = await import("../../import-bucket.ts");
+    const { importLeftOut } = await import("../../import-left-out.ts");
+    const source = await openSource(this.url, { endpointUrl, profile }, output, true);
+    return await this.withClient((client) => importLeftOut(client, output, source, this.dryRun));
+  }
+
+  private async fromDirectory(output: Output): Promise<Exit> {
+    const { target, endpointUrl, profile, preserve } = this;
+    if (this.deletes || [target, endpointUrl, profile, preserve].some((value) => value !== undefined))
+      throw new QdfsError("BAD_USAGE", "a directory of MinIO takes no TARGET, --delete, --endpoint-url, --profile or --preserve");
+    const { importDirectory, previewDirectory } = await import("../../import-directory.ts");
+    const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
+    const options = { directory: this.url, leavesOut: this.leaveOut, rootUser };
+    if (this.dryRun) return await previewDirectory(output, options);
+    return await this.withClient((client) => importDirectory(client, this.addresses(), output, options));
+  }
+}

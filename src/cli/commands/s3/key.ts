@@ -1,0 +1,136 @@
+import { Command, Option } from "clipanion";
+import type { Client } from "../../../client/connect.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { isRootAccount } from "../../../core/cluster/accounts.ts";
+import type { AccessKey } from "../../../frontends/iam/keys/open-keys.ts";
+import { type NewKey, S3Keys, type WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
+import { ClientCommand } from "../../base-command.ts";
+import type { CommandGroup } from "../../entry/verb.ts";
+import { CreateAccountCommand } from "../../flags/account-flags.ts";
+import { printAccounts, printNewKey } from "../../output/account-rows.ts";
+import type { Output } from "../../output/output.ts";
+
+class KeyCreateCommand extends CreateAccountCommand {
+  static override paths = [["key", "create"]];
+  static override usage = Command.Usage({
+    details: `
+      Creates an access key and a secret key for S3 clients. The secret key is shown only once. Gateways accept the key within a
+      second.
+
+      In a secure cluster, a key can be read-only, limited to buckets with --prefix, and limited in time with --ttl. In an open
+      cluster, every key may read and write all buckets, so --role reader, --prefix and --ttl are refused.
+    `,
+    examples: [
+      ["Create a key that may read and write all buckets", "$0 key create --role writer --name backup"],
+      ["Let a client write to one bucket", "$0 key create --role writer --prefix /photos --name camera"],
+      ["Let a client read one bucket for a month", "$0 key create --prefix /photos --ttl 30d --name anna"],
+    ],
+  });
+
+  readonly role = Option.String("--role", {
+    description: "ROLE reader or writer (default: reader, but writer in an open cluster)",
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    if (this.role !== undefined && this.role !== "reader" && this.role !== "writer")
+      throw new QdfsError("BAD_USAGE", `--role takes reader or writer, not ${JSON.stringify(this.role)}`);
+    if (this.policies && this.role !== "writer") throw new QdfsError("BAD_USAGE", "--policies needs --role writer");
+    const [ifSecure, ifOpen] = [this.account(this.role ?? "reader"), this.account(this.role ?? "writer")];
+    const pair = this.importedPair();
+    const created = await this.withClient(async (client) => {
+      return await createKey(client, (await (await keysOf(client)).canLimit()) ? ifSecure : ifOpen, pair);
+    });
+    const { name, role, prefixes } = created.account;
+    output.notice(
+      `the key ${name} may ${role === "reader" ? "read" : "read and write"} ${prefixes.includes("/") ? "all buckets" : prefixes.join(", ")}`,
+    );
+    printNewKey(output, created);
+    return Exit.DONE;
+  }
+}
+
+class KeyLsCommand extends ClientCommand {
+  static override paths = [["key", "ls"]];
+  static override usage = Command.Usage({
+    details: `
+      Lists the S3 access keys without their secret keys. A secure cluster also shows when each was last used, to about an hour.
+    `,
+    examples: [["List the keys", "$0 key ls"]],
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    printAccounts(output, await this.withClient(async (client) => (await keysOf(client)).list()));
+    return Exit.DONE;
+  }
+}
+
+class KeyRevokeCommand extends ClientCommand {
+  static override paths = [["key", "revoke"]];
+  static override usage = Command.Usage({
+    details: `
+      Revokes the key that \`qdfs key ls\` shows under NAME. Within a second, gateways reject it, and the presigned URLs that it signed.
+    `,
+    examples: [["Revoke a key", "$0 key revoke camera"]],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+  readonly force = Option.Boolean("--force", false, {
+    description: "revoke the account s3-users although all S3 users lose their secret keys",
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    await this.withClient(async (client) => {
+      if (!this.force) await protectUserSecrets(client, this.name);
+      await (await keysOf(client)).revoke(this.name);
+    });
+    output.notice(`the key ${this.name} is revoked`);
+    warnIfRootKey(output, this.name);
+    output.row({ name: this.name, revoked: true });
+    return Exit.DONE;
+  }
+}
+
+export const KEY_COMMANDS: CommandGroup = {
+  details: `
+    S3 clients authenticate with an access key and a secret key. In a secure cluster, only administrators can manage keys. qdfs
+    commands and the client library use tokens instead: see \`qdfs help token\`.
+  `,
+  examples: [
+    ["Create a key that may read and write all buckets", "$0 key create --role writer --name backup"],
+    ["List the keys", "$0 key ls"],
+    ["Revoke one", "$0 key revoke backup"],
+  ],
+  subcommands: [
+    { name: "key create", summary: "create an S3 access key", command: KeyCreateCommand },
+    { name: "key ls", summary: "list the S3 access keys", command: KeyLsCommand },
+    { name: "key revoke", summary: "revoke an S3 access key", command: KeyRevokeCommand },
+  ],
+};
+
+export async function keysOf(client: Client): Promise<S3Keys> {
+  const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
+  return new S3Keys(client, realRuntime("quiet"));
+}
+
+export async function createKey(client: Client, wanted: WantedKey, pair: AccessKey | undefined): Promise<NewKey> {
+  const [{ createS3Key }, { realRuntime }] = await Promise.all([
+    import("../../../frontends/iam/users/account.ts"),
+    import("../../../adapters/runtime/runtime.ts"),
+  ]);
+  return await createS3Key(client, realRuntime("quiet"), wanted, pair);
+}
+
+export async function protectUserSecrets(client: Client, revoked: string): Promise<void> {
+  const [{ requireKeepsUserSecrets }, { realRuntime }] = await Promise.all([
+    import("../../../frontends/iam/users/account.ts"),
+    import("../../../adapters/runtime/runtime.ts"),
+  ]);
+  await requireKeepsUserSecrets(client, realRuntime("quiet"), revoked);
+}
+
+/** Revoking the root key is allowed, because it may have been stolen. But its name does not show what it is. */
+export function warnIfRootKey(output: Output, name: string): void {
+  if (!isRootAccount(name)) return;
+  const message = `${name} was the root key. Its clients and links are now refused, and the Allow statements of its bucket policies no longer apply. Its service accounts still work. The next start of the server that sets the root key makes it valid again, so if it was stolen, configure another access key and secret first`;
+  output.warning(message, { name, rootKey: true, message });
+}

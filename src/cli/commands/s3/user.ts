@@ -1,0 +1,258 @@
+import { Command, Option } from "clipanion";
+import type { ServiceAccountOptions } from "../../../client/user-types.ts";
+import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { parseDuration } from "../../../core/base/units.ts";
+import { readSmallFile } from "../../../host/local/small-file.ts";
+import type { CommandGroup } from "../../entry/verb.ts";
+import type { Output } from "../../output/output.ts";
+import { printPolicyWarnings } from "../../output/policy-warnings.ts";
+import { refusalReasons } from "../../output/user-changes.ts";
+import { printCredentials, printGroups, printPolicies, printServiceAccounts, printUsers } from "../../output/user-rows.ts";
+import { fileOrStdin, UserCommand, UserSecretCommand } from "../../user-command.ts";
+import { UserCanCommand } from "./user-can.ts";
+import { PERMISSION_SUBCOMMANDS } from "./user-permissions.ts";
+import { TRANSFER_SUBCOMMANDS } from "./user-transfer.ts";
+
+class UserAddCommand extends UserSecretCommand {
+  static override paths = [["user", "add"]];
+  static override usage = Command.Usage({
+    details: `
+      Adds an S3 user. NAME is its access key. A generated secret key is shown only once. A user without a policy may do only what
+      bucket policies and public access allow.
+    `,
+    examples: [
+      ["Add a user who may read and write all buckets", "$0 user add anna --policy readwrite"],
+      ["Keep the secret key that an application already uses", "$0 user add backup --group apps --secret-key-file secret.txt"],
+    ],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+  readonly policy = Option.Array("--policy", { description: "POLICY attach this named policy; may be repeated" });
+  readonly group = Option.Array("--group", {
+    description: "GROUP join this group, which is created if necessary; may be repeated",
+  });
+
+  override async run(output: Output): Promise<Exit> {
+    const options = { secretKey: this.givenSecret(output), policies: this.policy, groups: this.group };
+    const credentials = await this.withUsers((users) => users.add(this.name, options));
+    const isBare = this.policy === undefined && this.group === undefined;
+    output.notice(`the user ${this.name} is added${isBare ? ". It has no policy yet: see qdfs help user attach" : ""}`);
+    printCredentials(output, credentials, options.secretKey === undefined);
+    return Exit.DONE;
+  }
+}
+
+class UserLsCommand extends UserCommand {
+  static override paths = [["user", "ls"]];
+  static override usage = Command.Usage({
+    details: "Lists the users, or what the flags select. It never shows secret keys.",
+    examples: [
+      ["List the users", "$0 user ls"],
+      ["List the groups and the named policies", "$0 user ls --groups --policies"],
+    ],
+  });
+
+  protected override readonly mutates = false;
+  readonly groups = Option.Boolean("--groups", false, { description: "list the groups" });
+  readonly policies = Option.Boolean("--policies", false, { description: "list the named policies" });
+  readonly keys = Option.Boolean("--keys", false, { description: "list the service accounts" });
+
+  override async run(output: Output): Promise<Exit> {
+    const all = await this.withUsers((users) => users.list());
+    if (this.groups) printGroups(output, all.groups);
+    if (this.policies) printPolicies(output, all.policies);
+    if (this.keys) printServiceAccounts(output, all.serviceAccounts);
+    if (this.groups || this.policies || this.keys) return Exit.DONE;
+    if (all.users.length === 0) output.notice("there are no users. `qdfs user add` adds one");
+    printUsers(output, all.users);
+    return Exit.DONE;
+  }
+}
+
+class UserShowCommand extends UserCommand {
+  static override paths = [["user", "show"]];
+  static override usage = Command.Usage({
+    details: "Shows a user with its groups and service accounts, or a single service account.",
+    examples: [["Show a user", "$0 user show anna"]],
+  });
+
+  protected override readonly mutates = false;
+  readonly name = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const all = await this.withUsers((users) => users.list());
+    const users = all.users.filter(({ name }) => name === this.name);
+    const groups = all.groups.filter(({ members }) => members.includes(this.name));
+    const accounts = all.serviceAccounts.filter(({ user, accessKey }) => user === this.name || accessKey === this.name);
+    if (users.length + accounts.length === 0)
+      throw new QdfsError("NOT_FOUND", `there is no user or service account called ${JSON.stringify(this.name)}`);
+    printUsers(output, users);
+    printGroups(output, groups);
+    printServiceAccounts(output, accounts);
+    return Exit.DONE;
+  }
+}
+
+class UserRmCommand extends UserCommand {
+  static override paths = [["user", "rm"]];
+  static override usage = Command.Usage({
+    details: `
+      Removes a user together with its service accounts, or a single service account. Its sessions and presigned URLs stop working.
+      Its objects stay.
+    `,
+    examples: [["Remove a user", "$0 user rm anna"]],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    await this.withUsers((users) => users.remove(this.name));
+    output.row({ name: this.name, removed: true }, `${this.name} is removed`);
+    return Exit.DONE;
+  }
+}
+
+abstract class UserStatusCommand extends UserCommand {
+  readonly name = Option.String({ name: "NAME" });
+  protected abstract readonly enabled: boolean;
+
+  override async run(output: Output): Promise<Exit> {
+    const { name, enabled } = this;
+    const reasons = await this.withUsers(async (users, nowMs) => {
+      await users.setEnabled(name, enabled);
+      return enabled ? refusalReasons(await users.list(), name, nowMs) : [];
+    });
+    const but = reasons.length === 0 ? "" : `, but gateways still refuse it, because ${reasons.join(" and ")}`;
+    output.row({ name, enabled, ...(but && { stillRefused: reasons }) }, `${name} is ${enabled ? "enabled" : "disabled"}${but}`);
+    return Exit.DONE;
+  }
+}
+
+class UserDisableCommand extends UserStatusCommand {
+  static override paths = [["user", "disable"]];
+  static override usage = Command.Usage({
+    details:
+      "Disables a user or a service account. The service accounts, sessions and presigned URLs of a user stop working too.",
+    examples: [["Lock a user out", "$0 user disable anna"]],
+  });
+
+  protected override readonly enabled = false;
+}
+
+class UserEnableCommand extends UserStatusCommand {
+  static override paths = [["user", "enable"]];
+  static override usage = Command.Usage({
+    details: "Enables a disabled user or service account again.",
+    examples: [["Let a user in again", "$0 user enable anna"]],
+  });
+
+  protected override readonly enabled = true;
+}
+
+class UserSecretKeyCommand extends UserSecretCommand {
+  static override paths = [["user", "secret"]];
+  static override usage = Command.Usage({
+    details: "Replaces the secret key of a user or a service account. The service accounts of a user keep their own secret keys.",
+    examples: [["Generate a new secret key", "$0 user secret anna"]],
+  });
+
+  readonly name = Option.String({ name: "NAME" });
+
+  override async run(output: Output): Promise<Exit> {
+    const given = this.givenSecret(output);
+    const credentials = await this.withUsers((users) => users.setSecret(this.name, given));
+    output.notice(`the secret key of ${this.name} is set`);
+    printCredentials(output, credentials, given === undefined);
+    return Exit.DONE;
+  }
+}
+
+class UserKeyCommand extends UserSecretCommand {
+  static override paths = [["user", "key"]];
+  static override usage = Command.Usage({
+    details: `
+      Creates a service account: an additional access key with at most the permissions of the user NAME. With --update, NAME is the
+      access key of a service account, and the flags change it. \`qdfs user rm\`, \`disable\` and \`secret\` accept its access key too.
+    `,
+    examples: [
+      ["Create a limited key for 90 days", "$0 user key anna --policy-file read-photos.json --ttl 90d --name gallery"],
+      ["Remove the expiry of a key", "$0 user key --update anna-gallery --ttl never"],
+    ],
+  });
+
+  readonly owner = Option.String({ name: "NAME" });
+  readonly update = Option.Boolean("--update", false, { description: "change an existing service account" });
+  readonly accessKey = Option.String("--access-key", { description: "KEY the access key (default: generate one)" });
+  readonly policyFile = Option.String("--policy-file", { description: "FILE allow only what this policy document allows too" });
+  readonly inherit = Option.Boolean("--inherit", false, { description: "give it all permissions of the user, as by default" });
+  readonly ttl = Option.String("--ttl", { description: "DURATION time until it expires, as in 90d (default: never)" });
+  readonly name = Option.String("--name", { description: "LABEL a short name for listings" });
+  readonly description = Option.String("--description", { description: "TEXT what the key is for" });
+
+  override async run(output: Output): Promise<Exit> {
+    const { owner, accessKey } = this;
+    if (this.update && (accessKey ?? this.secretKeyFile) !== undefined)
+      throw new QdfsError("BAD_USAGE", "--update cannot change the keys. `qdfs user secret` replaces the secret key");
+    const options = this.options();
+    const ttlMs = this.ttl === undefined || this.ttl === "never" ? undefined : parseDuration(this.ttl);
+    const optionsAt = (nowMs: number): ServiceAccountOptions =>
+      ttlMs === undefined ? options : { ...options, expiresAtMs: Math.ceil(nowMs + ttlMs) };
+    if (this.update) {
+      if (ttlMs === undefined && Object.values(options).every((value) => value === undefined))
+        throw new QdfsError("BAD_USAGE", "--update needs --policy-file, --inherit, --ttl, --name or --description");
+      await this.withUsers((users, nowMs) => users.updateServiceAccount(owner, optionsAt(nowMs)));
+      await printPolicyWarnings(output, options.policy);
+      output.row({ accessKey: owner, updated: true }, `the service account ${owner} is updated`);
+      return Exit.DONE;
+    }
+    const secretKey = this.givenSecret(output);
+    const credentials = await this.withUsers((users, nowMs) =>
+      users.addServiceAccount(owner, { ...optionsAt(nowMs), accessKey, secretKey }),
+    );
+    await printPolicyWarnings(output, options.policy);
+    output.notice(`the service account ${credentials.accessKey} of ${owner} is added`);
+    printCredentials(output, credentials, secretKey === undefined);
+    return Exit.DONE;
+  }
+
+  private options(): ServiceAccountOptions {
+    const { name, description, ttl, policyFile, inherit } = this;
+    if (inherit && policyFile !== undefined) throw new QdfsError("BAD_USAGE", "--inherit cannot be combined with --policy-file");
+    return {
+      name,
+      description,
+      ...(ttl === "never" && { expiresAtMs: 0 }),
+      ...(policyFile !== undefined && { policy: readSmallFile(fileOrStdin(policyFile)) }),
+      ...(inherit && { policy: null }),
+    };
+  }
+}
+
+export const USER_COMMANDS: CommandGroup = {
+  details: `
+    A user is an S3 access key whose permissions come from named policies, which are attached to the user or to its groups. The
+    policies readonly, readwrite, writeonly and consoleAdmin are built in. A change returns when all gateways that reach the
+    cluster apply it. In a secure cluster, these commands need an administrator's token.
+
+    Users restrict S3 clients only. They do not restrict tokens, or programs that connect to an open cluster directly. See
+    docs/guides/users.md.
+  `,
+  examples: [
+    ["Store a named policy", "$0 user policy photos-rw policy.json"],
+    ["Add a user with that policy", "$0 user add anna --policy photos-rw"],
+    ["List the users", "$0 user ls"],
+  ],
+  subcommands: [
+    { name: "user add", summary: "add an S3 user", command: UserAddCommand },
+    { name: "user ls", summary: "list users, groups, policies or service accounts", command: UserLsCommand },
+    { name: "user show", summary: "show a user or a service account", command: UserShowCommand },
+    { name: "user rm", summary: "remove a user or a service account", command: UserRmCommand },
+    { name: "user disable", summary: "disable a user or a service account", command: UserDisableCommand },
+    { name: "user enable", summary: "enable a user or a service account", command: UserEnableCommand },
+    { name: "user secret", summary: "replace a secret key", command: UserSecretKeyCommand },
+    { name: "user key", summary: "create or change a service account", command: UserKeyCommand },
+    ...PERMISSION_SUBCOMMANDS,
+    { name: "user can", summary: "explain whether a user may do something", command: UserCanCommand },
+    ...TRANSFER_SUBCOMMANDS,
+  ],
+};

@@ -1,0 +1,180 @@
+import { join } from "node:path";
+import { Command, Option } from "clipanion";
+import { type Exit, QdfsError } from "../../../core/base/errors.ts";
+import { isMinioVolume } from "../../../host/minio/move-record.ts";
+import { clusterOptions } from "../../flags/cluster-flags.ts";
+import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
+import { habitualFlag } from "../../flags/options.ts";
+import type { Output } from "../../output/output.ts";
+import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
+import {
+  bucketDirectories,
+  certificateIn,
+  isDirectoryList,
+  minioSettingsOf,
+  parseListenAddress,
+} from "../../serve/minio-settings.ts";
+import type { MinioTakeover } from "../../serve/minio-takeover.ts";
+import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
+import { UpCommand } from "./up.ts";
+
+export class MinioServerCommand extends UpCommand {
+  static override paths = [["server"]];
+  static override usage = Command.Usage({
+    details: `
+      Replaces \`minio server DIR\`. This is \`qdfs up --host\` with MinIO's arguments and defaults: one DataNode, S3 on port
+      9000 and the web console on port 9001 of all addresses, and CORS for every origin.
+
+      With a list of directories or URLs, it runs one machine of a secure cluster: a DataNode for each of its directories, a
+      gateway, the web console and, on the first three machines, a SuperNode. Run the same command with the same secret on every
+      machine. A new cluster answers 503 until all machines have joined. To add disks or machines, extend the list and restart.
+      On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
+
+      The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
+      come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/reference/server.md lists the other variables.
+
+      If DIR holds the data of a single-drive MinIO, the first start checks it and copies it into DIR/.qdfs: objects, versions,
+      bucket settings, policies and users. S3 answers 503 until that is done, and an interrupted copy continues. MinIO's files
+      are not changed, so you can go back to it. See docs/start/moving.md.
+    `,
+    examples: [
+      ["As in a compose file", "$0 server /data --console-address :9001"],
+      ["For this machine only", "$0 server ./data --address 127.0.0.1:9000"],
+      ["Three machines with two disks each", "$0 server http://node{1...3}/data{1...2} --cluster-secret-file cluster-secret"],
+      ["Six disks of one machine, with an erasure code", "$0 server /disk{1...6} --storage 4+2"],
+    ],
+  });
+
+  readonly directories = Option.Rest({ name: "DIR" });
+  readonly volumes = Option.Array("--volumes", {
+    description: "LIST the directories or URLs, if they are not given as arguments; may be repeated (default: MINIO_VOLUMES)",
+  });
+  readonly clusterSecretFile = Option.String("--cluster-secret-file", {
+    description:
+      "FILE with a list of URLs, the secret from `qdfs secret`; needed until this machine has joined (default: QDFS_CLUSTER_SECRET)",
+  });
+  readonly machine = Option.String("--machine", {
+    description: "NAME which host of the list this machine is (default: found by its host name or addresses)",
+  });
+  readonly address = Option.String("--address", {
+    description: `[HOST]:PORT address of the S3 API (default: :${DEFAULTS.server.s3Port})`,
+  });
+  readonly consoleAddress = Option.String("--console-address", {
+    description: "[HOST]:PORT address of the web console (default: the host of S3, and the next port)",
+  });
+  readonly certsDir = Option.String("-S,--certs-dir", {
+    description: "DIR serve HTTPS if this directory has public.crt and private.key (default: ~/.minio/certs)",
+  });
+  readonly configDir = Option.String("-C,--config-dir", { description: "DIR the same as --certs-dir DIR/certs" });
+  /** MinIO's --compat has no effect here, because ETags are always S3-compatible. */
+  readonly compat = habitualFlag("--compat");
+  /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
+  readonly anonymous = habitualFlag("--anonymous");
+  readonly leaveOut = Option.Boolean("--leave-out", false, {
+    description: "copy MinIO's data although some of it cannot be copied; the users that this concerns are disabled",
+  });
+  readonly ignoreMinio = Option.Boolean("--ignore-minio", false, {
+    description: "start although MinIO has run since its data was copied; its later changes are not copied",
+  });
+  readonly removeMinio = Option.Boolean("--remove-minio", false, {
+    description: "delete the files of MinIO that an earlier start has copied, if they are unchanged and the copy is intact",
+  });
+  /** This is passed on to the SuperNode as a flag. If it founds a cluster, automatic purging is on by default. */
+  readonly serverDefaults = true;
+  override readonly host = clusterOptions.host(DEFAULTS.server);
+  override readonly s3Port = clusterOptions.s3Port(DEFAULTS.server);
+  override readonly consolePort = clusterOptions.consolePort(DEFAULTS.server);
+  override readonly noConsole = clusterOptions.noConsole(DEFAULTS.server);
+  override readonly noS3 = clusterOptions.noS3(DEFAULTS.server);
+  override readonly data = clusterOptions.data(DEFAULTS.server);
+  override readonly nodes = clusterOptions.nodes(DEFAULTS.server);
+  override readonly restartNodes = clusterOptions.restartNodes(DEFAULTS.server);
+
+  override async run(output: Output): Promise<Exit> {
+    const minio = minioSettingsOf(process.env);
+    const s3 = parseListenAddress(this.address ?? minio.address, "--address");
+    const page = parseListenAddress(this.consoleAddress ?? minio.consoleAddress, "--console-address");
+    const volumes = this.volumesOf(minio.data);
+    const certsDir = this.certsDir ?? (this.configDir === undefined ? undefined : join(this.configDir, "certs"));
+    const wildcard = await everyAddress();
+    const host = s3.host ?? this.host ?? DEFAULTS.server.host;
+    const front = {
+      ...this,
+      ...(this.tlsCert === undefined && this.tlsKey === undefined && certificateIn(certsDir)),
+      host: host === ALL_ADDRESSES ? wildcard : host,
+      s3Port: s3.port ?? this.s3Port,
+      consoleHost: page.host,
+      consolePort: page.port ?? this.consolePort,
+      noConsole: this.noConsole || minio.noConsole,
+      region: this.region ?? minio.region,
+      domain: this.domain ?? minio.domain,
+      publicMetrics: this.publicMetrics || minio.publicMetrics,
+      corsOrigin: this.corsOrigin ?? [minio.corsOrigin],
+      bucket: [...minio.buckets, ...this.bucket],
+      publicEndpoint: minio.publicEndpoint,
+      consoleUrl: minio.consoleUrl,
+      minioWebhooks: minio.webhooks,
+    };
+    if (isDirectoryList(volumes)) {
+      const { runMachine } = await import("../../machines/run-machine.ts");
+      const onEndpoint = (endpoint: string): void => this.noteHealth(output, endpoint, CLUSTER_HEALTH_ROUTE);
+      return await runMachine(output, {
+        flags: this,
+        volumes,
+        front,
+        wildcard,
+        notices: minio.notices,
+        kms: minio.kms,
+        onEndpoint,
+      });
+    }
+    const [data] = volumes;
+    if (data === undefined && !this.temp) throw new QdfsError("BAD_USAGE", "a directory is required, as in: qdfs server /data");
+    if (this.machine !== undefined)
+      throw new QdfsError("BAD_USAGE", "--machine needs a list of URLs, as in http://node{1...3}/data");
+    if (data !== undefined && !this.temp) await this.awaitDisk(output, data);
+    const encryption = await encryptionOfDirectory(this, minio.kms, data);
+    const hooks = await this.takeoverOf(data, minio.kms?.key, output);
+    warnAboutEncryption(output, encryption);
+    const { empty = hooks?.volume.newBuckets() ?? [], filled = [] } = hooks || data === undefined ? {} : bucketDirectories(data);
+    const flags = {
+      ...front,
+      ...encryption.flags,
+      data: hooks?.volume.clusterDir ?? data,
+      hooks,
+      nodesDefault: DEFAULTS.server.nodes,
+      s3Port: front.s3Port ?? DEFAULTS.server.s3Port,
+      bucket: [...empty, ...front.bucket],
+    };
+    const unserved = filled.map((name) => `the files in ${data}/${name} are not served. \`qdfs sync\` copies them into a bucket`);
+    return await this.up(output, flags, [...minio.notices, ...unserved]);
+  }
+
+  /** The directories or URLs from the first source that has any. One setting may hold several, separated by spaces. */
+  private volumesOf(ofMinio: string | undefined): readonly string[] {
+    if (this.directories.length > 0) return this.directories;
+    if (this.volumes !== undefined) return this.volumes.flatMap((text) => text.split(/\s+(?=\/|https?:\/\/)/));
+    return this.data === undefined ? (ofMinio?.trim().split(/\s+/) ?? []) : [this.data];
+  }
+
+  /** Undefined unless the directory is or was one of MinIO. */
+  private async takeoverOf(
+    data: string | undefined,
+    kmsKey: Uint8Array | undefined,
+    output: Output,
+  ): Promise<MinioTakeover | undefined> {
+    if (data !== undefined && !this.temp && isMinioVolume(data))
+      return await (await import("../../serve/minio-takeover.ts")).MinioTakeover.open(data, { ...this, kmsKey }, output);
+    if (this.removeMinio) throw new QdfsError("BAD_USAGE", "--remove-minio needs a directory whose data was copied from MinIO");
+    return undefined;
+  }
+}
+
+/** The wildcard address to listen on. It includes IPv6 if available, because in many containers localhost is ::1. */
+async function everyAddress(): Promise<string> {
+  const { createServer } = await import("node:net");
+  return await new Promise((resolve) => {
+    const probe = createServer().once("error", () => resolve("0.0.0.0"));
+    probe.listen({ host: "::1", port: 0 }, () => probe.close(() => resolve("::")));
+  });
+}

@@ -1,8 +1,0 @@
-import { NodeState } from "../wire/messages.ts";
-
-/** What people call the states of a DataNode. */
-export const STATE_NAMES: Readonly<Record<NodeState, string>> = {
-  [NodeState.UP]: "up",
-  [NodeState.SUSPECT]: "suspect",
-  [NodeState.DOWN]: "down",
-};

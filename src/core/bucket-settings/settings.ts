@@ -1,0 +1,324 @@
+/**
+ * The settings of a bucket, which are stored as JSON in a register (docs/internals/formats.md). Gateways, commands and DataNodes
+ * read them here. A setting that is missing or senseless gets its default, and one of a newer version of qdfs is kept. Pure.
+ */
+import { deflateRawSync, inflateRawSync } from "node:zlib";
+import * as v from "valibot";
+import { QdfsError } from "../base/errors.ts";
+import type { LifecycleRule } from "../cluster/retention/lifecycle.ts";
+import type { Keep } from "../cluster/retention/mirror-keep.ts";
+import type { Periods } from "../cluster/retention/versioning.ts";
+import { INLINE_BYTES_MAX } from "../limits.ts";
+import { BucketError } from "./bucket-error.ts";
+
+/** Allows some web pages to use the bucket. */
+export interface CorsRule {
+  readonly id?: string;
+  /** As in `https://*.example.com`, where "*" matches any text. */
+  readonly origins: readonly string[];
+  readonly methods: readonly string[];
+  /** Headers that a request may have. "*" matches any text here, too. */
+  readonly headers: readonly string[];
+  /** Headers of the answer that the web page may read. */
+  readonly exposed: readonly string[];
+  readonly maxAgeSec?: number;
+}
+
+/** Object lock is on. With a mode, new versions are locked for some days or years unless a client says otherwise. */
+export interface ObjectLock {
+  readonly mode?: string;
+  readonly days?: number;
+  readonly years?: number;
+}
+
+/** Says which changes a webhook is notified of (s3/webhooks). */
+export interface NotificationRule {
+  readonly id: string;
+  /** Names the webhook. */
+  readonly arn: string;
+  /** As in `s3:ObjectCreated:*`. */
+  readonly events: readonly string[];
+  /** The prefix and suffix of the keys to which the rule applies. */
+  readonly prefix: string;
+  readonly suffix: string;
+  /** A position of `qdfs watch`. The webhook is notified of what happened after it. */
+  readonly since: string;
+}
+
+/**
+ * The anonymous access that the policy and ACLs grant. Making the bucket private revokes all of it: the policy and the objects
+ * refer to `id`, and later grants get a new one.
+ */
+export interface PublicGrants {
+  readonly id: string;
+  readonly byPolicy?: boolean;
+  /** Some object may have a public ACL. */
+  readonly byObjects?: boolean;
+  /** The bucket has a public ACL. */
+  readonly isListed?: boolean;
+}
+
+/** As in S3: the two `block` flags reject new public grants, and the other two disable existing ones. */
+export type PublicAccessBlock = Readonly<
+  Record<"blockPublicAcls" | "ignorePublicAcls" | "blockPublicPolicy" | "restrictPublicBuckets", boolean>
+>;
+
+/** The ownership settings of S3. Everything has the same owner, so only BucketOwnerEnforced has an effect: it disables ACLs. */
+export const OWNERSHIPS = ["BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"] as const;
+
+/** Where a website sends a browser. What is undefined stays as it is in the request. */
+export interface Redirect {
+  readonly host?: string;
+  readonly protocol?: string;
+  /** Default: 301. */
+  readonly status?: number;
+  readonly newKey?: string;
+  /** Replaces the rule's prefix in the key. */
+  readonly newPrefix?: string;
+}
+
+export interface Website {
+  /** The name of the page in each folder. */
+  readonly index?: string;
+  /** The page for objects that are missing or not public. */
+  readonly errorKey?: string;
+  readonly redirectAll?: Redirect;
+  /** With `errorStatus`, a rule applies only if the answer would have that status. */
+  readonly rules: readonly { readonly prefix?: string; readonly errorStatus?: number; readonly redirect: Redirect }[];
+}
+
+export interface BucketSettings {
+  readonly createdAtMs: number;
+  /** Anyone may read the objects, but not list them. */
+  readonly publicRead: boolean;
+  readonly publicGrants?: PublicGrants;
+  readonly publicAccessBlock?: PublicAccessBlock;
+  /** The rules of minio-acls.ts apply. Releases before 0.4.0 keep this field, and honor only the public access block. */
+  readonly hasMinioAcls?: boolean;
+  readonly ownership?: (typeof OWNERSHIPS)[number];
+  /** The bucket's policy denies something. */
+  readonly hasDeny?: boolean;
+  readonly website?: Website;
+  readonly cors: readonly CorsRule[];
+  /** When versioning was on. */
+  readonly versioned: Periods;
+  /** The lifecycle rules, which the DataNodes apply. */
+  readonly lifecycle: readonly LifecycleRule[];
+  readonly notifications: readonly NotificationRule[];
+  /** Undefined: versions of the bucket cannot be locked. */
+  readonly objectLock?: ObjectLock;
+  /** The DataNodes keep neither deleted objects nor old versions. */
+  readonly hasNoTrash?: boolean;
+  /** Undefined: the bucket may grow without limit. */
+  readonly quotaBytes?: number;
+  /** The quota also counts the versions behind delete markers. Releases before 0.4.0 keep this field, but ignore it. */
+  readonly quotaCountsDeleted?: boolean;
+  /** Objects are only written while the cluster is encrypted. As in S3, a bucket key changes nothing without a key service. */
+  readonly encryption?: { readonly hasBucketKey: boolean };
+  readonly tags?: readonly (readonly [name: string, value: string])[];
+  /** Gateways also find a version by the ID that it had at the service from which it was imported. */
+  readonly hasImportedIds?: boolean;
+  /** The address of the bucket that an import has copied into this one, which was empty, with the times of its versions. */
+  readonly importedFrom?: string;
+  /** A move has left objects out (left-out.ts). "fetched": none of them remains to be fetched. */
+  readonly leftOut?: "pending" | "fetched";
+  /** The address of the bucket that a mirror copies into this one. Gateways refuse writes, and no current object expires. */
+  readonly copyOf?: string;
+  /** How long the DataNodes keep what the source of a mirror deletes or overwrites. It stays when the mirror ends. */
+  readonly keep?: Keep;
+}
+
+/** Limit on decompressed lifecycle rules. It exceeds 1,000 rules with the longest IDs, prefixes and tags. */
+const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Stored for `publicRead` if there are only other public grants. */
+const GRANTED = "granted";
+
+/** An optional field that becomes undefined if it is invalid. */
+function maybe<Schema extends v.GenericSchema>(schema: Schema) {
+  return v.fallback(v.optional(schema), undefined);
+}
+
+/** A list whose invalid items are dropped. */
+function listOf<Schema extends v.GenericSchema>(item: Schema) {
+  const fitting = (items: unknown) => (Array.isArray(items) ? items.filter((one) => v.is(item, one)) : []);
+  return v.pipe(v.optional(v.unknown(), []), v.transform(fitting), v.array(item));
+}
+
+const Texts = v.array(v.string());
+const Count = v.optional(v.number());
+const Text = v.optional(v.string());
+const Redirect = v.looseObject({ host: Text, protocol: Text, status: Count, newKey: Text, newPrefix: Text });
+const Flag = v.optional(v.boolean());
+const Tags = v.custom<Record<string, string>>((tags) => v.is(v.record(v.string(), v.string()), tags));
+const Rules = listOf(
+  v.looseObject({
+    id: v.string(),
+    isOff: Flag,
+    isOldForm: Flag,
+    prefix: v.string(),
+    tags: Tags,
+    aboveBytes: Count,
+    belowBytes: Count,
+    expireAfterMs: Count,
+    expireFromMs: Count,
+    expireMarkers: Flag,
+    discardAfterMs: Count,
+    keepOld: Count,
+    abortAfterMs: Count,
+    packed: Text,
+  }),
+);
+const Stored = v.looseObject({
+  createdAtMs: v.fallback(
+    v.union([
+      v.number(),
+      v.pipe(
+        v.tuple([v.number()]),
+        v.transform(([ms]) => ms),
+      ),
+    ]),
+    0,
+  ),
+  publicRead: v.fallback(v.union([v.boolean(), v.literal(GRANTED)]), false),
+  publicGrants: maybe(v.looseObject({ id: v.string(), byPolicy: Flag, byObjects: Flag, isListed: Flag })),
+  publicAccessBlock: maybe(
+    v.looseObject({
+      blockPublicAcls: v.boolean(),
+      ignorePublicAcls: v.boolean(),
+      blockPublicPolicy: v.boolean(),
+      restrictPublicBuckets: v.boolean(),
+    }),
+  ),
+  ownership: maybe(v.picklist(OWNERSHIPS)),
+  hasMinioAcls: maybe(v.literal(true)),
+  hasDeny: maybe(v.literal(true)),
+  website: maybe(
+    v.looseObject({
+      index: Text,
+      errorKey: Text,
+      redirectAll: v.optional(Redirect),
+      rules: listOf(v.looseObject({ prefix: Text, errorStatus: Count, redirect: Redirect })),
+    }),
+  ),
+  cors: listOf(
+    v.looseObject({
+      id: Text,
+      origins: Texts,
+      methods: Texts,
+      headers: Texts,
+      exposed: Texts,
+      maxAgeSec: Count,
+    }),
+  ),
+  versioned: listOf(v.looseObject({ fromMs: v.number(), toMs: Count })),
+  lifecycle: Rules,
+  notifications: listOf(
+    v.looseObject({ id: v.string(), arn: v.string(), events: Texts, prefix: v.string(), suffix: v.string(), since: v.string() }),
+  ),
+  objectLock: maybe(v.looseObject({ mode: Text, days: Count, years: Count })),
+  hasNoTrash: maybe(v.literal(true)),
+  quotaBytes: maybe(v.number()),
+  quotaCountsDeleted: maybe(v.literal(true)),
+  encryption: maybe(v.looseObject({ hasBucketKey: v.boolean() })),
+  tags: maybe(v.array(v.tuple([v.string(), v.string()]))),
+  leftOut: maybe(v.picklist(["pending", "fetched"])),
+  hasImportedIds: maybe(v.literal(true)),
+  importedFrom: maybe(v.string()),
+  copyOf: maybe(v.string()),
+  keep: maybe(v.looseObject({ forMs: v.number(), endedAtMs: Count })),
+});
+
+export function defaultSettings(createdAtMs: number): BucketSettings {
+  return { createdAtMs, publicRead: false, cors: [], versioned: [], lifecycle: [], notifications: [] };
+}
+
+/** The enabled lifecycle rules. In the copy of a mirror, no current object expires, because the mirror would fetch it again. */
+export function rulesInForce({ lifecycle, copyOf }: BucketSettings): readonly LifecycleRule[] {
+  const enabled = lifecycle.filter(({ isOff }) => !isOff);
+  if (copyOf === undefined) return enabled;
+  return enabled.map((rule) => ({ ...rule, expireAfterMs: undefined, expireFromMs: undefined, expireMarkers: undefined }));
+}
+
+/** @throws QdfsError CORRUPT */
+export function decodeSettings(bytes: Uint8Array): BucketSettings {
+  try {
+    const stored = v.parse(Stored, JSON.parse(new TextDecoder().decode(bytes)));
+    const lifecycle = stored.lifecycle.flatMap((rule) => (rule.packed === undefined ? rule : unpackRules(rule.packed)));
+    // An older gateway does not know `hasNoTrash`, and may add a setting that needs the trash. Then it is kept.
+    const hasNoTrash = trashNeededBy(stored) === undefined ? stored.hasNoTrash : undefined;
+    const publicGrants = stored.publicRead === false ? undefined : stored.publicGrants;
+    return { ...stored, lifecycle, hasNoTrash, publicRead: stored.publicRead === true, publicGrants };
+  } catch {
+    throw new QdfsError("CORRUPT", "the stored settings of a bucket cannot be read");
+  }
+}
+
+/**
+ * `isPacked`: they need the feature `packedBucketSettings`.
+ * @throws BucketError InvalidRequest: DataNodes read only the inline bytes of the register
+ */
+export function encodeSettings(settings: BucketSettings): { readonly bytes: Uint8Array; readonly isPacked: boolean } {
+  const stored = { ...settings, ...forOlderPrograms(settings) };
+  const plain = Buffer.from(JSON.stringify(stored));
+  const isPacked = plain.length > INLINE_BYTES_MAX;
+  const bytes = isPacked ? Buffer.from(JSON.stringify({ ...stored, lifecycle: [packRules(settings.lifecycle)] })) : plain;
+  if (bytes.length <= INLINE_BYTES_MAX) return { bytes, isPacked };
+  throw new BucketError("InvalidRequest", "The bucket would have too many rules.", { MaxSizeAllowed: INLINE_BYTES_MAX });
+}
+
+/**
+ * Older programs know neither policies nor ACLs. Two fields are written so that they err on the safe side:
+ * * They cannot read settings whose time is in a list. So their gateways serve nothing that a Deny or a block might forbid.
+ * * They take GRANTED for false, and write false with any change. That ends the public grants, as `--public none` must.
+ */
+function forOlderPrograms({ createdAtMs, publicRead, publicGrants, publicAccessBlock, hasDeny }: BucketSettings) {
+  const isBarred = hasDeny || (publicRead && publicAccessBlock?.restrictPublicBuckets);
+  return {
+    createdAtMs: isBarred ? [createdAtMs] : createdAtMs,
+    publicRead: publicRead || (publicGrants !== undefined && GRANTED),
+  };
+}
+
+/** The change that adds or removes public grants. `newId` is used if the bucket has none. */
+export function withGrants(
+  old: BucketSettings,
+  changed: Omit<PublicGrants, "id">,
+  newId: string,
+): Pick<BucketSettings, "publicGrants"> {
+  const grants = { id: newId, ...old.publicGrants, ...changed };
+  return { publicGrants: grants.byPolicy || grants.byObjects || grants.isListed ? grants : undefined };
+}
+
+/** The public grants, unless ACLs have no effect in the bucket. */
+export function aclsInForce({ publicGrants, publicAccessBlock, ownership }: BucketSettings): PublicGrants | undefined {
+  return publicAccessBlock?.ignorePublicAcls || ownership === "BucketOwnerEnforced" ? undefined : publicGrants;
+}
+
+/**
+ * Compresses many lifecycle rules into one disabled rule. Older releases do not apply it, keep it when they change another
+ * setting, and replace it when they change the rules.
+ */
+function packRules(rules: readonly LifecycleRule[]): LifecycleRule & { readonly packed: string } {
+  return { id: "packed", isOff: true, prefix: "", tags: {}, packed: deflateRawSync(JSON.stringify(rules)).toString("base64") };
+}
+
+function unpackRules(packed: string): readonly LifecycleRule[] {
+  const bytes = inflateRawSync(Buffer.from(packed, "base64"), { maxOutputLength: UNPACKED_BYTES_MAX });
+  return v.parse(Rules, JSON.parse(bytes.toString()));
+}
+
+/** Which setting needs the bucket's old versions or deleted files. Undefined if none does. */
+export function trashNeededBy({
+  objectLock,
+  versioned,
+  notifications,
+}: Pick<BucketSettings, "objectLock" | "versioned" | "notifications">):
+  | "object lock"
+  | "versioning"
+  | "notifications"
+  | undefined {
+  if (objectLock !== undefined) return "object lock";
+  if (versioned.length > 0) return "versioning";
+  return notifications.length > 0 ? "notifications" : undefined;
+}

@@ -1,0 +1,123 @@
+/** The space cost and fault tolerance of a storage policy, and which cluster changes an erasure code rules out. Pure. */
+
+import { QdfsError } from "../../base/errors.ts";
+import { formatMany } from "../../base/units.ts";
+import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../../limits.ts";
+import type { ClusterMap, SetStorageRequest, StorageScheme } from "../../wire/messages.ts";
+import { isCode } from "../../wire/stripe.ts";
+import { withFeature } from "../levels/store-level.ts";
+import { countDomains, type Domain, domainOf, fillablePlaces, largestDomain, whyCodeDoesNotFit } from "./domains.ts";
+import { withHolders } from "./holders.ts";
+import { type Code, DROP_COPIES_AFTER_MS, formatCode, isSameCode, shardHoldersOf } from "./storage.ts";
+
+export const DROP_COPIES_AFTER_MS_MAX = 365 * 24 * 3_600_000;
+
+type Wish = Pick<SetStorageRequest, "k" | "m" | "dropCopiesAfterMs" | "directShards">;
+
+/** @throws QdfsError with this code */
+export function validateStorage(wish: Wish, code: "BAD_REQUEST" | "BAD_USAGE" = "BAD_REQUEST"): void {
+  const { k, m, dropCopiesAfterMs, directShards } = wish;
+  const isCopies = k === 0 && m === 0;
+  if (!isCopies && !(Number.isInteger(k) && Number.isInteger(m) && isCode({ k, m })))
+    throw new QdfsError(
+      code,
+      `${k}+${m} is not an erasure code: it needs 2 to ${DATA_SHARDS_MAX} data shards, and 1 to ${PARITY_SHARDS_MAX} parity shards`,
+    );
+  if (isCopies && directShards) throw new QdfsError(code, "direct shards need an erasure code, such as 4+2");
+  if (dropCopiesAfterMs === undefined) return;
+  if (isCopies) throw new QdfsError(code, "without a code, no copies are dropped: leave out the time for that");
+  if (!Number.isInteger(dropCopiesAfterMs) || dropCopiesAfterMs < 0 || dropCopiesAfterMs > DROP_COPIES_AFTER_MS_MAX)
+    throw new QdfsError(code, "the time after which copies are dropped must be whole milliseconds, from 0 to 365 days");
+}
+
+/**
+ * Returns the map with the requested erasure code and its shard holders, or with plain replication if k is 0.
+ * @throws QdfsError BAD_REQUEST; CLUSTER_WAITING: the members cannot hold the code; WRONG_STATE: one is too old
+ */
+export function withStorage(map: ClusterMap, wish: Wish): ClusterMap {
+  validateStorage(wish);
+  const { k, m, dropCopiesAfterMs = map.storage?.dropCopiesAfterMs ?? DROP_COPIES_AFTER_MS } = wish;
+  if (k === 0) return map.storage ? { ...map, storage: null } : map;
+  // The field stays absent until the option is first used, because only then can writers' stripes exist (P58).
+  const before = map.storage?.directShards;
+  const isUsed = wish.directShards === true || before !== undefined;
+  const settings = { dropCopiesAfterMs, ...(isUsed && { directShards: wish.directShards ?? before === true }) };
+  const feature = isUsed ? "directShards" : "erasureCoding";
+  if (map.storage && isSameCode(wish, map.storage))
+    return { ...withFeature(map, feature), storage: { ...map.storage, ...settings } };
+  const why = map.partitions.length === 0 ? map.waitingFor : whyCodeDoesNotFit(map, wish);
+  if (why !== undefined)
+    throw new QdfsError("CLUSTER_WAITING", `${why}; nothing was changed`, { need: k + m, got: fillablePlaces(map, wish) });
+  return withHolders({ ...withFeature(map, feature), storage: { k, m, ...settings, holders: [] } });
+}
+
+/**
+ * Refuses a change that would leave more shards unassigned. `what` begins the message, as in "without dn-3".
+ * @throws QdfsError CLUSTER_WAITING
+ */
+export function requireCodeFits(before: ClusterMap, after: ClusterMap, what: string): void {
+  const { storage } = after;
+  if (!storage) return;
+  const got = fillablePlaces(after, storage);
+  if (got >= fillablePlaces(before, storage)) return;
+  const advice = "Add DataNodes first, or choose another code with qdfs storage set";
+  throw new QdfsError(
+    "CLUSTER_WAITING",
+    `${what}, the erasure code does not fit: ${whyCodeDoesNotFit(after, storage)}. ${advice}`,
+    {
+      need: storage.k + storage.m,
+      got,
+    },
+  );
+}
+
+/**
+ * Describes the storage policy. Heads, small files and stripe records always have N copies, so no erasure code tolerates more
+ * failures than replication does.
+ */
+export function schemeOf(map: ClusterMap): StorageScheme {
+  const { n } = map.policy;
+  const { k = 0, m = 0, dropCopiesAfterMs = 0, directShards = false } = map.storage ?? {};
+  const domain = largestDomain(map, 2);
+  const survives = (kind: Domain): number =>
+    Math.max(0, Math.min(n - 1, countDomains(map, kind) - 1, map.storage ? stripesSurvive(map, kind) : n));
+  const space = k === 0 ? n : (k + m) / k;
+  const survival = { survivesDisks: survives("disk"), domain, survivesDomains: survives(domain) };
+  return { k, m, dropCopiesAfterMs, space, ...survival, ...(directShards && { directShards }) };
+}
+
+/** How many domains may be lost, whichever they are, so that all stripes keep k shards at their holders. */
+function stripesSurvive(map: ClusterMap, domain: Domain): number {
+  const domains = new Map(map.nodes.map((node) => [node.number, domainOf(node, domain)]));
+  const survived = map.partitions.map((_, partition) => {
+    const holders = shardHoldersOf(map, partition).filter((node) => domains.has(node));
+    const sizes = Array.from(Map.groupBy(holders, (node) => domains.get(node)).values(), ({ length }) => length);
+    let spare = holders.length - (map.storage?.k ?? 0);
+    return sizes
+      .sort((a, b) => b - a)
+      .findIndex((size) => {
+        spare -= size;
+        return spare < 0;
+      });
+  });
+  return Math.min(...survived);
+}
+
+/** Why the map's code is weaker than an operator may think. Empty: it is not. */
+export function riskOf({ storage, policy: { n } }: ClusterMap): string {
+  if (!storage || storage.m === n - 1) return "";
+  const code = formatCode(storage);
+  const disks = n === 1 ? "no disk" : formatMany(n - 1, "disk");
+  return storage.m < n - 1
+    ? `${code} survives the loss of ${formatMany(storage.m, "disk")}, and copies survive ${n - 1}. After such a loss, one damaged shard loses a file`
+    : `${code} survives the loss of ${disks}, not of ${storage.m}: with n=${n}, that is all that the names of files and the records of their shards survive`;
+}
+
+/** A code that would take less space than the map's storage, and survive as many disks as copies. Undefined: none fits. */
+export function fittingCode(map: ClusterMap): Code | undefined {
+  const { n } = map.policy;
+  const space = map.storage ? 1 + map.storage.m / map.storage.k : n;
+  return [4, 2]
+    .map((k) => ({ k, m: n - 1 }))
+    .find((code) => isCode(code) && 1 + code.m / code.k < space && whyCodeDoesNotFit(map, code) === undefined);
+}

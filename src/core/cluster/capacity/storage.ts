@@ -1,0 +1,104 @@
+/**
+ * Reads from a map how chunks should be stored: as copies, or with an erasure code. This is only the desired state. The stripe
+ * records at the replicas say where the shards really are (P40). The functions here are pure.
+ */
+
+import type { NodeNumber } from "../../base/ids.ts";
+import { formatMany, formatSize } from "../../base/units.ts";
+import { KIB, LOW_SPACE_BYTES } from "../../limits.ts";
+import type { ClusterMap, StorageStatus, Stripe } from "../../wire/messages.ts";
+import { NO_HOLDER } from "../../wire/stripe.ts";
+
+export type Code = Pick<Stripe, "k" | "m">;
+
+/** How long a replica keeps its copy beside a complete stripe, unless the operator says otherwise (P41). */
+export const DROP_COPIES_AFTER_MS = 3_600_000;
+
+/** The text that tells operators how a DataNode that is down limits erasure coding (P40, P42). */
+export const DOWN_NODE_LIMIT =
+  "while a DataNode is down, shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
+
+/** The minimum shard size. Smaller shards cost more in requests and flushes than they save in bytes. */
+export const SHARD_BYTES_MIN = 128 * KIB;
+/** With a small chunk size, the minimum shard size is the chunk size divided by this, so that full chunks are always coded. */
+const SHARDS_PER_CHUNK_MAX = 32;
+
+/** The code of chunks of this size. Undefined: they are stored as copies. */
+export function codeFor({ storage, policy }: ClusterMap, sizeBytes: number): Code | undefined {
+  if (!storage) return undefined;
+  return sizeBytes >= storage.k * Math.min(SHARD_BYTES_MIN, policy.chunkSizeBytes / SHARDS_PER_CHUNK_MAX) ? storage : undefined;
+}
+
+/** A writer waits for all its shards, so smaller ones than this would make a put slower than one of copies. */
+const DIRECT_SHARD_BYTES_MIN = 512 * KIB;
+
+/** The code with which a writer encodes a chunk of this size itself (P57). Undefined: it sends copies. */
+export function directCodeFor(map: ClusterMap, sizeBytes: number): Code | undefined {
+  const code = map.storage?.directShards ? codeFor(map, sizeBytes) : undefined;
+  return code && sizeBytes >= Math.min(code.k * DIRECT_SHARD_BYTES_MIN, map.policy.chunkSizeBytes) ? code : undefined;
+}
+
+export function isSameCode(a: Code, b: Code | null | undefined): boolean {
+  return a.k === b?.k && a.m === b.m;
+}
+
+/** The nodes that should hold a partition's shards, by position; NO_HOLDER if unassigned. Empty without erasure coding. */
+export function shardHoldersOf({ storage }: ClusterMap, partition: number): readonly NodeNumber[] {
+  if (!storage) return [];
+  const places = storage.k + storage.m;
+  return storage.holders.slice(partition * places, (partition + 1) * places);
+}
+
+/** The number of unassigned shard positions in all partitions: those that no DataNode may take. */
+export function waitingPlaces({ storage }: ClusterMap): number {
+  return storage?.holders.filter((node) => node === NO_HOLDER).length ?? 0;
+}
+
+/**
+ * How many more shards a partition's stripes can lose, if they are where the map wants them and only the `live` nodes answer.
+ * Negative if the stripes are unreadable; infinite without erasure coding. Unassigned positions alone do not make the result
+ * negative, because their old holders may still have the shards.
+ */
+export function spareShardsOf(map: ClusterMap, partition: number, live: ReadonlySet<NodeNumber>): number {
+  if (!map.storage) return Number.POSITIVE_INFINITY;
+  const absent = shardHoldersOf(map, partition).filter((node) => !live.has(node));
+  const waiting = absent.filter((node) => node === NO_HOLDER).length;
+  return Math.max(0, map.storage.m - waiting) - (absent.length - waiting);
+}
+
+/** The least of `spareShardsOf`, and of what the replicas report: shards may not be where they belong yet. */
+export function fewestSpareShards(map: ClusterMap, live: ReadonlySet<NodeNumber>, reported?: StorageStatus | null): number {
+  const fewest = Math.min(...map.partitions.map((_, partition) => spareShardsOf(map, partition, live)));
+  if (reported?.unreadable) return Math.min(fewest, -1);
+  const level = reported?.spares.findIndex((count) => count > 0) ?? -1;
+  return level < 0 ? fewest : Math.min(fewest, level);
+}
+
+/** The number of readable stripes that lack shards. Stripes of an earlier code count only if they have no spare shard. */
+export function thinStripes({ m, spares, restoringBytes }: StorageStatus): number {
+  return spares.slice(0, restoringBytes > 0 ? 1 : m).reduce((sum, count) => sum + count, 0);
+}
+
+/** Formats an erasure code as in "4+2", or as "copies" if there is none or it is 0+0. */
+export function formatCode(code: Code | null | undefined): string {
+  return code?.k ? `${code.k}+${code.m}` : "copies";
+}
+
+/** The free space that a disk must keep while erasure-coded chunks are converted back to copies. */
+export function roomToKeepBytes(usedBytes: number): number {
+  return Math.max(LOW_SPACE_BYTES, Math.ceil(usedBytes / 10));
+}
+
+/** Describes the remaining work of converting between copies and erasure-coded stripes. */
+export function formatStorageWork(status: StorageStatus): string {
+  const { waitingBytes, restoringBytes, uncheckedBytes = 0, moving, current, waitsFor } = status;
+  const work = [
+    ...(restoringBytes > 0 ? [`${formatSize(restoringBytes)} to become copies again`] : []),
+    ...(waitingBytes > 0 ? [`${formatSize(waitingBytes)} to be coded, or to lose their copies`] : []),
+    ...(uncheckedBytes > 0 ? [`${formatSize(uncheckedBytes)} with unchecked parity`] : []),
+    ...(moving > 0 ? [`shards of ${formatMany(moving, "chunk")} to be moved or rebuilt`] : []),
+  ];
+  if (work.length > 0) return work.join("; ");
+  if (waitsFor.length > 0) return "nothing can be done now";
+  return current ? "the DataNodes are finishing" : "the DataNodes are counting";
+}

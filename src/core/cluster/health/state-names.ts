@@ -1,0 +1,8 @@
+import { NodeState } from "../../wire/messages.ts";
+
+/** What people call the states of a DataNode. */
+export const STATE_NAMES: Readonly<Record<NodeState, string>> = {
+  [NodeState.UP]: "up",
+  [NodeState.SUSPECT]: "suspect",
+  [NodeState.DOWN]: "down",
+};

@@ -1,0 +1,59 @@
+/**
+ * A permanently encrypted cluster: all its DataNodes encrypt their directories, and no unencrypted DataNode may join. A cluster
+ * is marked so when a client first relies on encryption. A directory is encrypted from its creation or never, so a member cannot
+ * become unencrypted. The functions here are pure.
+ */
+
+import { QdfsError } from "../../base/errors.ts";
+import { nodeName } from "../../base/ids.ts";
+import { andList } from "../../base/text.ts";
+import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import { renumbered } from "../map/moves.ts";
+import { standingOf } from "../map/standing.ts";
+import { requireMembersKnow, serversWithout, withFeature } from "./store-level.ts";
+
+/** The DataNodes whose directories are unencrypted, including those that are down or draining, but not those declared dead. */
+function unencryptedMembers({ nodes }: ClusterMap): readonly Node[] {
+  return nodes.filter((node) => standingOf(node) !== Standing.DEAD && !node.encrypted);
+}
+
+/** @throws QdfsError WRONG_STATE: a member is not encrypted, or too old to tell */
+export function requireMembersEncrypted(map: ClusterMap): void {
+  requireMembersKnow(map, "encryption", "clients can ask for encryption");
+  const names = unencryptedMembers(map).map(({ number }) => nodeName(number));
+  if (names.length === 0) return;
+  const why = `clients can ask for encryption once all DataNodes are encrypted, and ${andList(names)} ${names.length === 1 ? "is" : "are"} not`;
+  const how =
+    "Start new DataNodes with --encrypt --key-file FILE, then drain and remove the others (docs/operations/encryption.md)";
+  throw new QdfsError("WRONG_STATE", `${why}. ${how}`, { nodes: names });
+}
+
+/**
+ * Returns the map with the cluster marked as permanently encrypted. All configurations get new numbers, so that every client
+ * learns of the change with its next request.
+ * @throws QdfsError as requireMembersEncrypted
+ */
+export function withEncryption(map: ClusterMap): ClusterMap {
+  if (map.encrypted) return map;
+  requireMembersEncrypted(map);
+  return { ...withFeature(map, "encryption"), encrypted: true, partitions: map.partitions.map(renumbered) };
+}
+
+/** Whether `withEncryption` would change the map. */
+export function canRequireEncryption(map: ClusterMap): boolean {
+  return !map.encrypted && unencryptedMembers(map).length === 0 && serversWithout(map, "encryption").length === 0;
+}
+
+/** Whether a client's request for encryption would be honoured. */
+export function canEncrypt(map: ClusterMap): boolean {
+  return map.encrypted || canRequireEncryption(map);
+}
+
+/** @throws QdfsError NOT_ALLOWED */
+export function refuseUnencrypted(map: ClusterMap, { encrypted }: Pick<Node, "encrypted">): void {
+  if (!map.encrypted || encrypted) return;
+  throw new QdfsError(
+    "NOT_ALLOWED",
+    `cluster ${map.clusterId} takes only encrypted DataNodes, because S3 clients have asked for encryption. Start this one with --encrypt --key-file FILE and an empty data directory, and keep the old one until its data is on other DataNodes (docs/operations/encryption.md)`,
+  );
+}

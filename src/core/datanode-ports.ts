@@ -1,0 +1,327 @@
+/** The interfaces between a DataNode and its disk. The ports that every process has are in ports.ts. */
+
+import type { ChunkId, Path } from "./base/ids.ts";
+import type { Inodes } from "./base/inodes.ts";
+import type { AllocateBytes } from "./base/memory/buffer-pool.ts";
+import type { Histogram } from "./base/metrics/histogram.ts";
+import type { ChunkBody, SealedBlob } from "./ports.ts";
+import type { Ballot, ClusterMap, HeardDisk, Run, Stripe } from "./wire/messages.ts";
+import type { OwnedChunk } from "./wire/owned-chunk.ts";
+import type { ShardName } from "./wire/stripe.ts";
+
+export interface StoredRegister {
+  /** Its position in the change log. */
+  readonly sequence: number;
+  readonly ballot: Ballot;
+  readonly head: Uint8Array;
+  readonly chosen: boolean;
+}
+
+/** The store may keep the given byte arrays, so callers never change them afterwards. */
+export interface AcceptWrite {
+  readonly path: Path;
+  readonly ballot: Ballot;
+  readonly head: Uint8Array;
+  /** The operation that created the head's current version. The inline bytes are stored under this name. */
+  readonly operationId: string;
+  /** Inline bytes; null: the version is a tombstone or is stored in chunks. */
+  readonly content: Uint8Array | null;
+  /** The value is already known to be chosen (it was learned). */
+  readonly chosen: boolean;
+  /** The inline bytes of versions that were proposed together with the current one, oldest first (P38). */
+  readonly earlier?: readonly VersionBytes[];
+}
+
+/** Inline bytes of an earlier version. */
+export interface VersionBytes {
+  /** The operation that created the version. */
+  readonly operationId: string;
+  /** A head with only this version, so that the bytes can be verified on disk. */
+  readonly head: Uint8Array;
+  readonly content: Uint8Array;
+}
+
+export interface ChunkRow extends OwnedChunk {
+  readonly sizeBytes: number;
+  readonly checksum: string;
+}
+
+/** The stripe that a replica has recorded for a chunk (P40). */
+export interface StripeRow {
+  readonly chunk: ChunkId;
+  readonly stripe: Stripe;
+  /** The chunk's file is here, too. */
+  readonly hasCopy: boolean;
+  /** When its holders last changed, Unix epoch. */
+  readonly recordedAtMs: number;
+}
+
+export interface ShardRow {
+  readonly shard: ShardName;
+  readonly sizeBytes: number;
+}
+
+/**
+ * A head that is known to be chosen has dropped versions (P23). Removes the inline bytes that were accepted below its
+ * ballot, except those of versions that it still names. Everything accepted at or above that ballot stays, and so does
+ * the accepted value.
+ */
+export interface Trim {
+  readonly path: Path;
+  readonly ballot: Ballot;
+  /** The operations that created the versions in the head, current and earlier. */
+  readonly keep: readonly string[];
+}
+
+/** A file whose tombstone is erased (P14). All its data is removed, and the change log gets an entry. */
+export interface ErasedFile {
+  readonly path: Path;
+  /** The tombstone's ballot. */
+  readonly ballot: Ballot;
+}
+
+/** What was erased in a partition (register/erased.ts). */
+export interface Erasure {
+  readonly floor: Ballot;
+  readonly forgotten: number;
+}
+
+export interface ErasureWrite extends Erasure {
+  readonly partition: number;
+}
+
+/** An entry of the change log: the accepted value of a file, or the erasure of its tombstone (with the tombstone's ballot). */
+export interface StoredChange extends StoredRegister {
+  readonly path: Path;
+  readonly erased?: boolean;
+}
+
+/** The data of a file on disk. */
+export interface HeldFile extends StoredRegister {
+  readonly path: Path;
+  /** The operations whose inline bytes are stored. */
+  readonly contents: readonly string[];
+}
+
+/** One commit: all of it becomes durable, or nothing. The fields are applied in this order. */
+export interface NodeWrites {
+  /** Files to remove completely, because this node is no longer their replica, or joins the partition again (P15). */
+  readonly dropped?: readonly Path[];
+  readonly erased?: readonly ErasedFile[];
+  /** Replaces the earlier entries of these partitions. */
+  readonly erasures?: readonly ErasureWrite[];
+  readonly accepts: readonly AcceptWrite[];
+  /** Inline bytes that replace damaged or missing ones, for files with an accepted value. */
+  readonly contents?: readonly ContentWrite[];
+  readonly trims: readonly Trim[];
+  /** Rows that lose their mark for deletion, and rows that get one (P22). */
+  readonly spared?: readonly OwnedChunk[];
+  readonly doomed?: readonly OwnedChunk[];
+  readonly chunks: readonly ChunkRow[];
+  /** Each replaces the chunk's earlier stripe. It is not written if the chunk has no row. */
+  readonly stripes?: readonly StripeRow[];
+  readonly droppedStripes?: readonly ChunkId[];
+  /** Dropping a row removes its mark, too. A stripe goes with the chunk's last row. */
+  readonly droppedChunks: readonly OwnedChunk[];
+  readonly shards?: readonly ShardRow[];
+  readonly droppedShards?: readonly ShardName[];
+  readonly ceiling?: number;
+  readonly map?: ClusterMap;
+  readonly followed?: Followed;
+  /** Replaces everything that was heard of other nodes' disks. */
+  readonly heard?: readonly HeardDisk[];
+  /** The time of this write, Unix epoch. It later shows how old the disk's state is. */
+  readonly writtenAtMs?: number;
+  readonly clockJumpMs?: number;
+  readonly clockSteps?: string | undefined;
+  /** This incarnation has moved (P35). */
+  readonly moved?: boolean;
+  /** Why no DataNode may use this disk. An empty text ends the refusal (P39). */
+  readonly refused?: string;
+  readonly restoredAsOfMs?: number;
+  /** How far this node has read the change log of a peer. */
+  readonly cursors?: readonly { readonly diskId: string; readonly sequence: number }[];
+  /** The scrub's position (datanode/repair/scrub-state.ts). */
+  readonly scrub?: string;
+  readonly purgedThroughMs?: number;
+  readonly unfinishedPuts?: string;
+}
+
+/** The SuperNode that this DataNode has promised to follow (P17). */
+export interface Followed {
+  readonly generation: number;
+  /** Distinguishes it from other SuperNodes that may have asked for this generation. */
+  readonly incarnation: string;
+  /** Its address, HOST:PORT. Until it issues a map, no other source has it. */
+  readonly supernode: string;
+  /** True if it is recovering the map, and asks for a new generation. Otherwise it has started again within one (P36). */
+  readonly isRecovery?: boolean;
+}
+
+/** Inline bytes of a version that a file's head names. This is not an accept, and adds no entry to the change log. */
+export interface ContentWrite extends VersionBytes {
+  readonly path: Path;
+}
+
+/** One accept, read from disk without any cache. */
+export interface StoredRow {
+  readonly sequence: number;
+  readonly path: Path;
+  readonly operationId: string;
+  /** The head whose current version has its bytes in this row. */
+  readonly head: Uint8Array;
+  readonly content: Uint8Array | null;
+  /** If this is the file's accepted value: the operations of all its rows. Otherwise undefined. */
+  readonly held: readonly string[] | undefined;
+}
+
+/** Less than the sequence of any row. */
+export const BEFORE_ALL_ROWS = Number.MIN_SAFE_INTEGER;
+
+/** What a disk says about itself and its cluster. */
+export interface DiskState {
+  readonly ceiling: number;
+  readonly map: ClusterMap | undefined;
+  /** Undefined: no SuperNode has asked to be followed. */
+  readonly followed: Followed | undefined;
+  readonly scrub: string | undefined;
+  /** Automatic purging for this disk has taken versions that were replaced up to this time, Unix epoch (P60). */
+  readonly purgedThroughMs?: number | undefined;
+  /** The puts that were under way when the last chunk was stored (datanode/garbage/unfinished-puts.ts). */
+  readonly unfinishedPuts?: string | undefined;
+  /** Above 0 while an automatic restore is not confirmed: when the newest restored file was written, Unix epoch (P39). */
+  readonly restoredAsOfMs?: number | undefined;
+  /** The incarnations of this disk, oldest first (P33). */
+  readonly incarnations: readonly Run[];
+  /** What it has heard of other disks (P34). */
+  readonly heard: readonly HeardDisk[];
+  /** The part of the commit count that does not come from the change log (P34). */
+  readonly unloggedCommits: number;
+  /** Why no DataNode may use this disk any more; undefined: it may be used. */
+  readonly refused: string | undefined;
+  /** When the disk was last written to, accurate to about a second, Unix epoch; 0: never. */
+  readonly writtenAtMs: number;
+  /** The steps of the clock, as in cluster/time/stored-time.ts (P59). */
+  readonly clockJumpMs: number;
+  readonly clockSteps?: string | undefined;
+}
+
+export interface NodeStore {
+  /** The committed accepted value of a file; undefined: the file is absent. */
+  register(path: Path): StoredRegister | undefined;
+  /** Like `register`, with the inline bytes of the current version (null: none), in one look-up. */
+  current(path: Path): (StoredRegister & { readonly content: Uint8Array | null }) | undefined;
+  /** Committed inline bytes of the version that this operation created. */
+  content(path: Path, operationId: string): Uint8Array | undefined;
+  /**
+   * Makes all writes durable (fsync) before it resolves. Only one commit at a time.
+   * @throws QdfsError STORAGE_FULL (nothing was written), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
+   */
+  commit(writes: NodeWrites): Promise<void>;
+  /**
+   * Marks the accepted value of a file as known to be chosen. Returns false and does nothing if `ballot` is not the
+   * committed accepted ballot. The mark is visible at once and written with a later commit. A crash may lose it.
+   */
+  choose(path: Path, ballot: Ballot): boolean;
+  /** The sequence number of the last committed accept. Sequence numbers never repeat. */
+  readonly sequence: number;
+  /**
+   * The changes after `sequence`, in log order: for each file only the latest accepted value, or its erasure. At least
+   * the last ERASED_KEPT_MAX erasures are kept, older ones may be missing.
+   */
+  changesAfter(sequence: number, limit: number): readonly StoredChange[];
+  /**
+   * The next paths with an accepted value after `after` ("": from the start), in the order of their UTF-8 bytes. At least
+   * `limit` of them, or all that are left; an empty result means the end. Call it only between commits.
+   */
+  pathsAfter(after: string, limit: number): readonly Path[];
+  /**
+   * What is stored of a file, read from disk. Neither uses nor fills the caches. Undefined: nothing is stored, or the row
+   * of the accepted value cannot be found. Call it only between commits.
+   */
+  held(path: Path): HeldFile | undefined;
+  /** Like `pathsAfter`, for the rows of the chunk index, in the order of their names (wire/owned-chunk.ts). */
+  chunksAfter(after: string, limit: number): readonly ChunkRow[];
+  /** As of the last commit. The object does not change, so ask again after a commit. */
+  readonly diskState: DiskState;
+  /** Durably adds an incarnation. A DataNode does this before it sends anything. `from`: the current commit count. */
+  addIncarnation(incarnation: string, from: number): void;
+  /** The commit count (P34). Like `sequence`, it covers only committed writes. */
+  readonly commits: number;
+  /** What was erased, by partition. */
+  erasures(): ReadonlyMap<number, Erasure>;
+  /** Rows marked for deletion. */
+  doomed(): readonly OwnedChunk[];
+  cursor(diskId: string): number;
+  /** The rows of a chunk, one for each owner. None: the chunk is not here. */
+  rowsOfChunk(chunk: ChunkId): readonly ChunkRow[];
+  /** The stripe of a chunk. Undefined also if it is damaged. This and the next three also show a commit that is being flushed. */
+  stripeOf(chunk: ChunkId): StripeRow | undefined;
+  /** At most `limit` stripes, in the order of their chunks. An empty result means the end. */
+  stripesAfter(after: ChunkId, limit: number): readonly StripeRow[];
+  /** The size of a shard. Undefined: it has no row. */
+  shardBytes(shard: ShardName): number | undefined;
+  /** As `stripesAfter`. */
+  shardsAfter(after: ShardName, limit: number): readonly ShardRow[];
+  /** Number and size of all shards. */
+  shardUsage(): { readonly shards: number; readonly sizeBytes: number };
+  /** Rows with a sequence number above `after` and up to `through`, in this order, read from disk. */
+  rowsAfter(after: number, through: number, limit: number): readonly StoredRow[];
+  /** Like `rowsAfter`, but it reads neither content nor an index, and may return trimmed rows. Call it only between commits. */
+  headsAfter(after: number, limit: number): readonly Pick<StoredRow, "sequence" | "path" | "head">[];
+  /** All rows of a file, read from disk, in any order. Call it only while no accept of the file is being committed. */
+  rowsOf(path: Path): readonly StoredRow[];
+  /** How long flushes of commits took, in ms. A store in memory has none. */
+  readonly flushTimes: Histogram;
+  /** Number and size of the files (heads) on this disk, for people. */
+  usage(): { readonly files: number; readonly bytes: number };
+  /** The size of the chunks that this disk holds as whole copies. */
+  copyBytes(): number;
+  /** Space that deleted rows have left inside the database. New rows use it, but chunk files cannot. */
+  reusableBytes(): number;
+  /** Whether the database is from a release before 0.5.0, and can return that space only if it is rewritten as a whole. */
+  needsRewrite(): boolean;
+  /**
+   * Returns some of that space to the disk, which has `freeBytes` left. Unless the disk `isLow`, some stays for new rows.
+   * The result is true if another call may return more.
+   */
+  shrink(freeBytes: number, isLow: boolean): boolean;
+  /** Work for idle moments, such as a checkpoint of a long log. */
+  maintain(): void;
+  close(): void;
+}
+
+/** The files that hold chunks, next to the database. A shard is stored like a chunk, under its own name. */
+export interface ChunkFiles {
+  /**
+   * Stores the stream under the chunk's name, and resolves with its size when it is durable (file and directory). If it rejects,
+   * an earlier file of this name is unchanged. Only one write per chunk at a time. `indexed`: the chunk is in the index.
+   * @throws QdfsError CORRUPT (the checksum differs), STORAGE_FULL, BAD_REQUEST (more than
+   * `bytesMax`), NOT_FOUND (the staged file is gone), DATA_DIR_UNUSABLE (the disk fails, and the process must end)
+   */
+  write(chunk: ChunkId, body: ChunkBody, checksum: string, bytesMax: number, indexed: boolean): Promise<number>;
+  /**
+   * Reads the whole file, or returns undefined if there is none. Background work passes `allocate`: the bytes are then read into
+   * its memory, and bypass the page cache if possible.
+   * @throws QdfsError CORRUPT: it cannot be decrypted; CHUNKS_MISSING: it cannot be read now; OVERLOADED: too many open files
+   */
+  read(chunk: ChunkId, allocate?: AllocateBytes): Promise<Uint8Array | undefined>;
+  /**
+   * Fills `target` with the bytes from `start` on. Background work bypasses the page cache if possible.
+   * @throws QdfsError NOT_FOUND; CORRUPT: the file is too short; or as `read`
+   */
+  readRange(chunk: ChunkId, start: number, target: Uint8Array, isBackground?: boolean): Promise<void>;
+  /** A blob that an HTTP response can stream, without copying unless it is encrypted. Undefined: it cannot be opened. */
+  blob(chunk: ChunkId): Blob | SealedBlob | undefined;
+  /** Moves a damaged copy aside, where reads do not find it. If there is no copy at all, records the chunk's name there. */
+  quarantine(chunk: ChunkId): Promise<void>;
+  /** Moves a quarantined file with this checksum back, durably. False if there is none. @throws QdfsError if that is unknown */
+  reinstate(chunk: ChunkId, checksum: string): Promise<boolean>;
+  /** All chunks that have a name in the quarantine. */
+  quarantined(): readonly ChunkId[];
+  remove(chunk: ChunkId): Promise<void>;
+  /** The names of all chunks and shards that have a file, in groups. Files that come or go meanwhile may be missing. */
+  list(): AsyncIterable<readonly ChunkId[]>;
+  freeBytes(): number;
+  inodes(): Inodes;
+}

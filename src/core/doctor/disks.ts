@@ -1,0 +1,55 @@
+/** Findings about the disks of `qdfs server`: which directory of which machine is not used, why, and what to do there. */
+import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { quoted } from "../base/shell.ts";
+import { oneLine } from "../base/text.ts";
+import { type DiskFault, type DiskProblem, formatDiskProblem } from "../cluster/health/disk-problem.ts";
+import { holdsAddress } from "../cluster/membership/replacement.ts";
+import type { ClusterMap } from "../wire/messages.ts";
+import { type DoctorFinding, finding, nodeList } from "./finding.ts";
+import type { Observations } from "./observations.ts";
+
+const STEPS: Readonly<Record<DiskFault, (directory: string) => string>> = {
+  unmounted: (directory) => `mount the disk of ${directory}, or an empty one if it is lost`,
+  hung: (directory) =>
+    `check the disk of ${directory} and its cable (see dmesg). If it stays hung, reboot with an empty disk there, and keep the old one`,
+  foreign: (directory) => `put the disk in ${directory} back where it belongs, and mount the right one. Do not erase it`,
+  failed: (directory) =>
+    `correct the error of ${directory}. If its disk is broken, mount an empty one there, and keep the old one`,
+  empty: (directory) => `mount the disk of ${directory}, unless you have replaced it`,
+};
+
+function nodesOf(map: ClusterMap, { addresses }: DiskProblem): readonly NodeNumber[] {
+  return map.nodes.filter((node) => addresses.some((address) => holdsAddress(node, address))).map(({ number }) => number);
+}
+
+/** A step for somebody at the machine. It is a comment, so that a shell skips it. */
+function physicalStep({ launch }: Observations["map"], { machine, directory, fault }: DiskProblem): string {
+  if (launch?.supervisedNodes)
+    return oneLine(
+      `# repair ${quoted(directory)} or its disk (see dmesg). If it is lost, start with an empty one, and restore your backup, which lacks all later writes`,
+    );
+  return oneLine(`# on ${machine}: ${STEPS[fault](quoted(directory))}`);
+}
+
+/** What brings this DataNode back, if its machine reports a problem with its disk. */
+export function diskStep({ map, diskProblems = [] }: Observations, number: NodeNumber): string | undefined {
+  const problem = diskProblems.find((one) => nodesOf(map, one).includes(number));
+  return problem && physicalStep(map, problem);
+}
+
+/** `giveUp` returns the commands for DataNodes whose data is lost. */
+export function diskFindings(
+  { map, diskProblems = [] }: Pick<Observations, "map" | "diskProblems">,
+  giveUp: (nodes: readonly NodeNumber[]) => readonly string[] = () => [],
+): readonly DoctorFinding[] {
+  return diskProblems.flatMap((problem) => {
+    const { machine, directory, fault, error } = problem;
+    const nodes = nodesOf(map, problem);
+    if (fault === "empty" && nodes.length === 0) return []; // it is about to join
+    const what = `${formatDiskProblem(problem)}${nodes.length === 0 ? "" : `. It should hold ${nodeList(nodes)}`}`;
+    const fix = [physicalStep(map, problem), ...(fault === "failed" || fault === "empty" ? giveUp(nodes) : [])];
+    return [
+      { ...finding(`disk-${fault}`, "warning", what, { fix }), disk: { machine, directory, nodes: nodes.map(nodeName), error } },
+    ];
+  });
+}

@@ -1,0 +1,127 @@
+/** The first thing that people read about a cluster, in one sentence. Every view of the cluster gets it from here. */
+
+import type { NodeNumber } from "../base/ids.ts";
+import { andList } from "../base/text.ts";
+import { formatCopies, formatCount, formatFiles, formatMany } from "../base/units.ts";
+import { thinStripes } from "../cluster/capacity/storage.ts";
+import { alarmAbout } from "../cluster/health/alarm.ts";
+import { asReported, brokenLinks, lacksReplicas, lacksShards, type ObservedMap } from "../cluster/health/health.ts";
+import { deadOf } from "../cluster/map/standing.ts";
+import { isLeaderless, superNodeName } from "../cluster/map/supernodes.ts";
+import { upIn } from "../cluster/map/up-nodes.ts";
+import { type ClusterMap, NodeState, type StatusReply } from "../wire/messages.ts";
+import { awayIn, outcomeOf } from "./exposure.ts";
+import { nodeList, type Severity } from "./finding.ts";
+import { isListed } from "./launch.ts";
+import type { FileObservations } from "./observations.ts";
+
+export interface Headline {
+  readonly severity: Severity;
+  /** Two or three words, where there is no room for the sentence. */
+  readonly short: string;
+  readonly sentence: string;
+}
+
+/** The headline for a view that has only the status of a SuperNode, and has not asked the DataNodes. */
+export function statusHeadline(map: ClusterMap, status: StatusReply): Headline {
+  const reported = asReported(map, status);
+  const said = headline(reported, upIn(reported), status);
+  // Without a leader, a SuperNode before 0.3.0 only repeats its last map, in which dead DataNodes are still up.
+  if (said.severity === "critical" || !isLeaderless(status) || status.nodes.some(({ health }) => health)) return said;
+  const sentence = "It is not known whether files can be read and written: no SuperNode leads. `qdfs doctor` asks the DataNodes.";
+  return { severity: "warning", short: "No leader", sentence };
+}
+
+/** `up`: the DataNodes that seem to answer. `status`: undefined if no SuperNode answers. `files`: if they were compared. */
+export function headline(
+  map: ObservedMap,
+  up: ReadonlySet<NodeNumber>,
+  status: StatusReply | undefined,
+  files?: FileObservations,
+): Headline {
+  if (map.partitions.length === 0) {
+    const sentence = `This cluster is ${map.waitingFor || "starting"}.`; // as in "waiting for 2 more DataNodes"
+    return { severity: "warning", short: "Not ready", sentence };
+  }
+  const live = new Set([...up].filter((number) => !alarmAbout(status, number, "unreachable")));
+  const dead = [...deadOf(map)].filter((number) => !live.has(number));
+  const away = awayIn(map, live).filter((number) => !dead.includes(number));
+  const full = map.nodes.filter((node) => node.full && live.has(node.number)).map(({ number }) => number);
+  const { unreadable, unwritable } = outcomeOf(map, live);
+  const causes = [
+    ...(away.length > 0 ? [`${nodeList(away)} ${away.length === 1 ? "does" : "do"} not answer`] : []),
+    ...(full.length > 0 ? [`${nodeList(full)} ${full.length === 1 ? "is" : "are"} full`] : []),
+  ];
+  const why = causes.join(", and ");
+  const areShardsMissing = Boolean(status?.storage?.unreadable || lacksShards(map, live) || files?.fewShards?.length);
+  if (unwritable.length > 0) {
+    // While all files are still available, a DataNode that was declared dead is not worth a headline.
+    const unreplaced = dead.length > 0 ? [`${nodeList(dead)} ${dead.length === 1 ? "is" : "are"} dead and not replaced yet`] : [];
+    const cutOff = [...brokenLinks(map, live).keys()];
+    const links = cutOff.length > 0 ? [`${nodeList(cutOff)} cannot reach other DataNodes`] : [];
+    const cannot = unreadable.length === unwritable.length ? "read or written" : "written";
+    // The shards of a file are on other DataNodes than its replicas, so the count may leave such files out.
+    const more =
+      areShardsMissing && unreadable.length < map.partitions.length ? " Large files lack shards, so more may be unreadable." : "";
+    const hearsAll =
+      status?.state === "ok" && !isLeaderless(status) && status.nodes.every(({ node }) => node.state === NodeState.UP);
+    const isLocal = hearsAll && away.some((number) => !up.has(number));
+    const doubt = isLocal ? " The SuperNode still hears all DataNodes, so other clients may be unaffected." : "";
+    return {
+      severity: "critical",
+      short: "Part stopped",
+      sentence: `${shareOf(map, unwritable, status)} cannot be ${cannot}: ${[...causes, ...unreplaced, ...links].join(", and ")}.${more}${doubt}`,
+    };
+  }
+  if (areShardsMissing) {
+    const sentence = `Some large files cannot be read: too few of their shards are within reach${why === "" ? "" : `; ${why}`}.`;
+    return { severity: "critical", short: "Shards missing", sentence };
+  }
+  const broken = files?.thin.filter(({ copies }) => copies === 0).length ?? 0;
+  if (broken > 0)
+    return {
+      severity: "critical",
+      short: "Chunks missing",
+      sentence: `${formatFiles(broken)} cannot be read: chunks are damaged, missing or unreadable.`,
+    };
+  // Without comparing all files, nobody knows whether a good copy is left.
+  if (!files?.isAll && status?.raised.some(({ alarm }) => alarm.kind === "corrupt")) {
+    const sentence = `Some copies are damaged, missing or unreadable, and not repaired yet${why === "" ? "" : `; ${why}`}.`;
+    return { severity: "warning", short: "Copies damaged", sentence };
+  }
+  // `qdfs server` opens its S3 port only after it has reached a SuperNode.
+  if (status === undefined && isListed(map)) {
+    const sentence = `No SuperNode answers${why === "" ? "" : `, and ${why}`}. Files cannot be listed, and S3 cannot start.`;
+    return { severity: "warning", short: "No SuperNode", sentence };
+  }
+  const well = "All files can be read and written";
+  if (away.length > 0)
+    return { severity: "warning", short: `${formatMany(away.length, "node")} down`, sentence: `${well}, but ${why}.` };
+  if (status === undefined)
+    return { severity: "warning", short: "No SuperNode", sentence: `${well}, but not listed: no SuperNode answers.` };
+  if (isLeaderless(status))
+    return { severity: "warning", short: "No leader", sentence: `${well}, but the cluster cannot change: no SuperNode leads.` };
+  if (full.length > 0) return { severity: "warning", short: "Disk full", sentence: `${well}, but ${why}.` };
+  if (dead.length > 0 || map.partitions.some((configuration) => lacksReplicas(map, configuration))) {
+    const sentence = `${well}, but some have fewer than ${formatCopies(map.policy.n)} until they are copied.`;
+    return { severity: "warning", short: "Copies missing", sentence };
+  }
+  const down = (status.supernodes ?? []).flatMap(({ number, up }) => (up ? [] : [superNodeName(number)]));
+  if (down.length > 0) {
+    const sentence = `${well}, but ${andList(down)} ${down.length === 1 ? "does" : "do"} not answer.`;
+    return { severity: "warning", short: "SuperNode down", sentence };
+  }
+  if (status.storage && thinStripes(status.storage) > 0)
+    return { severity: "warning", short: "Shards lost", sentence: `${well}, but some shards are not rebuilt yet.` };
+  return { severity: "note", short: "All well", sentence: `${well}.` };
+}
+
+/** `41,870 of 148,212 files`. Without a SuperNode the number of files is unknown. */
+function shareOf({ partitions }: ClusterMap, some: readonly number[], status: StatusReply | undefined): string {
+  const counts = status?.partitionFiles ?? [];
+  const files = some.reduce((sum, partition) => sum + (counts[partition] ?? 0), 0);
+  if (status !== undefined && files > 0) return `${formatCount(files)} of ${formatFiles(status.files)}`;
+  return some.length === partitions.length
+    ? "Files"
+    : `The files in ${formatCount(some.length)} of ${formatCount(partitions.length)} partitions`;
+}

@@ -1,0 +1,93 @@
+/** The commands with which a cluster of `qdfs server` gets over the permanent loss of disks and machines. */
+
+import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
+import type { ObservedMap } from "../cluster/health/health.ts";
+import { NO_ADDRESS, nodeOf } from "../cluster/map/map.ts";
+import { distinctSets } from "../cluster/map/replica-sets.ts";
+import { deadOf, losesWrites, placeable } from "../cluster/map/standing.ts";
+import { hasSeveral } from "../cluster/map/supernodes.ts";
+import { accountLabel, labelIn, machineOf, machinesIn, nodesOn } from "../cluster/membership/machines.ts";
+import { canDrain } from "../cluster/membership/replacement.ts";
+import { NodeState } from "../wire/messages.ts";
+import { outcomeOf } from "./exposure.ts";
+import { addition, type DoctorFinding, finding } from "./finding.ts";
+import { isListed } from "./launch.ts";
+import { answering, ledStatus, type Observations } from "./observations.ts";
+
+/** A new machine has its accounts before its servers have joined. */
+const JOINING_MS = 3_600_000;
+const SALVAGE =
+  'qdfs get -r --consistency eventual / DIR   # only if none of these disks comes back: see "Salvage a cluster" in the runbooks';
+
+/** The commands that give up these DataNodes. If data may be lost, all failed ones must be replaced together. */
+export function replaceHints(observations: Observations, lost: readonly NodeNumber[]): readonly string[] {
+  const { map } = observations;
+  const live = answering(observations);
+  const silent = new Set(map.nodes.flatMap(({ number }) => (live.has(number) ? [] : [number])));
+  const nameOf = (number: NodeNumber): string => {
+    const node = nodeOf(map, number);
+    const isMachine = node.grpc !== NO_ADDRESS && nodesOn(map, machineOf(node)).every((other) => silent.has(other.number));
+    return isMachine ? machineOf(node) : nodeName(number);
+  };
+  const outcome = outcomeOf(map, live);
+  // `qdfs replace` refuses to give up the last replica of a partition.
+  if (outcome.lost.length > 0) return [SALVAGE];
+  if (distinctSets(map).some((set) => losesWrites(set, silent)) || outcome.fewShards.length > 0) {
+    const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
+    return [
+      shellCommand`qdfs replace ${names} --accept-loss   # only if all these disks are lost, after you have mounted empty ones. Data that only they had is lost`,
+      ...(!hasSeveral(map) && outcome.unreadable.length > 0
+        ? [
+            "qdfs recover --accept-loss   # only if they are lost: serves without replacements, but with fewer copies, and without the data that only they had",
+          ]
+        : []),
+    ];
+  }
+  const staying = placeable(map).filter(({ number }) => live.has(number));
+  const canShrink = ledStatus(observations) !== undefined && staying.length >= map.policy.n;
+  const hints = lost.flatMap((number) => {
+    const [name, { grpc, vacated }] = [nameOf(number), nodeOf(map, number)];
+    if (vacated && grpc === NO_ADDRESS) return [shellCommand`qdfs replace ${name}   # finishes its replacement`];
+    const [replace, shrink] =
+      name === nodeName(number)
+        ? [
+            shellCommand`qdfs replace ${name}   # only if its disk is lost, after you have mounted an empty one`,
+            shellCommand`qdfs drain ${name}   # if you have taken it off the list`,
+          ]
+        : [
+            shellCommand`qdfs replace ${name}   # only if its disks are lost, after you have started it with empty ones`,
+            shellCommand`qdfs retire ${name} --dead   # only if it is lost, and gets no replacement`,
+          ];
+    return canShrink ? [replace, shrink] : [replace];
+  });
+  return [...new Set(hints)];
+}
+
+/** How to get rid of a disk that still runs, in a list without enough other disks for a drain. Otherwise undefined. */
+export function dyingDiskHints(map: ObservedMap, number: NodeNumber): readonly string[] | undefined {
+  if (!isListed(map) || canDrain(map, number)) return undefined;
+  const name = nodeName(number);
+  const absent = map.nodes.filter((node) => node.number === number || node.state === NodeState.DOWN);
+  const without = new Set(absent.map((node) => node.number));
+  if (distinctSets(map).some((set) => set.nodes.includes(number) && losesWrites(set, without)))
+    return [
+      addition(map, "on a new disk"),
+      shellCommand`qdfs drain ${name}   # after that. Keep its disk until then: it may have the only copies`,
+    ];
+  return [shellCommand`qdfs replace ${name}   # only if its disk is dying, after you have mounted an empty one instead`];
+}
+
+/** Reports the accounts of machines whose servers were removed one by one. */
+export function machineFindings({ map, accounts = [], wallMs }: Observations): readonly DoctorFinding[] {
+  if (!isListed(map)) return [];
+  const present = new Set(machinesIn(map).map(accountLabel));
+  const settled = accounts.filter(({ madeAtMs }) => wallMs - madeAtMs > JOINING_MS);
+  return [...Map.groupBy(settled, labelIn)].flatMap(([label, own]) => {
+    if (label === undefined || present.has(label)) return [];
+    return finding("machine-left", "note", `${label} has no servers in the cluster, but its accounts are still valid`, {
+      examples: own.map(({ name }) => name),
+      fix: [shellCommand`qdfs retire ${label}   # only if it has left permanently`],
+    });
+  });
+}

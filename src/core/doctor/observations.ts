@@ -1,0 +1,156 @@
+/**
+ * The input of the doctor: what each server says about itself, what the SuperNode says about all, and what the replicas hold.
+ * client/admin/examine.ts collects it.
+ */
+
+import type { NodeNumber, Path } from "../base/ids.ts";
+import { alarmAbout } from "../cluster/health/alarm.ts";
+import type { DiskProblem } from "../cluster/health/disk-problem.ts";
+import type { ObservedMap } from "../cluster/health/health.ts";
+import type { MirrorStatus } from "../cluster/health/mirror-status.ts";
+import { isLeaderless } from "../cluster/map/supernodes.ts";
+import type { Account, ClockReport, GatewayPort, StatusReply } from "../wire/messages.ts";
+
+/** The answer of one server that was asked directly. */
+export interface ServerAnswer {
+  readonly version: string;
+  /** How far its clock is ahead of ours (negative: behind), at the midpoint of the round trip, and the possible error. */
+  readonly clockAheadMs: number;
+  readonly clockErrorMs: number;
+  /** How far the cluster time of this server is ahead of our clock. Undefined if it has none. */
+  readonly timeAheadMs?: number;
+  /** Only from a DataNode of version 0.4 or later. */
+  readonly clock?: ClockReport;
+  readonly generation: number;
+  readonly mapVersion: number;
+}
+
+export interface ServerObservation {
+  readonly name: string;
+  /** gRPC address, HOST:PORT. */
+  readonly address: string;
+  /** A string says why there is no answer. */
+  readonly answer: ServerAnswer | string;
+}
+
+/** A file whose current version, or chunks of it, are missing on a replica that answers. */
+export interface ThinFile {
+  readonly path: Path;
+  /** The copies of its head, or of the chunk with the fewest. There should be `n`. */
+  readonly copies: number;
+  readonly n: number;
+  /** The current version, if all stores of one of its chunks say that they lack it. */
+  readonly lostVersion?: number;
+  /** Replicas that lack something, and what they lack: `version 3 (it holds 2)`, `2 chunks`. */
+  readonly lacking: readonly { readonly node: NodeNumber; readonly what: string }[];
+}
+
+/** A version of which no replica has an intact copy. */
+export interface LostVersion {
+  readonly path: Path;
+  readonly version: number;
+  readonly isCurrent: boolean;
+}
+
+export interface FileObservations {
+  /** Number of files whose replicas were compared. `isAll`: these are all files of the cluster. */
+  readonly checked: number;
+  readonly isAll: boolean;
+  readonly thin: readonly ThinFile[];
+  /** Files with a chunk that has no copy, and fewer than k shards within reach. Undefined: none. */
+  readonly fewShards?: readonly Path[];
+  /** Files that have the same name as a directory. */
+  readonly sameNames: readonly Path[];
+}
+
+/** An account of a secure cluster, and what its SuperNode knows about its use. */
+export interface KnownAccount extends Account {
+  /** When it was last used, to about an hour, Unix epoch; 0: never, as far as is known. */
+  readonly seenAtMs: number;
+  /** It has been unused for at least this long. */
+  readonly unusedMs: number;
+  /** How long it is still valid; not positive: it has expired; undefined: for ever. */
+  readonly leftMs: number | undefined;
+}
+
+/** A webhook refuses the notifications of `count` objects in a bucket. `objects` may list fewer. */
+export interface WebhookRefusals {
+  readonly webhook: string;
+  readonly bucket: string;
+  readonly count: number;
+  readonly objects: readonly { readonly key: string; readonly status: number }[];
+}
+
+export interface Observations {
+  /** When the observations were collected, by our own clock, Unix epoch. */
+  readonly wallMs: number;
+  /** The newest map that any server has, with what the DataNodes say about themselves. */
+  readonly map: ObservedMap;
+  readonly superNodes: readonly ServerObservation[];
+  readonly nodes: ReadonlyMap<NodeNumber, ServerObservation>;
+  /** The gateway ports known to any SuperNode. SuperNodes report them only to admins of a secure cluster. */
+  readonly gatewayPorts?: readonly GatewayPort[];
+  /** What the machines of `qdfs server` say about their disks. Undefined: they were not asked. */
+  readonly diskProblems?: readonly DiskProblem[] | undefined;
+  /** Undefined if no SuperNode answers. */
+  readonly status: StatusReply | undefined;
+  /** Undefined if the files could not be checked, because no SuperNode lists them. */
+  readonly files: FileObservations | undefined;
+  /** The lost versions of the files that alarms name. Undefined: they were not checked. */
+  readonly lost?: readonly LostVersion[] | undefined;
+  /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
+  readonly accounts?: readonly KnownAccount[] | undefined;
+  /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */
+  readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string; readonly isOfUser?: boolean }[] | undefined;
+  /** One sentence for each part of a stored policy that never matches. */
+  readonly policyWarnings?: readonly string[] | undefined;
+  /** The buckets in which ACLs make something public. */
+  readonly publicAcls?: readonly { readonly what: string; readonly fix: string }[] | undefined;
+  /** The removed users and keys for which a bucket policy still has an Allow. */
+  readonly endedAllows?:
+    | readonly { readonly bucket: string; readonly name: string; readonly isNameReused: boolean }[]
+    | undefined;
+  /** Top-level directories that are not valid buckets (buckets/invalid-buckets.ts). Undefined: they were not checked. */
+  readonly invalidBuckets?: readonly { readonly path: string; readonly isListed: boolean }[] | undefined;
+  /** Quotas that miss stored versions (buckets/partial-quotas.ts). Undefined: they were not checked. */
+  readonly partialQuotas?:
+    | readonly {
+        readonly bucket: string;
+        readonly quotaBytes: number;
+        readonly usedBytes: number;
+        readonly uncountedBytes: number;
+      }[]
+    | undefined;
+  /** Buckets from MinIO in which ACLs can publish data (buckets/minio-acls.ts). Undefined: they were not checked. */
+  readonly movedWithAcls?: readonly { readonly bucket: string; readonly usesPublicAcls: boolean }[] | undefined;
+  /** The buckets whose left-out objects have not all been fetched. */
+  readonly withLeftOut?: readonly string[] | undefined;
+  /** Why no S3 user can sign in. Undefined: the users are in force, there are none, or they were not checked. */
+  readonly usersProblem?: "unadopted" | "corrupt" | undefined;
+  /** About how much automatic purging could free, in all copies. Undefined: it was not checked. */
+  readonly purgeableBytes?: number | undefined;
+  /** The notifications that webhooks refuse. Undefined: unknown. */
+  readonly refusals?: readonly WebhookRefusals[] | undefined;
+  /** The mirrors that copy buckets into this cluster. Undefined: unknown. */
+  readonly mirrors?: readonly MirrorStatus[] | undefined;
+}
+
+/** The status, if it came from the leader. Only the leader receives the DataNodes' heartbeats. */
+export function ledStatus({ status }: Observations): StatusReply | undefined {
+  return status && !isLeaderless(status) ? status : undefined;
+}
+
+/** The DataNodes that answer requests which use the newest map. */
+export function answering({ nodes, status }: Observations): ReadonlySet<NodeNumber> {
+  const answers = [...nodes].filter(
+    ([number, { answer }]) => typeof answer !== "string" && !alarmAbout(status, number, "elsewhere"),
+  );
+  return new Set(answers.map(([number]) => number));
+}
+
+/** The number of files in these partitions; undefined if no SuperNode reports it. */
+export function filesIn({ status }: Observations, partitions: readonly number[]): number | undefined {
+  const counts = status?.partitionFiles ?? [];
+  if (counts.length === 0) return undefined;
+  return partitions.reduce((sum, partition) => sum + (counts[partition] ?? 0), 0);
+}

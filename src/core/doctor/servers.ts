@@ -1,0 +1,235 @@
+/** Findings about processes: servers that do not answer or keep failing, and versions that differ. */
+
+import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
+import { formatDuration, formatPhi, parseAddress } from "../base/units.ts";
+import { formatInsecure } from "../cluster/accounts.ts";
+import { alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
+import { nodesAwaitingUpgrade } from "../cluster/levels/format-level.ts";
+import { nodeOf } from "../cluster/map/map.ts";
+import { deadOf, placeable, standingOf } from "../cluster/map/standing.ts";
+import { hasSeveral } from "../cluster/map/supernodes.ts";
+import { partitionsOf } from "../cluster/membership/leave.ts";
+import { lastAddressOf } from "../cluster/membership/replacement.ts";
+import type { NodeStatus } from "../wire/messages.ts";
+import { type ClusterMap, NodeState, Standing } from "../wire/messages.ts";
+import { clockFindings } from "./clocks.ts";
+import { diskFindings, diskStep } from "./disks.ts";
+import { outcomeOf } from "./exposure.ts";
+import { addition, type DoctorFinding, finding, nodeList, nodeStart, recovery } from "./finding.ts";
+import { isListed, managedStart } from "./launch.ts";
+import { dyingDiskHints, machineFindings, replaceHints } from "./machines.ts";
+import { answering, ledStatus, type Observations, type ServerAnswer, type ServerObservation } from "./observations.ts";
+import { canFollowNewSuperNode, superNodeFindings } from "./supernodes.ts";
+
+export function serverFindings(observations: Observations): readonly DoctorFinding[] {
+  const statuses = new Map(ledStatus(observations)?.nodes.map((node) => [node.node.number, node]));
+  return [
+    ...diskFindings(observations, (nodes) => giveUpHints(observations, nodes)),
+    ...superNodeFindings(observations),
+    ...machineFindings(observations),
+    ...[...observations.nodes].flatMap(([number, server]) => nodeFindings(observations, number, server, statuses.get(number))),
+    ...clockFindings(observations),
+    ...versionFindings(observations),
+    ...formatFindings(observations),
+    ...securityFindings(observations),
+  ];
+}
+
+function nodeFindings(
+  observations: Observations,
+  number: NodeNumber,
+  server: ServerObservation,
+  status: NodeStatus | undefined,
+): readonly DoctorFinding[] {
+  const name = nodeName(number);
+  const { answer } = server;
+  const standing = standingIn(observations, number);
+  if (standing === Standing.DEAD) {
+    const what = `${name} was declared dead: its copies are re-created on other DataNodes, then it is removed from the cluster`;
+    return [finding("node-dead", "note", what, { fix: ["qdfs status   # shows the progress"] })];
+  }
+  const waits = alarmAbout(observations.status, number, "not-admitted");
+  if (waits !== undefined) {
+    const what = `${name} runs at a new address, and waits to be admitted`;
+    const fix = [admission(name)];
+    return [finding("not-admitted", "warning", what, { examples: formatAlarm(waits), fix })];
+  }
+  const elsewhere = alarmAbout(observations.status, number, "elsewhere");
+  if (elsewhere !== undefined) {
+    const what = `${name} follows another SuperNode, and refuses the cluster map of this one`;
+    const fix = [`${recovery(observations.map)}   # after you have stopped this SuperNode`];
+    return [finding("elsewhere", "warning", what, { examples: formatAlarm(elsewhere), fix })];
+  }
+  const refused = alarmAbout(observations.status, number, "refused");
+  if (refused !== undefined) {
+    const what = `${name} has ended, because its disk was refused`;
+    const removal = isListed(observations.map) ? [] : [shellCommand`qdfs remove --dead ${name}   # after that`];
+    const restore = restoreHint(observations);
+    const fix = restore === undefined ? [replacement(observations.map, name), ...removal] : [restore];
+    return [finding("disk-refused", "warning", what, { examples: formatAlarm(refused), fix })];
+  }
+  const again =
+    diskStep(observations, number) ??
+    managedStart(observations.map, "datanode", addressOf(observations.map, number)) ??
+    nodeStart(observations.map, number);
+  const state = status?.node.state;
+  const found: DoctorFinding[] = [];
+  if (typeof answer === "string") {
+    if (state === NodeState.UP) {
+      const what = `${name} does not answer, but the SuperNode still receives its heartbeats: its process has just stopped responding, or it cannot be reached from this machine`;
+      const lookUp = shellCommand`getent hosts ${parseAddress(server.address).host}   # this machine cannot resolve the name: check its name server`;
+      const fix = [answer.includes("getaddrinfo") ? lookUp : again];
+      found.push(finding("node-unreachable", "warning", what, { examples: [answer], fix }));
+    } else {
+      const silence = alarmAbout(observations.status, number, "down", "suspect");
+      const what = `${name} does not answer${silence === undefined ? "" : `: ${silence.words.join("; ")}`}`;
+      found.push(
+        finding("node-down", "warning", what, {
+          examples: [answer],
+          fix: [again, ...giveUpHints(observations, [number])],
+        }),
+      );
+    }
+  } else if (state === NodeState.DOWN || state === NodeState.SUSPECT) {
+    const what = `${name} answers, but the SuperNode receives no heartbeats from it (phi ${formatPhi(status?.suspicion ?? 0)}): the network between them is down, or ${name} was suspended`;
+    found.push(
+      finding("node-unheard", "warning", what, {
+        fix: [shellCommand`qdfs status   # should show ${name} up within a second`, again],
+      }),
+    );
+  }
+  if (status !== undefined && status.heldForMs > 0) {
+    const what = `${name} is flapping: it failed and returned ${status.flaps} times recently. Other DataNodes are preferred until it stays up for ${formatDuration(status.heldForMs)}`;
+    const fix =
+      standing === Standing.DRAINING
+        ? ["qdfs status   # it is being drained"]
+        : (dyingDiskHints(observations.map, number) ?? [shellCommand`qdfs drain ${name}   # if it does not stop`]);
+    found.push(finding("node-flapping", "warning", what, { fix }));
+  }
+  if (standing === Standing.DRAINING && partitionsOf(observations.map, number).length === 0 && !status?.mayHoldShards) {
+    const what = `${name} is drained: it holds no data, but is still a member of the cluster`;
+    found.push(
+      finding("node-drained", "note", what, {
+        fix: [shellCommand`qdfs remove ${name}`, shellCommand`qdfs drain --cancel ${name}   # to use it again`],
+      }),
+    );
+  }
+  if (status !== undefined && status.catchingUp > 0 && state === NodeState.UP)
+    found.push(
+      finding("catching-up", "note", `${name} is catching up: ${status.catchingUp} changes left to compare`, {
+        count: status.catchingUp,
+      }),
+    );
+  return found;
+}
+
+function standingIn({ map }: Observations, number: NodeNumber): Standing {
+  const node = map.nodes.find((member) => member.number === number);
+  return node === undefined ? Standing.MEMBER : standingOf(node);
+}
+
+/** All servers that answered, with their answers. */
+function answered({ superNodes, nodes }: Observations): readonly (ServerAnswer & { readonly name: string })[] {
+  return [...superNodes, ...nodes.values()].flatMap(({ name, answer }) =>
+    typeof answer === "string" ? [] : [{ ...answer, name }],
+  );
+}
+
+function versionFindings(observations: Observations): readonly DoctorFinding[] {
+  const byVersion = new Map<string, string[]>();
+  for (const { name, version } of answered(observations)) byVersion.set(version, [...(byVersion.get(version) ?? []), name]);
+  if (byVersion.size < 2) return [];
+  const examples = [...byVersion].map(([version, names]) => `${version}: ${names.join(", ")}`);
+  const what = "the servers run different versions of qdfs: fine during a rolling upgrade";
+  return [
+    finding("versions-differ", "note", what, {
+      examples,
+      fix: ["qdfs --version   # on each host; then restart the servers with an older version"],
+    }),
+  ];
+}
+
+function formatFindings(observations: Observations): readonly DoctorFinding[] {
+  const awaited = nodesAwaitingUpgrade(observations.map).map(({ number }) => number);
+  if (awaited.length === 0) return [];
+  const what = `the cluster uses the new formats of a newer qdfs as soon as ${nodeList(awaited)} ${awaited.length === 1 ? "is" : "are"} upgraded, too`;
+  return [finding("format-waits", "note", what, { count: awaited.length, fix: startHints(observations, awaited) })];
+}
+
+function securityFindings({ status, map }: Observations): readonly DoctorFinding[] {
+  const [what, ...examples] = formatInsecure(status?.insecure);
+  if (what === undefined) return [];
+  const { nodes = [], clients = [] } = status?.insecure ?? {};
+  const restarts = nodes.map((number) => {
+    return `${nodeStart(map, number, ["TOKEN"])}   # ${nodeName(number)}; \`qdfs token create --node\` prints the token`;
+  });
+  const logins = clients.length > 0 ? ["qdfs login TOKEN   # at these clients; `qdfs token create` prints the token"] : [];
+  const fix = nodes.length > 0 ? restarts : [...logins, "qdfs security secure"];
+  return [finding("mixed", "note", what, { count: Math.max(1, nodes.length + clients.length), examples, fix })];
+}
+
+/** Commands that bring these DataNodes back. One that was declared dead must never be started again. */
+export function startHints(observations: Observations, away: Iterable<NodeNumber>): readonly string[] {
+  const dead = deadOf(observations.map);
+  return [...new Set([...away].filter((number) => !dead.has(number)).map((number) => returnHint(observations, number)))];
+}
+
+function returnHint(observations: Observations, number: NodeNumber): string {
+  const { map, status } = observations;
+  const name = nodeName(number);
+  if (alarmAbout(status, number, "not-admitted")) return admission(name);
+  if (alarmAbout(status, number, "refused")) return restoreHint(observations) ?? replacement(map, name);
+  const managed = diskStep(observations, number) ?? managedStart(map, "datanode", addressOf(map, number));
+  return managed ?? `${nodeStart(map, number)}   # starts ${name} again; add any other flags that it had`;
+}
+
+function addressOf(map: ClusterMap, number: NodeNumber): string {
+  return lastAddressOf(nodeOf(map, number));
+}
+
+function admission(name: string): string {
+  return shellCommand`qdfs admit ${name}   # if its old process will never run again`;
+}
+
+/** The way back if files cannot be read without the refused disks, which must then not be emptied. Otherwise undefined. */
+function restoreHint(observations: Observations): string | undefined {
+  const { map, status } = observations;
+  if (!map.nodes.some(({ number }) => alarmAbout(status, number, "refused"))) return undefined;
+  if (outcomeOf(map, answering(observations)).unreadable.length === 0) return undefined;
+  const start = isListed(map) ? "qdfs server LIST" : "qdfs supernode --data DIR";
+  return `${start} --restored   # if no newer disks can be started: stop all servers, start one with this flag added, and then the others. Changes that none of the disks has are lost`;
+}
+
+function replacement(map: ClusterMap, name: string): string {
+  if (isListed(map))
+    return shellCommand`qdfs replace ${name}   # after you have emptied its directory. Keep a copy of it until this has finished`;
+  return addition(map, `with an empty directory, in place of ${name}: it gets its files from the others`);
+}
+
+/** Whether files seem unavailable while the leader hears DataNodes that the doctor cannot reach, as during a DNS outage. */
+function isOutageInDoubt(observations: Observations): boolean {
+  const { map, nodes } = observations;
+  const isOnlyHeard = ({ node }: NodeStatus): boolean =>
+    node.state === NodeState.UP && typeof nodes.get(node.number)?.answer === "string";
+  if (!ledStatus(observations)?.nodes.some(isOnlyHeard)) return false;
+  const { unreadable, unwritable } = outcomeOf(map, answering(observations));
+  return unreadable.length + unwritable.length > 0;
+}
+
+/** Commands that permanently remove these DataNodes. This needs a leader, and is refused while fewer than N others are up. */
+export function giveUpHints(observations: Observations, away: readonly NodeNumber[]): readonly string[] {
+  const { map } = observations;
+  if (restoreHint(observations) !== undefined || isOutageInDoubt(observations)) return [];
+  const canRebuild = isListed(map) && !hasSeveral(map) && canFollowNewSuperNode(observations);
+  if (ledStatus(observations) === undefined && !canRebuild) return [];
+  const dead = deadOf(map);
+  const lost = away.filter((number) => !dead.has(number));
+  if (lost.length === 0) return [];
+  if (isListed(map)) return replaceHints(observations, lost);
+  const others = placeable(map).filter(({ number, state }) => state !== NodeState.DOWN && !lost.includes(number));
+  return [
+    ...(others.length < map.policy.n ? [addition(map, "first add a DataNode, or the removal is refused")] : []),
+    ...lost.map((number) => shellCommand`qdfs remove --dead ${nodeName(number)}   # only if it never comes back`),
+  ];
+}

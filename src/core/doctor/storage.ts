@@ -1,0 +1,155 @@
+/** Findings about disks: free space, and the alarms that DataNodes raise. */
+
+import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { shellCommand } from "../base/shell.ts";
+import { formatSize } from "../base/units.ts";
+import { shortagesOf } from "../cluster/capacity/room.ts";
+import { hasLittleSpace } from "../cluster/capacity/space-warning.ts";
+import { ALARM_KINDS, type AlarmKind, formatAlarm } from "../cluster/health/alarm.ts";
+import { withStanding } from "../cluster/membership/leave.ts";
+import { canDrain } from "../cluster/membership/replacement.ts";
+import { FREE_BYTES_MIN } from "../limits.ts";
+import type { NodeAlarm, NodeStatus, Policy } from "../wire/messages.ts";
+import { NodeState, Standing } from "../wire/messages.ts";
+import { formatOverCapacity } from "./capacity.ts";
+import { addition, type DoctorFinding, finding, type Severity } from "./finding.ts";
+import { dyingDiskHints } from "./machines.ts";
+import type { Observations } from "./observations.ts";
+
+/** A DataNode that uses more than this share of its capacity is reported. */
+const DOCTOR_FILLING_SHARE = 0.9;
+
+export function storageFindings(observations: Observations): readonly DoctorFinding[] {
+  const { status } = observations;
+  if (status === undefined) return [];
+  const fix = roomHints(observations);
+  return [
+    ...status.nodes.flatMap((node) => roomFinding(observations.map.policy, node, status.raised, fix)),
+    ...status.raised.flatMap((raised) => alarmFinding(observations, raised)),
+  ];
+}
+
+/** How to make room on disks that are full or nearly so. */
+export function roomHints({ map, status }: Observations): readonly string[] {
+  return [
+    "df -h   # if other files fill the disk, move them away, or enlarge the disk; qdfs notices the room by itself",
+    "qdfs du --reclaimable",
+    "qdfs purge / --dry-run   # deleted files and old versions still take space; without --dry-run, they are permanently deleted",
+    addition(map, "on another disk; data moves there by itself"),
+    ...(canDrainFullest(map, status?.nodes ?? []) ? ["qdfs drain NODE   # moves all its data to others"] : []),
+  ];
+}
+
+/** Whether the others can take the data of the DataNode with the least free space. */
+function canDrainFullest(map: Observations["map"], nodes: readonly NodeStatus[]): boolean {
+  const [fullest] = nodes.filter(({ node }) => node.state === NodeState.UP).toSorted((a, b) => a.freeBytes - b.freeBytes);
+  if (fullest === undefined || !canDrain(map, fullest.node.number)) return false;
+  return shortagesOf(map, withStanding(map, fullest.node.number, Standing.DRAINING), nodes).length === 0;
+}
+
+/** What a DataNode can hold. Its disk may contain other data, too, so this can be far less than the size of the disk. */
+export function canHoldBytes({ usedBytes, capacityBytes, freeBytes }: NodeStatus): number {
+  const unused = Math.max(0, freeBytes - FREE_BYTES_MIN);
+  return usedBytes + (capacityBytes === 0 ? unused : Math.max(0, Math.min(unused, capacityBytes - usedBytes)));
+}
+
+function roomFinding(
+  policy: Policy,
+  node: NodeStatus,
+  raised: readonly NodeAlarm[],
+  fix: readonly string[],
+): readonly DoctorFinding[] {
+  const { number, state } = node.node;
+  if (state === NodeState.DOWN || node.version === "") return []; // the SuperNode has no report from it
+  const name = nodeName(number);
+  const { capacityBytes, usedBytes, freeBytes } = node;
+  const space = `${formatSize(usedBytes)} used of ${formatSize(capacityBytes)}, ${formatSize(freeBytes)} free on the disk`;
+  const examples = [space];
+  if (node.lacksInodes) {
+    const what = `the disk of ${name} has run out of inodes: files above ${formatSize(policy.inlineLimitBytes)} are refused`;
+    const count = `df -i   # on the machine of ${name}; the files of other programs may have taken them`;
+    return [finding("disk-full", "critical", what, { examples, fix: [count, ...fix] })];
+  }
+  const refuses = raised.some((one) => one.node === number && one.alarm.kind === "disk-full");
+  if (refuses || freeBytes < FREE_BYTES_MIN) {
+    const reserve = `the last ${formatSize(FREE_BYTES_MIN)} are reserved for deletes and repairs`;
+    const what = `the disk of ${name} is full: new data is refused`;
+    return [finding("disk-full", "critical", what, { examples: [`${space}; ${reserve}`], fix })];
+  }
+  const left = Math.min(freeBytes, capacityBytes > 0 ? capacityBytes - usedBytes : freeBytes);
+  const share = usedBytes / Math.max(1, canHoldBytes(node));
+  if (!hasLittleSpace(policy, node) && share < DOCTOR_FILLING_SHARE) return [];
+  const what = formatOverCapacity(node) ?? `${name} has ${formatSize(Math.max(0, left))} left`;
+  return [finding("disk-filling", "warning", what, { examples, fix })];
+}
+
+/** Kinds of alarms that other findings cover. */
+const TOLD_ELSEWHERE = [
+  "clock",
+  "cluster-time",
+  "down",
+  "suspect",
+  "flapping",
+  "low-space",
+  "repair-waits",
+  "replacement-waits",
+  "disk-full",
+  "not-admitted",
+  "refused",
+  "elsewhere",
+] as const;
+
+interface Told {
+  readonly severity: Severity;
+  readonly fix: (node: string) => readonly string[];
+}
+
+const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>, Told>> = {
+  corrupt: { severity: "warning", fix: (node) => [shellCommand`qdfs repair --node ${node}`, "qdfs scrub"] },
+  "read-error": { severity: "warning", fix: rereadHints },
+  restored: {
+    severity: "warning",
+    fix: () => ["qdfs confirm-restore   # if this is the right backup. What has expired in the meantime is then deleted"],
+  },
+  divergent: {
+    severity: "warning",
+    fix: (node) => [shellCommand`qdfs repair --node ${node}`, shellCommand`qdfs scrub --node ${node}`],
+  },
+  unreadable: { severity: "critical", fix: rereadHints },
+  "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },
+  audit: { severity: "warning", fix: (node) => [`df -h   # on the machine of ${node}: make room on the disk`] },
+  forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # its keys are revoked, and it exits"] },
+  unreachable: { severity: "warning", fix: () => ["qdfs nodes   # shows the addresses at which DataNodes must be reached"] },
+  log: { severity: "warning", fix: () => ["qdfs status"] },
+};
+
+function rereadHints(node: string): readonly string[] {
+  return [
+    shellCommand`qdfs scrub --node ${node}   # after you have removed the cause: check the owner of the files, the mount and the disk`,
+  ];
+}
+
+/** How to give up a disk whose database stays unreadable. */
+function lastResortHints(map: Observations["map"], number: NodeNumber): readonly string[] {
+  const name = nodeName(number);
+  const remove = shellCommand`qdfs remove --dead ${name}   # if it cannot be drained; stop it first, and keep its disk until this has finished`;
+  return (
+    dyingDiskHints(map, number) ?? [
+      ...(canDrain(map, number) ? [] : [addition(map, "on a new disk, if the error stays")]),
+      shellCommand`qdfs drain ${name}   # if the error stays`,
+      ...(map.policy.n > 1 ? [remove] : []),
+    ]
+  );
+}
+
+/** An alarm of a kind that this version does not know is shown in its own words. */
+function alarmFinding({ map }: Observations, { node, alarm }: NodeAlarm): readonly DoctorFinding[] {
+  const { kind, count } = alarm;
+  if (TOLD_ELSEWHERE.some((one) => one === kind)) return [];
+  const told: Readonly<Record<string, Told>> = FIXES;
+  const { severity, fix } = told[kind] ?? { severity: "warning", fix: () => [] };
+  const known = Object.entries(ALARM_KINDS).find(([name]) => name === kind)?.[1] ?? kind;
+  const what = `alarm for ${nodeName(node)}: ${known}`;
+  const lastResort = kind === "unreadable" ? lastResortHints(map, node) : [];
+  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: [...fix(nodeName(node)), ...lastResort] })];
+}

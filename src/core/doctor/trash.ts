@@ -1,0 +1,63 @@
+/** Findings about automatic purging: how far back the trash still reaches, and what keeps deleted data from making room. */
+import { nodeName } from "../base/ids.ts";
+import { formatSize } from "../base/units.ts";
+import { formatTrashReach } from "../cluster/retention/retention.ts";
+import { FREE_BYTES_MIN, rewriteRoomBytes } from "../limits.ts";
+import type { NodeStatus } from "../wire/messages.ts";
+import { addition, type DoctorFinding, finding } from "./finding.ts";
+import type { Observations } from "./observations.ts";
+import { storageFindings } from "./storage.ts";
+
+/** Automatic purging is offered if it could free at least this share of the stored bytes. */
+const WORTHWHILE_SHARE = 0.05;
+
+export function trashFindings(observations: Observations): readonly DoctorFinding[] {
+  const rewrites = observations.status?.nodes.flatMap(rewriteFinding) ?? [];
+  return [...reachFinding(observations), ...offerFinding(observations), ...rewrites];
+}
+
+/** Whether automatic purging is off while a disk is full or filling up. Only then is `purgeableBytes` needed. */
+export function mayNeedAutoPurge(observations: Observations): boolean {
+  const isLow = storageFindings(observations).some(({ kind }) => kind === "disk-full" || kind === "disk-filling");
+  return isLow && !observations.map.policy.autoPurge;
+}
+
+function reachFinding({ map, status }: Observations): readonly DoctorFinding[] {
+  const reachMs = status?.garbage?.trashReachMs;
+  if (!reachMs) return [];
+  const fix = [
+    addition(map, "on another disk, to keep more"),
+    "qdfs bucket set BUCKET --versions on   # the versions that S3 lists are never purged to make room",
+  ];
+  return [finding("trash-shortened", "note", formatTrashReach(map.policy, reachMs), { fix })];
+}
+
+function offerFinding(observations: Observations): readonly DoctorFinding[] {
+  const { map, status, purgeableBytes = 0 } = observations;
+  const usedBytes = status?.nodes.reduce((sum, node) => sum + node.usedBytes, 0) ?? 0;
+  if (purgeableBytes <= usedBytes * WORTHWHILE_SHARE || !mayNeedAutoPurge(observations)) return [];
+  const what = `deleted files and old versions take about ${formatSize(purgeableBytes)}, and are not purged when a disk runs low`;
+  const command = map.launch?.listed ? "server LIST" : map.launch?.supervisedNodes ? "server DIR" : "supernode --data DIR";
+  const fix = [`qdfs ${command} --auto-purge on   # add the flag to your usual command; the oldest then make room for new data`];
+  return [finding("auto-purge-off", "note", what, { fix })];
+}
+
+/** A rewrite needs room for a copy, so it is suggested as soon as the database is large enough to matter. */
+function rewriteFinding({ node, oldDatabase, freeBytes }: NodeStatus): readonly DoctorFinding[] {
+  const { usedBytes = 0, reusableBytes = 0 } = oldDatabase ?? {};
+  if (usedBytes + reusableBytes < FREE_BYTES_MIN / 2) return [];
+  const name = nodeName(node.number);
+  const what = `the database of ${name} cannot return the space of deleted small files until it has been rewritten once`;
+  const needBytes = rewriteRoomBytes(usedBytes);
+  const examples = [
+    `it has ${formatSize(reusableBytes)} of free pages`,
+    `the rewrite needs about ${formatSize(needBytes)} of free space, and the disk has ${formatSize(freeBytes)}`,
+  ];
+  const compact = node.encrypted ? "qdfs compact DIR --encrypt --key-file FILE" : "qdfs compact DIR";
+  const makeRoom = `df -h   # first free ${formatSize(Math.max(0, needBytes - freeBytes))}, or move the directory to a larger disk for the rewrite`;
+  const fix = [
+    ...(freeBytes < needBytes ? [makeRoom] : []),
+    `${compact}   # on the machine of ${name}, while its server is stopped; no file is deleted`,
+  ];
+  return [finding("database-needs-rewrite", "note", what, { count: 1, examples, fix })];
+}

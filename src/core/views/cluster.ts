@@ -1,0 +1,237 @@
+/** The state of the cluster: a table of the DataNodes, and everything else in words. */
+
+import { nodeName } from "../base/ids.ts";
+import type { Column } from "../base/table.ts";
+import { formatCount, formatDuration, formatFiles, formatMany, formatPhi, formatSize } from "../base/units.ts";
+import { formatCode } from "../cluster/capacity/storage.ts";
+import { STATE_NAMES } from "../cluster/health/state-names.ts";
+import { NO_ADDRESS } from "../cluster/map/map.ts";
+import { standingOf } from "../cluster/map/standing.ts";
+import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/messages.ts";
+import { type Node, NodeState, type Policy, Standing } from "../wire/messages.ts";
+import { badCopies } from "./copies.ts";
+
+const STANDING_NAMES: Readonly<Record<Standing, string>> = {
+  [Standing.MEMBER]: "member",
+  [Standing.DRAINING]: "draining",
+  [Standing.REPLACED]: "replaced",
+  [Standing.DEAD]: "dead",
+};
+
+export interface NodeRow {
+  readonly id: string;
+  readonly grpc: string;
+  readonly http: string;
+  readonly zone: string;
+  /** The machine that the DataNode runs on; empty if unknown. */
+  readonly hostId: string;
+  readonly weight: number;
+  readonly state: string;
+  /** Whether partitions are placed on the DataNode: member, draining, replaced (while it is down), dead. */
+  readonly standing: string;
+  /** Partitions of which it is a replica; while it drains, what is left to move. */
+  readonly partitions: number;
+  readonly files: number;
+  /** The total size of `files`. Their chunks are spread over all DataNodes, so only `usedBytes` says what this one stores. */
+  readonly bytes: number;
+  readonly usedBytes: number;
+  readonly shards: number;
+  readonly shardBytes: number;
+  readonly capacityBytes: number;
+  readonly leads: number;
+  readonly opsPerSec: number;
+  readonly catchingUp: number;
+  readonly badCopiesFound: number;
+  readonly badCopiesRepaired: number;
+  /** Phi, the suspicion level: a heartbeat that is this late still arrives in 1 of 10^phi cases. */
+  readonly suspicion: number;
+  /** How often the DataNode has gone down recently. */
+  readonly flaps: number;
+  /** How long it has to stay up until it is no longer held back; 0: it is not held back. */
+  readonly heldForMs: number;
+  readonly freeBytes: number;
+  readonly version: string;
+}
+
+export function nodeRow(status: NodeStatus): NodeRow {
+  const { node, partitions, files, bytes, usedBytes, capacityBytes, leads, opsPerSec, catchingUp, flaps, freeBytes, version } =
+    status;
+  const { badCopiesFound, badCopiesRepaired, shards = 0, shardBytes = 0 } = status;
+  const { grpc, http, zone, hostId = "", weight } = node;
+  const state = stateName(node);
+  const standing = STANDING_NAMES[standingOf(node)];
+  return {
+    id: nodeName(node.number),
+    grpc,
+    http,
+    zone,
+    hostId,
+    weight,
+    state,
+    standing,
+    partitions,
+    files,
+    bytes,
+    usedBytes,
+    shards,
+    shardBytes,
+    capacityBytes,
+    leads,
+    opsPerSec,
+    catchingUp,
+    badCopiesFound,
+    badCopiesRepaired,
+    suspicion: Math.round(status.suspicion * 10) / 10,
+    flaps,
+    heldForMs: Math.round(status.heldForMs),
+    freeBytes,
+    version,
+  };
+}
+
+/**
+ * The fields of a DataNode's row whose changes are worth reporting to a watcher. Load, space and suspicion are left out, because
+ * they change all the time.
+ */
+export function nodeNews(row: NodeRow): object {
+  const { id, grpc, state, standing, partitions, catchingUp, heldForMs, badCopiesFound, badCopiesRepaired, version } = row;
+  const copies = { isCatchingUp: catchingUp > 0, bad: badCopiesFound - badCopiesRepaired, areNone: partitions === 0 };
+  return { id, grpc, state, standing, copies, isHeld: heldForMs > 0, version };
+}
+
+/**
+ * The fields of the cluster's status whose changes are worth reporting to a watcher. Alarms are compared by kind, because their
+ * text contains times.
+ */
+export function clusterNews({ policy, state, waitingFor, rebalance, nodes, raised, alarms, storage }: StatusReply): object {
+  const { n, w, r, name, sinceMs } = policy;
+  return {
+    quorum: { n, w, r, name, isInForce: Boolean(sinceMs) },
+    state,
+    waitingFor,
+    isMoving: rebalance !== null,
+    code: formatCode(storage),
+    nodes: nodes.map((node) => nodeNews(nodeRow(node))),
+    alarms: [alarms.length, ...raised.map(({ node, alarm: { kind, count } }) => ({ node, kind, count }))],
+  };
+}
+
+/** "draining" is shown only while the node is up: that it is suspect or down is more important. */
+function stateName(node: Node): string {
+  if (node.state === NodeState.UP && standingOf(node) === Standing.DRAINING) return "draining";
+  return STATE_NAMES[node.state];
+}
+
+function formatNodeState({ state, standing, partitions, catchingUp, heldForMs }: NodeRow): string {
+  const words = [state];
+  if (standing !== "member" && standing !== state) words.push(standing);
+  if (standing !== "member")
+    words.push(partitions === 0 ? "no partitions assigned" : `${formatMany(partitions, "partition")} left`);
+  if (catchingUp > 0) words.push(`catching up (${formatCount(catchingUp)})`);
+  if (heldForMs > 0) words.push(`held back (${formatDuration(heldForMs)})`);
+  return words.join(", ");
+}
+
+/**
+ * The quorum as JSON: the wanted one, and since when it is in force. While it is not, `quorums` are those of the partitions now.
+ */
+export function quorumRow({ policy, quorums, adaptive }: StatusReply) {
+  const { n, w, r, name, sinceMs } = policy;
+  return {
+    n,
+    w,
+    r,
+    name,
+    inForce: Boolean(sinceMs),
+    since: sinceMs ? new Date(sinceMs).toISOString() : null,
+    ...(sinceMs ? {} : { quorums }),
+    ...(adaptive === null ? {} : { adaptive }),
+  };
+}
+
+/** A line for each node that has found bad copies. */
+export function formatBadCopies(rows: readonly NodeRow[]): readonly string[] {
+  return rows
+    .filter(({ badCopiesFound }) => badCopiesFound > 0)
+    .map(({ id, badCopiesFound: found, badCopiesRepaired: repaired }) => {
+      return `${id}: ${badCopies(found)} (damaged, missing or old) found since it started, ${formatCount(repaired)} repaired`;
+    });
+}
+
+/** The quorum in words. */
+export function formatQuorumStatus({ policy, quorums, waitingFor }: StatusReply): string {
+  const quorum = `quorum ${policy.name} (n=${policy.n}, w=${policy.w}, r=${policy.r})`;
+  if (policy.sinceMs) return `${quorum}, in force since ${new Date(policy.sinceMs).toISOString()}`;
+  if (quorums.length === 0) return waitingFor === "" ? quorum : `${quorum}, in force once enough DataNodes have joined`;
+  const shares = quorums.map(({ n, w, r, partitions, changing }) => {
+    const words = `${formatMany(partitions, "partition")} with n=${n},w=${w},r=${r}`;
+    return changing ? `${words}, changing` : words;
+  });
+  return `${quorum}, not in force yet: ${shares.join("; ")}`;
+}
+
+/** The progress of rebalancing, one or more lines. */
+export function formatRebalance(rebalance: Rebalance): readonly string[] {
+  const { moving, waiting, moved, files, chunks, sizeBytes, waitsFor, filesLeft = 0, remainingMs = 0 } = rebalance;
+  const parts = [
+    `${formatCount(moving)} of ${formatMany(moving + waiting + moved, "partition")} in progress`,
+    `${formatCount(moved)} done`,
+  ];
+  const carried = `${formatFiles(files)}, ${formatMany(chunks, "chunk")} processed, ${formatSize(sizeBytes)} copied`;
+  const outlook = [
+    `${Math.floor(100 * copiedShare(rebalance))} % complete`,
+    ...(filesLeft > 0 ? [`${formatFiles(filesLeft)} left`] : []),
+    ...(remainingMs > 0 ? [`about ${formatDuration(Math.ceil(remainingMs / 1_000) * 1_000)} to go`] : []),
+  ];
+  const waits = waitsFor.map((what) => `  waiting: ${what}`);
+  return [`rebalancing: ${parts.join(", ")}; ${carried}`, `  ${outlook.join(", ")}`, ...waits];
+}
+
+/** The share of a rebalancing that is complete, from 0 to 1. A SuperNode before 0.3.0 does not report `copied`. */
+export function copiedShare({ moving, waiting, moved, copied = 0 }: Rebalance): number {
+  return Math.max(moved, copied) / Math.max(1, moving + waiting + moved);
+}
+
+/** What an adaptive quorum is doing. */
+export function formatAdaptive({ w, r }: Policy, adaptive: AdaptiveStatus): string {
+  const { wantedW, wantedR, reason, readsPerSec, writesPerSec, moves, failed } = adaptive;
+  const wish = wantedW === w && wantedR === r ? "stays as it is" : `should become w=${wantedW},r=${wantedR}`;
+  const tries = [`changed ${formatMany(moves, "time")}`, ...(failed > 0 ? [`${formatMany(failed, "change")} failed`] : [])];
+  const rates = `${readsPerSec.toFixed(0)} reads and ${writesPerSec.toFixed(0)} writes per second`;
+  return `the quorum ${wish} (${reason}); ${rates}; ${tries.join(", ")}`;
+}
+
+/** Describes the garbage that is still to be deleted. Empty if there is none. */
+export function formatGarbage(garbage: Garbage | null | undefined): readonly string[] {
+  if (!garbage || garbage.tombstones + garbage.orphanChunks + garbage.doomedChunks === 0) return [];
+  const { tombstones, orphanChunks, orphanBytes, waitsFor } = garbage;
+  const held = waitsFor === "" ? "" : `; cannot erase yet: ${waitsFor}`;
+  return [
+    `garbage: ${formatMany(tombstones, "tombstone")} on all nodes, ${formatMany(orphanChunks, "orphan chunk")} (${formatSize(orphanBytes)})${held}`,
+  ];
+}
+
+/** Columns that have the same value for all these nodes are left out. */
+export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[] {
+  const zones = rows.some((row) => row.zone !== "");
+  const hosts = new Set(rows.map(({ hostId }) => hostId)).size > 1;
+  const weights = rows.some((row) => row.weight !== 1);
+  return [
+    { title: "node", cell: (row) => row.id },
+    { title: "state", cell: formatNodeState },
+    { title: "phi", cell: (row) => formatPhi(row.suspicion), right: true },
+    { title: "flaps", cell: (row) => formatCount(row.flaps), right: true },
+    { title: "address", cell: (row) => (row.grpc === NO_ADDRESS ? "?" : row.grpc) },
+    ...(zones ? [{ title: "zone", cell: (row: NodeRow) => row.zone }] : []),
+    ...(hosts ? [{ title: "host", cell: (row: NodeRow) => row.hostId || "?" }] : []),
+    ...(weights ? [{ title: "weight", cell: (row: NodeRow) => `${row.weight}`, right: true }] : []),
+    { title: "files", cell: (row) => formatCount(row.files), right: true },
+    { title: "bytes", cell: (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)), right: true },
+    ...(rows.some(({ shards }) => shards > 0)
+      ? [{ title: "shards", cell: (row: NodeRow) => formatSize(row.shardBytes), right: true }]
+      : []),
+    { title: "capacity", cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(row.capacityBytes)), right: true },
+    { title: "home", cell: (row) => formatCount(row.leads), right: true },
+    { title: "ops/s", cell: (row) => formatCount(Math.round(row.opsPerSec)), right: true },
+  ];
+}

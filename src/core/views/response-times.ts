@@ -1,0 +1,80 @@
+/**
+ * How quickly the DataNodes answer each other, and an estimate from that: how long reads and writes take with any quorum. Pure.
+ * The status must have the times (`peers`).
+ */
+
+import { type NodeNumber, nodeName } from "../base/ids.ts";
+import { medianOf } from "../base/metrics/median.ts";
+import { firstAssignment } from "../cluster/map/placement.ts";
+import { placeable } from "../cluster/map/standing.ts";
+import { costMs, type QuorumSize, type TimesSeen } from "../cluster/quorum/adaptive-quorum.ts";
+import type { NodeStatus, PeerTimes } from "../wire/messages.ts";
+import { type ClusterMap, NodeState } from "../wire/messages.ts";
+
+/** Recent means in ms. Null: nothing was measured. */
+export interface ResponseTimes {
+  readonly node: string;
+  /** The response time of requests that need no disk. */
+  readonly lookUpMs: number | null;
+  /** The time until a change is on disk. */
+  readonly storeMs: number | null;
+}
+
+type Nodes = readonly NodeStatus[];
+
+/** How quickly one DataNode answers each of the others: `node` is the one that asks. */
+export function timesAsSeenBy(nodes: Nodes, number: NodeNumber): readonly ResponseTimes[] {
+  return nodes.flatMap(({ node, peers }) => {
+    const times = node.number === number ? undefined : peers.find((one) => one.number === number);
+    if (times === undefined) return [];
+    return [{ node: nodeName(node.number), lookUpMs: times.lookUpMs || null, storeMs: times.acceptMs || null }];
+  });
+}
+
+/**
+ * How quickly each DataNode answers. A slow DataNode also measures long times for the others, so this takes the median of
+ * the measurements, or the shorter time if there are only two.
+ */
+export function responseTimes(nodes: Nodes): readonly ResponseTimes[] {
+  const measured = Map.groupBy(
+    nodes.flatMap(({ peers }) => peers),
+    ({ number }) => number,
+  );
+  return nodes.map(({ node: { number, state } }) => {
+    const seen = (state === NodeState.UP && measured.get(number)) || [];
+    const typical = (what: "lookUpMs" | "acceptMs") => {
+      const times = seen.flatMap((one) => one[what] || []);
+      return times.length === 0 ? null : times.length === 2 ? Math.min(...times) : medianOf(times);
+    };
+    return { node: nodeName(number), lookUpMs: typical("lookUpMs"), storeMs: typical("acceptMs") };
+  });
+}
+
+/** Expected ms of one operation. Null: too little was measured, or too few DataNodes are up. */
+export interface QuorumTimes {
+  readonly readMs: number | null;
+  readonly writeMs: number | null;
+}
+
+/** The estimate samples this many partitions. */
+const PARTITIONS_ASKED = 32;
+
+/** What reads and writes take with any quorum of `n` copies, as the adaptive quorum expects it (cluster/adaptive-quorum.ts). */
+export function timesWith(map: ClusterMap, nodes: Nodes, n: number): (quorum: QuorumSize) => QuorumTimes {
+  const candidates = placeable(map);
+  if (candidates.length < n) return () => ({ readMs: null, writeMs: null });
+  const up = new Set(nodes.flatMap(({ node }) => (node.state === NodeState.UP ? [node.number] : [])));
+  const assigned = firstAssignment(candidates, { n, w: n, r: n }, PARTITIONS_ASKED);
+  const sets = assigned.flatMap((configuration) => configuration.sets.map((set) => set.nodes.filter((node) => up.has(node))));
+  const times = new Map(nodes.map(({ node, peers }) => [node.number, new Map(peers.map((one) => [one.number, one]))]));
+  const seen: TimesSeen = (by, of): PeerTimes | undefined => times.get(by)?.get(of);
+  // The web console shows only one of the two times for each quorum, and each is slow to compute.
+  return (quorum) => ({
+    get readMs() {
+      return costMs({ ...quorum, w: 1 }, { readsPerSec: 1, writesPerSec: 0 }, sets, seen) ?? null; // a read needs no W
+    },
+    get writeMs() {
+      return costMs(quorum, { readsPerSec: 0, writesPerSec: 1 }, sets, seen) ?? null;
+    },
+  });
+}

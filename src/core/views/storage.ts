@@ -1,0 +1,93 @@
+/** Describes replication and erasure codes: their space overhead, their fault tolerance, and the progress of recoding. */
+import { nodeName } from "../base/ids.ts";
+import { andList } from "../base/text.ts";
+import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
+import {
+  DOWN_NODE_LIMIT,
+  DROP_COPIES_AFTER_MS,
+  formatCode,
+  formatStorageWork,
+  thinStripes,
+} from "../cluster/capacity/storage.ts";
+import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/messages.ts";
+
+export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity afterwards";
+
+export function schemeRow(scheme: StorageScheme): object {
+  const { k, dropCopiesAfterMs, directShards = false } = scheme;
+  return { code: formatCode(scheme), ...scheme, dropCopiesAfterMs: k === 0 ? null : dropCopiesAfterMs, directShards };
+}
+
+/** As in `4+2: large files take 1.5 times their size, and survive the loss of 2 disks or 1 host`. */
+export function formatScheme(scheme: StorageScheme): string {
+  const space = scheme.space === 1 ? "their own size" : `${Number(scheme.space.toFixed(2))} times their size`;
+  return `${formatCode(scheme)}: ${scheme.k === 0 ? "files" : "large files"} take ${space}, and survive the loss of ${formatSurvival(scheme)}`;
+}
+
+function formatSurvival({ survivesDisks, domain, survivesDomains }: StorageScheme): string {
+  if (survivesDisks === 0) return "no disk";
+  const disks = formatMany(survivesDisks, "disk");
+  if (domain === "disk") return disks;
+  return survivesDomains === 0 ? `${disks}, but of no whole ${domain}` : `${disks} or ${formatMany(survivesDomains, domain)}`;
+}
+
+export function formatDropTime({ dropCopiesAfterMs }: StorageScheme): string {
+  const time = dropCopiesAfterMs === 0 ? "as soon as" : `${formatDuration(dropCopiesAfterMs)} after`;
+  return `copies are dropped ${time} their shards are complete`;
+}
+
+/** What an operator should know before the change. `n`: the number of replicas. */
+export function formatStoragePlan(
+  { before, after, chunkBytes = 0, diskBytes = 0 }: SetStorageReply,
+  n: number,
+): readonly string[] {
+  const isSame = before.k === after.k && before.m === after.m;
+  const [now, then] = [diskBytes, Math.round(after.space * chunkBytes)].map((bytes) => formatSize(bytes));
+  const estimate = `large files of ${formatSize(chunkBytes)}, with old versions and the trash, take ${after.k === 0 ? "about" : "at least"} ${then} instead of ${now}`;
+  const change = [
+    `now   ${formatScheme(before)}`,
+    `then  ${formatScheme(after)}`,
+    ...(chunkBytes === 0 ? [] : [estimate]),
+    ...(before.k > 0 && after.k > 0
+      ? ["each chunk becomes copies first, and needs their space until they are dropped again"]
+      : []),
+  ];
+  const lines = isSame ? [formatScheme(after)] : change;
+  if (after.k === 0) return lines;
+  const { dropCopiesAfterMs } = after;
+  const weaker =
+    dropCopiesAfterMs === 0
+      ? "a snapshot can lose files unless it saves all disks at the same moment"
+      : `a snapshot can lose files unless it saves all disks within ${formatDuration(dropCopiesAfterMs)}`;
+  return [
+    ...lines,
+    `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
+    formatDropTime(after),
+    ...(dropCopiesAfterMs < DROP_COPIES_AFTER_MS ? [`less than an hour weakens snapshots: ${weaker}`] : []),
+    ...(after.directShards
+      ? [DIRECT_SHARDS, "direct shards weaken snapshots: a snapshot can lose the files that are written while it is taken"]
+      : []),
+    ...(before.directShards && !after.directShards ? ["clients write copies again"] : []),
+    DOWN_NODE_LIMIT,
+  ];
+}
+
+/** Describes the state of erasure coding. Empty if the cluster has no code and no shards. */
+export function formatStorageStatus(storage: StorageStatus | null | undefined): readonly string[] {
+  if (!storage) return [];
+  const { copyBytes, shardBytes, settled, waitsFor, collectingWaitsFor, unreadable, spares } = storage;
+  const thin = thinStripes(storage);
+  const work = settled ? "all as it should be" : formatStorageWork(storage);
+  const least = spares.findIndex((count) => count > 0);
+  return [
+    `storage ${formatCode(storage)}: ${formatSize(shardBytes)} in shards, ${formatSize(copyBytes)} in copies; ${work}`,
+    ...(unreadable > 0 ? [`  cannot be read: ${formatMany(unreadable, "chunk")} with too few shards within reach`] : []),
+    ...(thin > 0
+      ? [`  short of shards: ${formatMany(thin, "chunk")}; the worst can lose ${least === 0 ? "no" : formatCount(least)} more`]
+      : []),
+    ...waitsFor.map((what) => `  waiting for: ${what}`),
+    ...(collectingWaitsFor.length === 0
+      ? []
+      : [`  shards cannot be deleted without an answer from ${andList(collectingWaitsFor.map(nodeName))}`]),
+  ];
+}

@@ -1,0 +1,76 @@
+/** The user-facing settings of a bucket, as the command line and the web console name them. */
+
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseSize } from "../../core/base/units.ts";
+import { aclsInForce } from "../../core/bucket-settings/settings.ts";
+import { withQuota } from "./bucket-sizes.ts";
+import type { Bucket, Buckets } from "./buckets.ts";
+import { withIgnoredAcls } from "./minio-acls.ts";
+import { statusOf } from "./versions.ts";
+
+export interface ShownOptions {
+  /** `custom`: a policy or an ACL grants something to everybody. */
+  readonly public: "read" | "custom" | "none";
+  readonly versions: "on" | "off";
+  readonly trash: "on" | "off";
+  /** The quota, or null if the bucket has none. */
+  readonly quotaBytes: number | null;
+}
+
+/** Changes to a bucket's settings. An undefined field leaves its setting unchanged. */
+export interface BucketOptions {
+  readonly publicRead: boolean | undefined;
+  readonly ignoresAcls?: boolean | undefined;
+  readonly isVersioned: boolean | undefined;
+  readonly hasTrash: boolean | undefined;
+  readonly quotaBytes: number | null | undefined;
+}
+
+export function optionsOf(bucket: Bucket): ShownOptions {
+  const { publicRead, publicGrants, versioned, hasNoTrash, quotaBytes } = bucket;
+  const acls = aclsInForce(bucket);
+  // "read" must not hide that everybody may also list or write.
+  const isCustom = publicGrants?.byPolicy || acls?.isListed || (acls?.byObjects && !publicRead);
+  return {
+    public: isCustom ? "custom" : publicRead ? "read" : "none",
+    versions: statusOf(versioned) === "Enabled" ? "on" : "off",
+    trash: hasNoTrash ? "off" : "on",
+    quotaBytes: quotaBytes ?? null,
+  };
+}
+
+type TypedOptions = Readonly<Partial<Record<"public" | "publicAcls" | "versions" | "trash" | "quota", string | undefined>>>;
+
+/** @throws QdfsError BAD_USAGE */
+export function parseOptions({ public: access, publicAcls, versions, trash, quota }: TypedOptions): BucketOptions {
+  const publicRead = choice("--public", access, "read", "none");
+  const isVersioned = choice("--versions", versions, "on", "off");
+  const hasTrash = choice("--trash", trash, "on", "off");
+  if (hasTrash === false && isVersioned !== undefined)
+    throw new QdfsError("BAD_USAGE", "--trash off cannot be combined with --versions");
+  return {
+    publicRead,
+    ignoresAcls: choice("--public-acls", publicAcls, "ignore", "honor"),
+    isVersioned,
+    hasTrash,
+    quotaBytes: quota === undefined ? undefined : quota.trim() === "off" ? null : parseSize(quota),
+  };
+}
+
+function choice(flag: string, value: string | undefined, yes: string, no: string): boolean | undefined {
+  if (value === undefined || value === yes || value === no) return value === undefined ? undefined : value === yes;
+  throw new QdfsError("BAD_USAGE", `${flag} takes ${yes} or ${no}`);
+}
+
+/**
+ * Applies the options, starting with those most likely to be rejected, so that a failure usually changes nothing.
+ * @throws BucketError
+ */
+export async function applyOptions(buckets: Buckets, name: string, options: BucketOptions, by: string): Promise<void> {
+  const { publicRead, ignoresAcls, isVersioned, hasTrash, quotaBytes } = options;
+  if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);
+  if (isVersioned !== undefined) await buckets.setVersioning(name, isVersioned, by);
+  if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
+  if (ignoresAcls !== undefined) await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, ignoresAcls), by);
+  if (quotaBytes !== undefined) await buckets.change(name, () => withQuota(quotaBytes ?? undefined), by);
+}

@@ -1,0 +1,432 @@
+/**
+ * Every top-level directory is a bucket. A bucket exists if one of these does. They are looked up in this order. Only the last
+ * look-up needs the SuperNode:
+ * 1. Its settings, in a register of their own. S3 clients and `qdfs bucket set` store them.
+ * 2. The directory's marker. S3 clients and `qdfs mkdir` make one.
+ * 3. A file in the directory. The bucket then gets a marker: unlike a directory, it must not disappear with its last file.
+ *
+ * `qdfs rm -r` deletes the directory, but not the settings. An S3 client can then create the bucket again.
+ *
+ * Gateways cache for a second that a bucket exists, so by the third rule a put could recreate one that was just deleted. Two
+ * checks prevent that. A writer checks again after its write, and undoes the write if the bucket is gone. The client that deletes
+ * a bucket checks again after that second, and restores the bucket if something has been written.
+ */
+
+import type { Client } from "../../client/client.ts";
+import type { NamesOptions, VersionId } from "../../client/objects.ts";
+import { deadline, retry } from "../../core/base/concurrency/retry.ts";
+import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, lostRace } from "../../core/base/errors.ts";
+import { ROOT } from "../../core/base/path.ts";
+import { bucketName, fileOf, leftOutName, markerOf, multipartIdOf, policyName } from "../../core/base/register-name.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { BucketError, isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
+import {
+  type BucketSettings,
+  decodeSettings,
+  defaultSettings,
+  encodeSettings,
+  type ObjectLock,
+  trashNeededBy,
+} from "../../core/bucket-settings/settings.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { isKeeping, keptPeriods } from "../../core/cluster/retention/mirror-keep.ts";
+import type { Periods } from "../../core/cluster/retention/versioning.ts";
+import { datesAhead } from "../../core/cluster/time/steps.ts";
+import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { NameEntry } from "../../core/wire/messages.ts";
+import { BUCKET_NAME_RULE, isBucketName } from "./bucket-name.ts";
+import { BucketSizes } from "./bucket-sizes.ts";
+import { LeftOutRecord } from "./left-out.ts";
+import { Recent } from "./recent.ts";
+import { StoredValue } from "./stored-value.ts";
+import { currentVersion, hasBegun, statusOf, storedId, switched } from "./versions.ts";
+
+/** Retry limit for conflicting changes of the settings. Each conflict means that another change succeeded. */
+const CHANGE_TRIES_MAX = 100;
+/** How long the final check of a deletion waits for a complete listing, and its pause between two attempts. */
+const RECHECK = { timeoutMs: 15_000, pauseMs: 250 };
+
+export interface Bucket extends BucketSettings {
+  readonly name: string;
+}
+
+/** Gets the settings before the change, and returns the settings that change. */
+type Change = (before: BucketSettings) => Partial<BucketSettings>;
+
+interface Directory {
+  /** The default settings, with the time of the directory. */
+  readonly settings: BucketSettings;
+  readonly hasMarker: boolean;
+}
+
+export class Buckets {
+  readonly #client: Client;
+  readonly #runtime: Pick<Runtime, "clock" | "timers">;
+  /** Cache of stored settings. A cached undefined means that the bucket has no settings, or does not exist. */
+  readonly #settings: Recent<BucketSettings | undefined>;
+  /** Cache of the default settings of buckets that exist only as directories. */
+  readonly #directories: Recent<BucketSettings>;
+  readonly #sizes: BucketSizes;
+
+  constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers">) {
+    this.#client = client;
+    this.#runtime = runtime;
+    this.#settings = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#directories = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#sizes = new BucketSizes(client, runtime);
+  }
+
+  /** @throws BucketError NoSuchBucket */
+  async require(name: string): Promise<BucketSettings> {
+    return (await this.settings(name)) ?? (await this.#directories.get(name, () => this.#adopted(name)));
+  }
+
+  /** As `require`, but not from the cache: tools read back what they have just set. @throws BucketError NoSuchBucket */
+  async requireCurrent(name: string): Promise<BucketSettings> {
+    return (await this.readSettings(name)) ?? (await this.require(name));
+  }
+
+  /** The stored settings. Undefined: the bucket has none, or does not exist. Never needs the SuperNode. */
+  async settings(name: string): Promise<BucketSettings | undefined> {
+    return await this.#settings.get(name, () => this.readSettings(name));
+  }
+
+  /** Drops the cached settings of all buckets. */
+  forgetAll(): void {
+    this.#settings.forgetAll();
+    this.#directories.forgetAll();
+  }
+
+  /** As `settings`, but not from the cache. */
+  async readSettings(name: string): Promise<BucketSettings | undefined> {
+    return (await this.#stored(name).read())?.value;
+  }
+
+  /** Checks after each write of an object that its bucket still exists. @throws BucketError NoSuchBucket: the write was undone */
+  async confirmWrite(name: string, path: string, written: VersionId): Promise<void> {
+    const marked = async (): Promise<BucketSettings> => {
+      const marker = await currentVersion({ client: this.#client }, markerOf(`/${name}`));
+      if (marker === undefined) throw noSuchBucket(name);
+      return defaultSettings(marker.writtenAtMs);
+    };
+    try {
+      if ((await this.settings(name)) === undefined) await this.#directories.get(name, marked);
+    } catch (error) {
+      // If the cluster does not answer now, the write stands.
+      if (codeOf(error) !== undefined) return;
+      if (error instanceof BucketError) await this.#client.removeVersion(path, written, {});
+      throw error;
+    }
+  }
+
+  /** When a bucket had versioning. Never needs the SuperNode. */
+  async versioned(name: string): Promise<Periods> {
+    return (await this.settings(name))?.versioned ?? [];
+  }
+
+  #stored(name: string): StoredValue<BucketSettings> {
+    const encode = async (settings: BucketSettings): Promise<Uint8Array> => {
+      const { bytes, isPacked } = encodeSettings(settings);
+      if (isPacked) await this.#client.requireFeature("packedBucketSettings", "a bucket can have so many rules");
+      return bytes;
+    };
+    return new StoredValue(this.#client, bucketName(`/${name}`), { encode, decode: decodeSettings });
+  }
+
+  /** The settings of a bucket that was made as a directory. @throws BucketError NoSuchBucket */
+  async #adopted(name: string): Promise<BucketSettings> {
+    const directory = await this.#directory(name);
+    if (directory === undefined) throw noSuchBucket(name);
+    if (!directory.hasMarker) await this.#adopt(name);
+    return directory.settings;
+  }
+
+  /** Makes the marker. A client that may only read the bucket leaves this to other clients. */
+  async #adopt(name: string): Promise<void> {
+    try {
+      await this.makeDirectory(name);
+    } catch (error) {
+      if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    }
+  }
+
+  /** Undefined: the directory has neither a marker nor files. */
+  async #directory(name: string): Promise<Directory | undefined> {
+    const path = markerOf(`/${name}`);
+    const marker = await currentVersion({ client: this.#client }, path);
+    if (marker !== undefined) return { settings: defaultSettings(marker.writtenAtMs), hasMarker: true };
+    const { entries, incomplete } = await this.#client.names(path, { limit: 1 });
+    const [first] = entries;
+    if (first === undefined) requireComplete(incomplete);
+    return first && { settings: defaultSettings(first.writtenAtMs), hasMarker: false };
+  }
+
+  /** Makes the directory's marker, unless there is one. */
+  async makeDirectory(name: string, by = ""): Promise<void> {
+    try {
+      await this.#client.makeDirectory(`/${name}`, { by });
+    } catch (error) {
+      if (codeOf(error) !== "ALREADY_EXISTS") throw error;
+    }
+  }
+
+  /** What counts against the quota, as of a few seconds ago. Undefined: no SuperNode answered in time. */
+  async usedBytes(name: string): Promise<number | undefined> {
+    return await this.#sizes.of(name, await this.settings(name));
+  }
+
+  /** @throws BucketError InvalidBucketName, BucketAlreadyOwnedByYou; with object lock also as `changeEverywhere` */
+  async create(name: string, by: string, hasLock = false, more: Partial<BucketSettings> = {}): Promise<void> {
+    if (!isBucketName(name)) throw new BucketError("InvalidBucketName", BUCKET_NAME_RULE, { BucketName: name });
+    if ((await this.#directory(name)) !== undefined) throw alreadyOwned(name);
+    if (hasLock) await this.#requireVersioning();
+    const left = await this.#stored(name).read();
+    const settings = await this.#firstSettings(name, left?.value, hasLock);
+    try {
+      // The directory comes first, so that a crash in between leaves a bucket that is listed.
+      await this.#client.makeDirectory(`/${name}`, { by });
+      await this.#stored(name).replace(left, { ...settings, ...more }, { by });
+      this.#settings.forget(name);
+    } catch (error) {
+      // Another client created it at the same time, or the directory has only just become visible.
+      throw lostRace(error) ? alreadyOwned(name) : error;
+    }
+    if (hasLock) await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+  }
+
+  /** The settings of a new bucket. `left`: those of a deleted bucket of that name, whose versions may have to stay. */
+  async #firstSettings(name: string, left: BucketSettings | undefined, hasLock: boolean): Promise<BucketSettings> {
+    // A policy that `qdfs rm -r` left behind still applies its Deny statements, and what a mirror has kept still stays.
+    const settings = { ...defaultSettings(this.#client.timeMs()), hasDeny: left?.hasDeny, keep: left?.keep };
+    const marker = markerOf(`/${name}`);
+    const isEmpty = left === undefined || !(await this.hasVersions(left.versioned, marker, marker));
+    const { versioned, objectLock } = isEmpty ? settings : left;
+    if (!hasLock) return { ...settings, versioned, objectLock };
+    const turnOn = await this.#versioningSwitch(true);
+    return { ...settings, versioned: turnOn(versioned), objectLock: objectLock ?? {} };
+  }
+
+  /**
+   * DataNodes keep every version that is written while versioning is on.
+   * @throws BucketError InvalidBucketState: the bucket has object lock, which needs versioning; and as `changeEverywhere`
+   */
+  async setVersioning(name: string, isOn: boolean, by: string): Promise<void> {
+    const turn = await this.#versioningSwitch(isOn);
+    const changed = ({ versioned, objectLock }: BucketSettings) => {
+      if (objectLock === undefined || isOn) return { versioned: turn(versioned) };
+      throw new BucketError("InvalidBucketState", "A bucket with object lock must keep its versions.", { BucketName: name });
+    };
+    await this.changeEverywhere(name, changed, by);
+  }
+
+  /**
+   * Returns what turns versioning on or off now. The times that DataNodes store with versions may differ. So the slowest
+   * one counts when it is turned on, and the fastest when it is turned off. Then no version that has to stay is dropped.
+   */
+  async #versioningSwitch(isOn: boolean): Promise<(periods: Periods) => Periods> {
+    const { slowestMs, fastestMs, steps } = await this.#client.clocks();
+    return (periods) => switched(periods, isOn, isOn ? slowestMs : fastestMs, datesAhead(steps, fastestMs));
+  }
+
+  /**
+   * Turns object lock on, or changes the lock of later versions.
+   * @throws BucketError InvalidBucketState: the bucket has no versioning; and as `changeEverywhere`
+   */
+  async setObjectLock(name: string, changed: (before?: ObjectLock) => ObjectLock, by: string): Promise<void> {
+    const changedSettings = ({ versioned, objectLock }: BucketSettings) => {
+      if (statusOf(versioned) === "Enabled") return { objectLock: changed(objectLock) };
+      throw new BucketError("InvalidBucketState", "Only buckets with versioning can have object lock.", { BucketName: name });
+    };
+    await this.changeEverywhere(name, changedSettings, by);
+  }
+
+  /**
+   * Resolves when all servers know the change.
+   * @throws BucketError NoSuchBucket; QdfsError WRONG_STATE: some DataNodes are too old
+   */
+  async changeEverywhere(name: string, changed: Change, by: string): Promise<BucketSettings> {
+    await this.#requireVersioning();
+    const after = await this.change(name, changed, by);
+    await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    return after;
+  }
+
+  async #requireVersioning(): Promise<void> {
+    await this.#client.requireFeature("versioning", "a bucket can have versions, locks and lifecycle rules");
+  }
+
+  /** Other gateways see the change within a second. @throws BucketError NoSuchBucket, InvalidRequest: too many rules */
+  async change(name: string, changed: Change, by: string): Promise<BucketSettings> {
+    const next = async (before: BucketSettings | undefined): Promise<BucketSettings> => {
+      const settings = before ?? (await this.require(name));
+      const after = { ...settings, ...changed(settings) };
+      requireTrashIfNeeded(name, settings, after, this.#client.timeMs());
+      return after;
+    };
+    const exhausted = () => new BucketError("ServiceUnavailable", "Too many others are changing the bucket.");
+    const stored = await this.#stored(name).update(next, { by, limit: CHANGE_TRIES_MAX, exhausted });
+    this.#settings.forget(name);
+    return stored;
+  }
+
+  /**
+   * Turns public read on or off. Turning it off also revokes all anonymous access that the policy and ACLs grant.
+   * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it
+   */
+  async setPublicRead(name: string, publicRead: boolean, by: string): Promise<void> {
+    const changed: Change = ({ publicAccessBlock: block }) => {
+      if (!publicRead) return { publicRead, publicGrants: undefined };
+      if (!block?.blockPublicPolicy && !block?.restrictPublicBuckets) return { publicRead };
+      throw new BucketError("AccessDenied", "The public access block of the bucket forbids this. An S3 client can delete it.");
+    };
+    await this.change(name, changed, by);
+  }
+
+  /**
+   * Deletes an empty bucket, which takes a second. Also deletes its policy, which requires the permission to change policies.
+   * @throws BucketError NoSuchBucket, BucketNotEmpty
+   */
+  async remove(name: string, by: string): Promise<void> {
+    const settings = (await this.readSettings(name)) ?? (await this.require(name));
+    const marker = markerOf(`/${name}`);
+    const notEmpty = new BucketError("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
+    if (await this.hasVersions(settings.versioned, marker, marker)) throw notEmpty;
+    const kept = keptPeriods([], settings.keep, this.#client.timeMs());
+    if (kept.length > 0 && (await this.hasVersions(kept, marker, marker))) throw stillKept(name);
+    const policy =
+      hasFeature(this.#client.map, "bucketPolicies") && (await currentVersion({ client: this.#client }, policyName(`/${name}`)));
+    await this.#abortUploads(marker);
+    await this.strikeLeftOut(`/${name}`);
+    for (const register of [bucketName(`/${name}`), marker]) await this.#removeIfThere(register, { by });
+    this.#settings.forget(name);
+    this.#directories.forget(name);
+    await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    if ((await this.#hasLateWrites(settings, marker)) && (await this.#putBack(name, settings, by))) throw notEmpty;
+    if (settings.leftOut) await this.#removeIfThere(leftOutName(`/${name}`), { by });
+    if (policy) await this.#removeIfThere(policyName(`/${name}`), { by, ifVersion: storedId(policy) });
+  }
+
+  /** The final check of a deletion. It retries by itself, because a client that tries again would only get NoSuchBucket. */
+  async #hasLateWrites({ versioned }: BucketSettings, marker: string): Promise<boolean> {
+    const { clock, timers } = this.#runtime;
+    const limit = deadline(clock, RECHECK.timeoutMs);
+    const between = () => sleep(timers, RECHECK.pauseMs);
+    return await retry({ limit, on: isUnavailable, between }, () => this.hasVersions(versioned, marker, marker));
+  }
+
+  /** Strikes the objects that a move has left out below a directory which is being deleted, and returns their number. */
+  async strikeLeftOut(directory: string): Promise<number> {
+    if (!hasFeature(this.#client.map, "leftOutObjects")) return 0;
+    const names = directory === ROOT ? (await this.list()).map(({ name }) => name) : directory.split("/").slice(1, 2);
+    let count = 0;
+    for (const name of names)
+      if (isBucketName(name) && (await this.readSettings(name))?.leftOut === "pending")
+        count += await new LeftOutRecord(this.#client, name).strikeBelow(directory);
+    return count;
+  }
+
+  async #removeIfThere(register: string, options: Parameters<Client["remove"]>[1]): Promise<void> {
+    try {
+      await this.#client.remove(register, options);
+    } catch (error) {
+      if (codeOf(error) !== "NOT_FOUND" && !lostRace(error)) throw error;
+    }
+  }
+
+  /** Restores a deleted bucket. Returns false if somebody has meanwhile created a new bucket with this name. */
+  async #putBack(name: string, settings: BucketSettings, by: string): Promise<boolean> {
+    await this.makeDirectory(name, by);
+    try {
+      await this.#stored(name).replace(undefined, settings, { by });
+      this.#settings.forget(name);
+      return true;
+    } catch (error) {
+      if (!lostRace(error)) throw error;
+      return false;
+    }
+  }
+
+  /**
+   * Aborts the bucket's multipart uploads, which would otherwise keep using space and reappear in a new bucket of this name.
+   * @throws BucketError ServiceUnavailable
+   */
+  async #abortUploads(marker: string): Promise<void> {
+    for await (const { name } of this.#names(`multipart ${marker}`, {})) {
+      try {
+        await this.#client.uploads.abort({ path: fileOf(name), id: multipartIdOf(name) });
+      } catch (error) {
+        if (codeOf(error) !== "NOT_FOUND") throw error;
+      }
+    }
+  }
+
+  /** Whether there is any version or delete marker of an object whose name begins with `prefix` and comes after `after`. */
+  async hasVersions(periods: Periods, prefix: string, after = ""): Promise<boolean> {
+    for await (const _ of this.#names(prefix, { after, limit: 1 })) return true;
+    if (periods.length === 0) return false;
+    for await (const { writtenAtMs } of this.#names(prefix, { after, deleted: true }))
+      if (hasBegun(periods, writtenAtMs)) return true;
+    return false;
+  }
+
+  /** The buckets that the client may see. @throws BucketError ServiceUnavailable */
+  async list(): Promise<readonly Bucket[]> {
+    const names: string[] = [];
+    const listing = this.#client.list(ROOT);
+    for await (const { path, directory } of listing) if (directory && !path.includes("/", 1)) names.push(path.slice(1));
+    requireComplete(listing.incomplete);
+    const found = names.map(async (name): Promise<readonly Bucket[]> => {
+      const settings = (await this.readSettings(name)) ?? (await this.#directory(name))?.settings;
+      return settings === undefined ? [] : [{ name, ...settings }];
+    });
+    return (await Promise.all(found)).flat();
+  }
+
+  /** Yields the names from all pages of a listing. @throws BucketError ServiceUnavailable */
+  async *#names(prefix: string, options: NamesOptions): AsyncGenerator<NameEntry, undefined> {
+    for (let { after = "" } = options, more = true; more; ) {
+      const page = await this.#client.names(prefix, { ...options, after });
+      requireComplete(page.incomplete);
+      yield* page.entries;
+      more = page.more;
+      after = page.entries.at(-1)?.name ?? after;
+    }
+  }
+}
+
+/** @throws BucketError InvalidBucketState: the bucket would have no trash, and a setting that needs one */
+function requireTrashIfNeeded(name: string, before: BucketSettings, after: BucketSettings, nowMs: number): void {
+  if (!after.hasNoTrash) return;
+  const needing = trashNeededBy(after) ?? (isKeeping(after.keep, nowMs) ? "the retention of a mirror (--keep)" : undefined);
+  if (needing === undefined) return;
+  const turnOn = shellCommand`qdfs bucket set ${name} --trash on`;
+  const message = before.hasNoTrash
+    ? `A bucket that keeps no old versions cannot have ${needing}. To change that: ${turnOn}`
+    : `A bucket that ${needing === "versioning" ? "has or had" : "has"} ${needing} must keep its trash and old versions.`;
+  throw new BucketError("InvalidBucketState", message, { BucketName: name });
+}
+
+function stillKept(name: string): BucketError {
+  const purge = shellCommand`qdfs purge ${`/${name}`} --versioned ${name}`;
+  const message = `The bucket was the copy of a mirror, and still keeps deleted objects. To delete them permanently: ${purge}`;
+  return new BucketError("BucketNotEmpty", message, { BucketName: name });
+}
+
+function noSuchBucket(name: string): BucketError {
+  return new BucketError("NoSuchBucket", "The specified bucket does not exist", { BucketName: name });
+}
+
+function alreadyOwned(name: string): BucketError {
+  return new BucketError("BucketAlreadyOwnedByYou", "You already own this bucket.", { BucketName: name });
+}
+
+/**
+ * `incomplete`: why a page of names may lack some.
+ * @throws BucketError ServiceUnavailable, as S3 cannot mark a page as incomplete
+ */
+export function requireComplete(incomplete: string): void {
+  if (incomplete === "") return;
+  throw new BucketError("ServiceUnavailable", "The listing may be incomplete. Please try again.", { Reason: incomplete });
+}

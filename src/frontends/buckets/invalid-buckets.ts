@@ -1,0 +1,20 @@
+/** Finds the top-level directories whose names are not valid for buckets, for `qdfs doctor`. */
+
+import type { Client } from "../../client/client.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isBucketName, isListedBucket } from "./bucket-name.ts";
+import { Buckets } from "./buckets.ts";
+
+interface InvalidBucket {
+  readonly path: string;
+  /** Whether ListBuckets shows it all the same. */
+  readonly isListed: boolean;
+}
+
+/** Returns undefined if the client may not list the buckets, or a part of the cluster does not answer. */
+export async function invalidBuckets(client: Client, runtime: Runtime): Promise<readonly InvalidBucket[] | undefined> {
+  const all = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+  return all?.filter(({ name }) => !isBucketName(name)).map((one) => ({ path: `/${one.name}`, isListed: isListedBucket(one) }));
+}

@@ -1,0 +1,97 @@
+/**
+ * Lets one process at a time do a job, such as running a mirror or notifying a webhook. One register names the holder and stores
+ * its progress. The holder rewrites the register every few seconds. If that stops, another process takes over.
+ *
+ * The clocks need not agree. A holder that was frozen may work on for a moment after another one has taken over, but it cannot
+ * store progress any more, because every write is conditional.
+ */
+import { ignoreFailure, lostRace } from "../../core/base/errors.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { StoredValue, Versioned, WriteOptions } from "./stored-value.ts";
+
+/** How often the holder must call `renew`. */
+export const LEASE_RENEW_MS = 5_000;
+/** A lease that was not renewed for this long has expired. */
+export const LEASE_TIMEOUT_MS = 15_000;
+
+/** The stored holder of a lease that is free. */
+const NO_HOLDER = "";
+
+/** How a stored format represents the lease. */
+export interface LeaseCodec<Value> {
+  holderOf(value: Value): string;
+  withHolder(value: Value, holder: string, nowMs: number): Value;
+  /** The time of the last renewal, if the format has it. A lease that expired long ago is then acquired without a wait. */
+  renewedAtMs?(value: Value): number;
+}
+
+type Ports = Pick<Runtime, "clock" | "random">;
+
+export class Lease<Value> {
+  readonly #clock: Ports["clock"];
+  readonly #register: StoredValue<Value>;
+  readonly #codec: LeaseCodec<Value>;
+  readonly #options: WriteOptions;
+  readonly #id: string;
+  /** The last renewal by another holder, and the monotonic time at which this process first saw it. */
+  #seen: { readonly renewal: string | number; readonly atMs: number } | undefined;
+
+  constructor({ clock, random }: Ports, register: StoredValue<Value>, codec: LeaseCodec<Value>, options: WriteOptions) {
+    this.#clock = clock;
+    this.#register = register;
+    this.#codec = codec;
+    this.#options = options;
+    this.#id = random.hex(16);
+  }
+
+  /** @throws QdfsError as a read */
+  read(): Promise<Versioned<Value> | undefined> {
+    return this.#register.read(this.#options.timeoutMs);
+  }
+
+  isHeldIn(value: Value | undefined): value is Value {
+    return value !== undefined && this.#codec.holderOf(value) === this.#id;
+  }
+
+  /**
+   * Acquires the lease if it is free or has expired, by storing `value` in place of `found`, which the caller has just read.
+   * Returns what was stored, or undefined if another process holds the lease. @throws QdfsError as a put
+   */
+  async tryAcquire(found: Versioned<Value> | undefined, value: Value): Promise<Value | undefined> {
+    if (found !== undefined && !this.#isAvailable(found)) return undefined;
+    const held = this.#codec.withHolder(value, this.#id, this.#clock.wallMs());
+    try {
+      await this.#register.replace(found, held, this.#options);
+      return held;
+    } catch (error) {
+      if (!lostRace(error)) throw error;
+      return undefined;
+    }
+  }
+
+  /** Stores the progress. Returns the whole stored value, or undefined if the lease is lost. @throws QdfsError as a put */
+  renew(progress: Partial<Value>): Promise<Value | undefined> {
+    return this.#write(progress, this.#id);
+  }
+
+  /** Stores the progress, and lets another process take over at once. If the write fails, the lease expires instead. */
+  async release(progress: Partial<Value>): Promise<void> {
+    await this.#write(progress, NO_HOLDER).catch(ignoreFailure);
+  }
+
+  async #write(progress: Partial<Value>, holder: string): Promise<Value | undefined> {
+    const changed = (before: Value | undefined): Value | undefined =>
+      this.isHeldIn(before) ? this.#codec.withHolder({ ...before, ...progress }, holder, this.#clock.wallMs()) : undefined;
+    return await this.#register.update(changed, this.#options);
+  }
+
+  #isAvailable({ value, version }: Versioned<Value>): boolean {
+    // The register names this process if an earlier attempt succeeded without an answer.
+    if ([NO_HOLDER, this.#id].includes(this.#codec.holderOf(value))) return true;
+    const renewedAtMs = this.#codec.renewedAtMs?.(value);
+    if (renewedAtMs !== undefined && this.#clock.wallMs() - renewedAtMs >= LEASE_TIMEOUT_MS) return true;
+    const renewal = renewedAtMs ?? version.operation.random;
+    if (this.#seen?.renewal !== renewal) this.#seen = { renewal, atMs: this.#clock.monotonicMs() };
+    return this.#clock.monotonicMs() - this.#seen.atMs >= LEASE_TIMEOUT_MS;
+  }
+}

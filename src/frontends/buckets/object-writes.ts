@@ -1,0 +1,218 @@
+/**
+ * Decides which rules of a bucket apply to the write of an object, and enforces them. The S3 gateway and the web console write
+ * through `ObjectWrite`. A mount checks each write() call and locks a file when it is closed, so it uses the functions for the
+ * single rules. test/frontends/buckets/write-rules.test.ts checks every front end against its row of `WRITE_RULES`.
+ */
+import { createHash } from "node:crypto";
+import type { Client } from "../../client/client.ts";
+import type { VersionId } from "../../client/objects.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
+import { type BucketSettings, defaultSettings, type ObjectLock } from "../../core/bucket-settings/settings.ts";
+import { DAY_MS } from "../../core/cluster/retention/lifecycle.ts";
+import { LOCK } from "../../core/cluster/retention/locks.ts";
+import { BUCKET_NAME_RULE, bucketOf, isBucketName } from "./bucket-name.ts";
+import type { Buckets } from "./buckets.ts";
+import { currentVersion } from "./versions.ts";
+
+export interface WriteRules {
+  /** The object must be in a bucket that exists. Without this rule, a write creates its top-level directory. */
+  readonly existingBucket: boolean;
+  /** The bucket must have a name that S3 allows for a new bucket. */
+  readonly validBucketName: boolean;
+  /** Only its mirror may change a copy. */
+  readonly readOnlyCopy: boolean;
+  readonly quota: boolean;
+  readonly defaultRetention: boolean;
+  /** The ETag is the MD5 of the content, which sync tools compare with that of their copy. */
+  readonly md5Etag: boolean;
+  /** The writer must be allowed to read the bucket's settings. Without this rule, a token for a part of a bucket skips them. */
+  readonly readableSettings: boolean;
+}
+
+const NONE: WriteRules = {
+  existingBucket: false,
+  validBucketName: false,
+  readOnlyCopy: false,
+  quota: false,
+  defaultRetention: false,
+  md5Etag: false,
+  readableSettings: false,
+};
+const OF_OBJECTS = { ...NONE, existingBucket: true, readOnlyCopy: true, quota: true, defaultRetention: true, md5Etag: true };
+
+export const WRITE_RULES = {
+  s3: { ...OF_OBJECTS, readableSettings: true },
+  console: { ...OF_OBJECTS, validBucketName: true },
+  /** A restore puts a file back where it was, so that an operator can also undo a deletion outside the buckets. */
+  consoleRestore: { ...OF_OBJECTS, existingBucket: false, md5Etag: false },
+  mount: { ...NONE, quota: true, defaultRetention: true },
+  /** Commands such as `qdfs put`, and the library. They write with the client directly, and read no settings. */
+  client: NONE,
+} as const satisfies Record<string, WriteRules>;
+
+interface Store {
+  readonly client: Client;
+  readonly buckets: Buckets;
+}
+
+type Body = AsyncIterable<Uint8Array>;
+type Headers = Readonly<Record<string, string>>;
+
+/** One write of an object or of a part. Begin it, check the quota, store the object with its headers, and confirm it. */
+export class ObjectWrite {
+  /** The settings that bind this write. They are the defaults outside the buckets. */
+  readonly settings: BucketSettings;
+  readonly #store: Store;
+  readonly #rules: WriteRules;
+  readonly #bucket: string;
+  readonly #path: string;
+
+  private constructor(store: Store, rules: WriteRules, bucket: string, path: string, settings: BucketSettings) {
+    this.settings = settings;
+    this.#store = store;
+    this.#rules = rules;
+    this.#bucket = bucket;
+    this.#path = path;
+  }
+
+  /**
+   * Checks that an object may be written at `path`. The name is never normalized.
+   * @throws BucketError InvalidBucketName, NoSuchBucket, AccessDenied
+   */
+  static async begin(store: Store, rules: WriteRules, path: string): Promise<ObjectWrite> {
+    const bucket = bucketOf(path) ?? "";
+    checkName(rules, bucket, path);
+    let stored: BucketSettings | undefined;
+    try {
+      if (bucket !== "") stored = await (rules.existingBucket ? store.buckets.require(bucket) : store.buckets.settings(bucket));
+    } catch (error) {
+      skipUnreadable(rules, error);
+    }
+    const settings = bindingSettings(rules, stored ?? defaultSettings(0));
+    if (settings.copyOf !== undefined) throw readOnlyCopy();
+    return new ObjectWrite(store, rules, bucket, path, settings);
+  }
+
+  /** @throws BucketError QuotaExceeded */
+  async requireRoom(sizeBytes: number): Promise<void> {
+    (await this.#quotaCheck())?.(sizeBytes);
+  }
+
+  /** Checks the quota and returns the body. A body of unknown size throws once it exceeds the quota. @throws as `requireRoom` */
+  async withinQuota(body: Body, sizeBytes: number | undefined): Promise<Body> {
+    const check = await this.#quotaCheck();
+    check?.(sizeBytes ?? 0);
+    if (check === undefined || sizeBytes !== undefined) return body;
+    let arrivedBytes = 0;
+    return observed(body, ({ length }) => {
+      arrivedBytes += length;
+      check(arrivedBytes);
+    });
+  }
+
+  /**
+   * Hashes a body while it is read. Call `headers` after its end. The gateway does not need this, because it computes the MD5
+   * while it verifies the checksums of a request.
+   */
+  withEtag(body: Body): { readonly body: Body; readonly headers: () => Headers } {
+    if (!this.#rules.md5Etag) return { body, headers: () => ({}) };
+    const md5 = createHash("md5");
+    return { body: observed(body, (piece) => md5.update(piece)), headers: () => ({ etag: md5.copy().digest("hex") }) };
+  }
+
+  /** The headers that give the new version the default retention of its bucket. They are empty if there is none. */
+  async retentionHeaders(): Promise<Headers> {
+    const { objectLock } = this.settings;
+    return objectLock?.mode === undefined ? {} : defaultRetention(objectLock, await this.#store.client.freshTimeMs());
+  }
+
+  /** Undoes the write if its bucket has been deleted meanwhile. @throws BucketError NoSuchBucket */
+  async confirm<Written extends VersionId>(written: Written): Promise<Written> {
+    if (this.#rules.existingBucket) await this.#store.buckets.confirmWrite(this.#bucket, this.#path, written);
+    return written;
+  }
+
+  /** Returns undefined if there is no quota. While the size of the bucket is not available, the bucket counts as empty. */
+  async #quotaCheck(): Promise<((sizeBytes: number) => void) | undefined> {
+    const { quotaBytes, versioned } = this.settings;
+    if (quotaBytes === undefined) return undefined;
+    const usedBytes = (await this.#store.buckets.usedBytes(this.#bucket)) ?? 0;
+    const keepsVersions = versioned.length > 0;
+    const replaced = keepsVersions ? undefined : await currentVersion(this.#store, this.#path);
+    return (sizeBytes) => {
+      if (fitsQuota(quotaBytes, usedBytes, growthBytes(sizeBytes, replaced, keepsVersions))) return;
+      const details = { BucketName: this.#bucket, QuotaBytes: quotaBytes, UsedBytes: usedBytes };
+      throw new BucketError("QuotaExceeded", "The bucket has no room for this object.", details);
+    };
+  }
+}
+
+/** The settings of a bucket without those that a front end ignores. */
+export function bindingSettings(rules: WriteRules, settings: BucketSettings): BucketSettings {
+  if (rules.quota && rules.defaultRetention && rules.readOnlyCopy) return settings;
+  return {
+    ...settings,
+    quotaBytes: rules.quota ? settings.quotaBytes : undefined,
+    objectLock: rules.defaultRetention ? settings.objectLock : settings.objectLock && {},
+    copyOf: rules.readOnlyCopy ? settings.copyOf : undefined,
+  };
+}
+
+/** Rethrows the error of a read of a bucket's settings, unless the front end may write without them. */
+export function skipUnreadable(rules: WriteRules, error: unknown): void {
+  if (rules.readableSettings || codeOf(error) !== "ACCESS_DENIED") throw error;
+}
+
+/** Call this before any change of a bucket's objects, including deletions, tags and locks. @throws BucketError AccessDenied */
+export async function refuseIfCopy({ buckets }: Store, rules: WriteRules, bucket: string): Promise<void> {
+  try {
+    if (!rules.readOnlyCopy || (await buckets.settings(bucket))?.copyOf === undefined) return;
+  } catch (error) {
+    return skipUnreadable(rules, error);
+  }
+  throw readOnlyCopy();
+}
+
+/** How much a bucket grows by an object of this size. The version that it replaces makes room, unless versioning keeps it. */
+export function growthBytes(
+  sizeBytes: number,
+  replaced: { readonly sizeBytes: number } | undefined,
+  keepsVersions: boolean,
+): number {
+  return Math.max(0, sizeBytes - (keepsVersions ? 0 : (replaced?.sizeBytes ?? 0)));
+}
+
+/** A write that adds nothing fits even into a bucket that is over its quota. */
+export function fitsQuota(quotaBytes: number, usedBytes: number, moreBytes: number): boolean {
+  return moreBytes <= 0 || usedBytes + moreBytes <= quotaBytes;
+}
+
+/** The headers that lock a version which is written now. They are empty if the bucket has no default retention. */
+export function defaultRetention({ mode, days = 0, years = 0 }: ObjectLock, nowMs: number): Headers {
+  if (mode === undefined) return {};
+  const until = new Date(nowMs + days * DAY_MS);
+  until.setUTCFullYear(until.getUTCFullYear() + years);
+  return { [LOCK.MODE]: mode, [LOCK.UNTIL]: until.toISOString() };
+}
+
+/** @throws BucketError InvalidBucketName */
+function checkName(rules: WriteRules, bucket: string, path: string): void {
+  if (rules.existingBucket && (bucket === "" || path === `/${bucket}/`))
+    throw new BucketError("InvalidBucketName", "Files and folders must be in a bucket. Open or create a bucket first.");
+  if (rules.validBucketName && !isBucketName(bucket)) {
+    const message = `Nothing can be added to ${JSON.stringify(bucket)}, because it is not a valid bucket. ${BUCKET_NAME_RULE}`;
+    throw new BucketError("InvalidBucketName", message, { BucketName: bucket });
+  }
+}
+
+function readOnlyCopy(): BucketError {
+  return new BucketError("AccessDenied", "The bucket is a read-only copy of another one, until `qdfs mirror end` is run for it.");
+}
+
+async function* observed(body: Body, onPiece: (piece: Uint8Array) => void): AsyncGenerator<Uint8Array> {
+  for await (const piece of body) {
+    onPiece(piece);
+    yield piece;
+  }
+}

@@ -1,0 +1,32 @@
+/** Finds the quotas that miss stored versions because an older release has set them, for `qdfs doctor`. */
+
+import type { Client } from "../../client/client.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { hasPartialQuota } from "./bucket-sizes.ts";
+import { Buckets } from "./buckets.ts";
+import { usageInBucket } from "./usage.ts";
+
+interface PartialQuota {
+  readonly bucket: string;
+  readonly quotaBytes: number;
+  /** All versions of the bucket, and those of them that the quota leaves out. */
+  readonly usedBytes: number;
+  readonly uncountedBytes: number;
+}
+
+/** Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
+export async function partialQuotas(client: Client, runtime: Runtime): Promise<readonly PartialQuota[] | undefined> {
+  const found: PartialQuota[] = [];
+  try {
+    for (const { name, versioned, quotaBytes = 0 } of (await new Buckets(client, runtime).list()).filter(hasPartialQuota)) {
+      const { sizes, behindMarkersBytes: uncountedBytes } = await usageInBucket(client, `/${name}`, versioned);
+      if (uncountedBytes > 0)
+        found.push({ bucket: name, quotaBytes, usedBytes: sizes.currentBytes + sizes.oldVersionBytes, uncountedBytes });
+    }
+    return found;
+  } catch (error) {
+    return ignoreFailure(asQdfsError(error));
+  }
+}

@@ -1,0 +1,32 @@
+/** Estimates for `qdfs doctor` how much space automatic purging could free. */
+
+import type { Client } from "../../client/client.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { isExpected } from "../../core/base/errors.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { Buckets } from "./buckets.ts";
+import { Mirrors } from "./mirrors.ts";
+
+const PURGEABLE: readonly string[] = ["old-versions", "trash", "orphan-chunks"];
+const BUCKETS_AT_ONCE = 8;
+
+/** A lower bound: all copies outside the buckets that have or had versioning or a mirror. Undefined if the cluster cannot say. */
+export async function purgeableBytes(client: Client, runtime: Runtime): Promise<number | undefined> {
+  const bytesBelow = async (prefix: string): Promise<number> => {
+    const { reclaimable = [] } = await client.usage(prefix, { reclaimable: true });
+    return reclaimable.reduce((sum, { why, sizeBytes }) => sum + (PURGEABLE.includes(why) ? sizeBytes : 0), 0);
+  };
+  const [buckets, mirrors] = [new Buckets(client, runtime), new Mirrors(client, runtime)];
+  try {
+    let exemptBytes = 0;
+    await several(await buckets.list(), BUCKETS_AT_ONCE, async ({ name }) => {
+      if ((await buckets.versioned(name)).length === 0 && (await mirrors.state(name)) === undefined) return;
+      const sizeBytes = await bytesBelow(`/${name}`);
+      exemptBytes += sizeBytes;
+    });
+    return (await bytesBelow("/")) - exemptBytes;
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * A small value in a register of its own, such as a bucket's settings or the list of S3 keys. Every change is a conditional
+ * update (compare-and-swap): read the value, compute the next one, write it if the register is unchanged, and otherwise retry.
+ */
+import * as v from "valibot";
+import type { Client } from "../../client/client.ts";
+import type { FileVersion } from "../../client/types.ts";
+import { type RetryPolicy, retry } from "../../core/base/concurrency/retry.ts";
+import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
+import { unchanged } from "./unchanged.ts";
+
+/** Each lost race means that another writer has succeeded, so this many writers can update one register at the same time. */
+const UPDATE_TRIES_MAX = 100;
+
+export interface Encoding<Value> {
+  decode(bytes: Uint8Array): Value;
+  /** Runs just before each write, so it may also check that the cluster can store the value. */
+  encode(value: Value): Uint8Array | Promise<Uint8Array>;
+}
+
+export interface Versioned<Value> {
+  readonly value: Value;
+  readonly version: FileVersion;
+}
+
+export interface WriteOptions {
+  /** The author of the new version. */
+  readonly by?: string | undefined;
+  /** The timeout of each request. */
+  readonly timeoutMs?: number;
+}
+
+export type UpdateOptions = WriteOptions & Partial<Pick<RetryPolicy, "limit" | "between" | "exhausted">>;
+
+/**
+ * JSON that must match `schema`, or decoding throws CORRUPT with "`what` cannot be read". Build the schema from `v.looseObject`,
+ * so that an update keeps the fields that a newer release has stored.
+ */
+export function json<Value>(schema: v.GenericSchema<unknown, Value>, what: string): Encoding<Value> {
+  const text = v.pipe(v.string(), v.parseJson(), schema);
+  return {
+    encode: (value) => new TextEncoder().encode(JSON.stringify(value)),
+    decode(bytes) {
+      const parsed = v.safeParse(text, new TextDecoder().decode(bytes));
+      if (!parsed.success) throw new QdfsError("CORRUPT", `${what} cannot be read`);
+      return parsed.output;
+    },
+  };
+}
+
+export class StoredValue<Value> {
+  readonly #client: Client;
+  readonly #register: string;
+  readonly #encoding: Encoding<Value>;
+
+  constructor(client: Client, register: string, encoding: Encoding<Value>) {
+    this.#client = client;
+    this.#register = register;
+    this.#encoding = encoding;
+  }
+
+  /** Returns undefined if nothing is stored. */
+  async read(timeoutMs?: number): Promise<Versioned<Value> | undefined> {
+    try {
+      const { bytes, version } = await this.#client.read(this.#register, timeoutMs === undefined ? {} : { timeoutMs });
+      return { value: this.#encoding.decode(bytes), version };
+    } catch (error) {
+      if (codeOf(error) === "NOT_FOUND") return undefined;
+      throw error;
+    }
+  }
+
+  /** Stores `value` in place of `before`, without a retry. If the register has changed since, the error satisfies `lostRace`. */
+  async replace(before: Versioned<Value> | undefined, value: Value, { by, timeoutMs }: WriteOptions = {}): Promise<void> {
+    const bytes = await this.#encoding.encode(value);
+    await this.#client.put(this.#register, bytes, {
+      ...unchanged(before?.version),
+      ...(by !== undefined && { by }),
+      ...(timeoutMs !== undefined && { timeoutMs }),
+    });
+  }
+
+  /**
+   * Stores and returns what `change` makes of the current value. `change` runs again after each lost race, and must not modify
+   * its argument. If it returns that very argument, or undefined, nothing is written.
+   * @throws what `change` throws; QdfsError as a put, and at the limit the error of the last lost race
+   */
+  update<After extends Value | undefined = Value>(
+    change: (before: Value | undefined) => After | Promise<After>,
+    options: UpdateOptions = {},
+  ): Promise<After> {
+    return retry<After>({ limit: UPDATE_TRIES_MAX, on: lostRace, ...options }, async () => {
+      const before = await this.read(options.timeoutMs);
+      const after: After = await change(before?.value);
+      if (after !== undefined && after !== before?.value) await this.replace(before, after, options);
+      return after;
+    });
+  }
+}

@@ -1,0 +1,71 @@
+/** Splits the bytes of a directory into current data, old versions and the trash. */
+
+import type { Client } from "../../client/client.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ROOT } from "../../core/base/path.ts";
+import type { Periods } from "../../core/cluster/retention/versioning.ts";
+import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import type { UsageReply } from "../../core/wire/messages.ts";
+
+/** Sizes of one copy. */
+export interface SizesByKind {
+  readonly currentBytes: number;
+  /** Earlier versions of existing files, and the versions behind delete markers. */
+  readonly oldVersionBytes: number;
+  /** Deleted files with all their versions, unless versioning keeps them. */
+  readonly trashBytes: number;
+}
+
+export interface SplitUsage {
+  readonly reply: UsageReply;
+  readonly sizes: SizesByKind;
+  /** The part of the old versions that lies behind delete markers. */
+  readonly behindMarkersBytes: number;
+}
+
+/**
+ * Counts a directory in a bucket that had versioning in these periods. An older SuperNode cannot tell what was deleted before
+ * the first period, so that counts as versions until it leaves the trash.
+ */
+export async function usageInBucket(client: Client, path: Path, [first]: Periods): Promise<SplitUsage> {
+  const reply = await client.usage(path, { reclaimable: true, versionedSinceMs: first && Math.ceil(first.fromMs) });
+  return split(client, reply, (deletedBytes) => (first ? deletedBytes - (reply.earlierTrashBytes ?? 0) : 0));
+}
+
+/** Counts any directory. If the settings of a bucket cannot be read, all of its deleted files count as trash. */
+export async function usageOf(
+  client: Client,
+  buckets: { versioned(name: string): Promise<Periods> },
+  path: Path,
+): Promise<SplitUsage> {
+  const plain = await usageInBucket(client, path, []);
+  // During an outage, reading the settings would only wait for timeouts.
+  if (plain.sizes.trashBytes === 0 || plain.reply.incomplete !== "") return plain;
+  const top = path === ROOT ? await Array.fromAsync(client.list(ROOT)) : [{ path, directory: true }];
+  let behindMarkersBytes = 0;
+  await several(
+    top.filter(({ directory }) => directory),
+    FILES_IN_FLIGHT,
+    async (entry) => {
+      const periods = await buckets.versioned(entry.path.split("/")[1] ?? "").catch(ignoreFailure);
+      if (!periods?.length) return;
+      const usage = await usageInBucket(client, entry.path, periods);
+      behindMarkersBytes += usage.behindMarkersBytes;
+    },
+  );
+  return split(client, plain.reply, (deletedBytes) => Math.min(deletedBytes, behindMarkersBytes));
+}
+
+function split(client: Client, reply: UsageReply, behindMarkers: (deletedBytes: number) => number): SplitUsage {
+  const bytesOf = (kind: string): number =>
+    Math.round((reply.reclaimable?.find(({ why }) => why === kind)?.sizeBytes ?? 0) / client.map.policy.n);
+  const behindMarkersBytes = behindMarkers(bytesOf("trash"));
+  const sizes = {
+    currentBytes: reply.sizeBytes,
+    oldVersionBytes: bytesOf("old-versions") + behindMarkersBytes,
+    trashBytes: bytesOf("trash") - behindMarkersBytes,
+  };
+  return { reply, sizes, behindMarkersBytes };
+}

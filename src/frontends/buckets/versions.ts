@@ -1,0 +1,110 @@
+/**
+ * Versioning of buckets, and the ids by which S3 clients know versions. A version that was written while versioning was on has
+ * an id of its own. Of the others, S3 clients see only the newest one, as "null". qdfs keeps the rest for a while.
+ */
+
+import type { Client } from "../../client/client.ts";
+import type { VersionId } from "../../client/objects.ts";
+import type { FileVersion, VersionsOptions } from "../../client/types.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isKept, type Periods } from "../../core/cluster/retention/versioning.ts";
+import { CLOCK_AGREEMENT_MS } from "../../core/limits.ts";
+import type { TimeSpan } from "../../core/wire/messages.ts";
+
+export const NULL = "null";
+
+/** Undefined: versioning was never on. */
+export function statusOf(periods: Periods): "Enabled" | "Suspended" | undefined {
+  const last = periods.at(-1);
+  if (last === undefined) return undefined;
+  return last.toMs === undefined ? "Enabled" : "Suspended";
+}
+
+/**
+ * The periods after versioning was turned on or off. No version that was kept loses that status. `ahead`: the future dates that
+ * versions may have, because the clock has stepped back (P59).
+ */
+export function switched(periods: Periods, isOn: boolean, nowMs: number, ahead: readonly TimeSpan[] = []): Periods {
+  if (isOn) {
+    // A period that begins in the future is left from a clock that was ahead. The new period covers it.
+    const begun = periods.filter(({ fromMs }) => fromMs <= nowMs + CLOCK_AGREEMENT_MS);
+    if (statusOf(begun) === "Enabled") return periods;
+    return [...begun, { fromMs: Math.max(nowMs, begun.at(-1)?.toMs ?? 0) }];
+  }
+  const last = periods.at(-1);
+  // S3 suspends versioning even in a bucket that never had it.
+  if (last === undefined) return [{ fromMs: nowMs, toMs: nowMs }];
+  if (last.toMs !== undefined) return periods;
+  const endMs = Math.max(nowMs, last.fromMs + 1);
+  const later = ahead.filter(({ toMs }) => toMs > endMs).map(({ fromMs, toMs }) => ({ fromMs: Math.max(fromMs, endMs), toMs }));
+  return [...periods.slice(0, -1), { fromMs: last.fromMs, toMs: endMs }, ...later];
+}
+
+export function idOf(periods: Periods, version: FileVersion): string {
+  return isKept(periods, version.writtenAtMs) ? ownId(storedId(version)) : NULL;
+}
+
+/** The id by which the store knows a version. */
+export function storedId({ version, operation }: FileVersion): VersionId {
+  return { version, random: operation.random };
+}
+
+export function ownId({ version, random }: VersionId): string {
+  return `${version}-${random}`;
+}
+
+/** Whether versioning had ever been on by then. Before that, a deletion leaves no delete marker, and hides all versions. */
+export function hasBegun(periods: Periods, atMs: number): boolean {
+  return atMs >= (periods[0]?.fromMs ?? Number.POSITIVE_INFINITY);
+}
+
+/** How many versions are read at a time. Most objects have few. */
+const PAGE_MIN = 10;
+const PAGE_MAX = 1_000;
+
+export interface WithClient {
+  readonly client: Client;
+}
+
+/** The stored versions, newest first, with deletions. */
+export async function keptVersions(
+  { client }: WithClient,
+  path: Path,
+  options: VersionsOptions,
+): Promise<readonly FileVersion[]> {
+  try {
+    return await client.versions(path, options);
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") return [];
+    throw error;
+  }
+}
+
+/** The newest versions. If an earlier attempt of a request has made one, it is among them. */
+export async function recentVersions(store: WithClient, path: Path): Promise<readonly FileVersion[]> {
+  return await keptVersions(store, path, { limit: PAGE_MIN });
+}
+
+/** Undefined if the file does not exist or is deleted. */
+export async function currentVersion(store: WithClient, path: Path): Promise<FileVersion | undefined> {
+  const [current] = await keptVersions(store, path, { limit: 1 });
+  return current?.tombstone ? undefined : current;
+}
+
+/** The newest stored version that is not a deletion. */
+export async function lastContent(store: WithClient, path: Path): Promise<FileVersion | undefined> {
+  for await (const version of storedVersions(store, path)) if (!version.tombstone) return version;
+  return undefined;
+}
+
+/** All stored versions, newest first, with deletions. `below`: only those with a lower number. */
+export async function* storedVersions(store: WithClient, path: Path, below?: number): AsyncGenerator<FileVersion, undefined> {
+  let from = below;
+  for (let limit = PAGE_MIN; ; limit = Math.min(10 * limit, PAGE_MAX)) {
+    const page = await keptVersions(store, path, { below: from, limit });
+    yield* page;
+    if (page.length < limit) return;
+    from = page.at(-1)?.version;
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Stores grants. A user or a group gets one named policy for each, such as `read-photos-2024`, so that no document that others
+ * share is ever edited. A service account has only one policy, which gets the statements.
+ */
+import { markerOf } from "../../../core/base/register-name.ts";
+import { bucketOf } from "../../buckets/bucket-name.ts";
+import { type Owner, requireVisible, updateAs } from "../../iam/service-accounts.ts";
+import * as changes from "../../iam/users/changes.ts";
+import { holdersOf, type Users } from "../../iam/users/model.ts";
+import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
+import type { FolderGrant } from "../models/grant-model.ts";
+import type { ConsoleRequest } from "../requests/call.ts";
+import { changedMeanwhile, fieldError, type Sent } from "../requests/fields.ts";
+import { grantsIn, NO_ACCESS, withGrant } from "./grant-statements.ts";
+
+interface WantedGrant {
+  readonly path: string;
+  /** Undefined removes the grant. */
+  readonly level: "read" | "write" | undefined;
+}
+
+/** Parses the fields of a form. The bucket must exist, except for the level `none`. @throws QdfsError BAD_USAGE */
+export async function wantedGrant(
+  { rights, buckets }: ConsoleRequest,
+  { path: typed = "", level = "read" }: Sent<"path" | "level">,
+): Promise<WantedGrant> {
+  const path = markerOf(typed.replace(/^\/?/, "/"));
+  if (level === "none") return { path, level: undefined };
+  if (level !== "read" && level !== "write") throw fieldError("level", "The level must be read, write or none.");
+  const bucket = bucketOf(`${path}file`) ?? typed;
+  const known = rights.isManager ? await buckets.list() : await rights.visibleBuckets();
+  if (!known.some(({ name }) => name === bucket) || /[*?$]/.test(bucket))
+    throw fieldError("path", `There is no bucket called ${JSON.stringify(bucket)}.`);
+  return { path, level };
+}
+
+/** The grant of a named policy that consists of nothing else. */
+export function grantOfPolicy(all: Users, name: string): FolderGrant | undefined {
+  const text = policyNamed(all, name)?.text ?? "";
+  return grantsIn(text).find(({ path, level }) => isSamePolicy(text, withGrant("", path, level)));
+}
+
+export function setGrant(holder: changes.Holder, { path, level }: WantedGrant): changes.Change {
+  return (before, context) => {
+    const { policies } = "user" in holder ? changes.requireUser(before, holder.user) : changes.requireGroup(before, holder.group);
+    const old = policies.filter((name) => grantOfPolicy(before, name)?.path === path);
+    if (level === undefined && old.length === 0) throw changedMeanwhile("this access");
+    const added = level === undefined ? [] : [attachGrant(holder, { path, level })];
+    return changes.inOrder(changes.detachPolicies(holder, old), ...added, ...old.map(removeIfUnused))(before, context);
+  };
+}
+
+function attachGrant(holder: changes.Holder, { path, level }: FolderGrant): changes.Change {
+  return (before, context) => {
+    const text = withGrant("", path, level);
+    const base = `${level}${path}`
+      .replace(/[^\w.]+/g, "-")
+      .slice(0, 100)
+      .replace(/-$/, "");
+    let name = base;
+    for (let count = 2; !isSamePolicy(policyNamed(before, name)?.text ?? text, text); count++) name = `${base}-${count}`;
+    return changes.inOrder(changes.putPolicy(name, text), changes.attachPolicies(holder, [name]))(before, context);
+  };
+}
+
+function removeIfUnused(name: string): changes.Change {
+  return (before, context) => {
+    const { users, groups } = holdersOf(before, name);
+    return users.length + groups.length === 0 ? changes.removePolicy(name)(before, context) : before;
+  };
+}
+
+export function setGrantOfKey(owner: Owner, accessKey: string, { path, level }: WantedGrant): changes.Change {
+  return (before, context) => {
+    const { policy = "" } = requireVisible(owner, before, accessKey);
+    if (level === undefined && !grantsIn(policy).some((grant) => grant.path === path)) throw changedMeanwhile("this access");
+    return updateAs(owner, accessKey, { policy: withGrant(policy, path, level) || NO_ACCESS })(before, context);
+  };
+}

@@ -1,0 +1,81 @@
+/**
+ * Translates between grants, such as "read /photos/2024/", and policy statements. A statement counts as part of a grant only if
+ * it is exactly what this file would write, including its Sid. All other statements are left as they are. Pure.
+ */
+import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
+import { listOf, parseDocument, type StatementSource } from "../../iam/policy/parse.ts";
+import { publicReadStatement } from "../../iam/policy/policies.ts";
+import { isSamePolicy } from "../../iam/users/named-policies.ts";
+import type { FolderGrant } from "../models/grant-model.ts";
+import { fieldError, fingerprintOf } from "../requests/fields.ts";
+
+const ARN = "arn:aws:s3:::";
+const VERSION = "2012-10-17";
+const READS = ["s3:GetObject", "s3:GetObjectTagging", "s3:GetObjectAttributes"];
+const WRITES = [
+  "PutObject",
+  "PutObjectTagging",
+  "DeleteObject",
+  "DeleteObjectTagging",
+  "AbortMultipartUpload",
+  "ListMultipartUploadParts",
+].map((action) => `s3:${action}`);
+
+/** A policy cannot be empty, and a service account without one has all rights of its user. This one stands for "nothing". */
+export const NO_ACCESS: string = JSON.stringify({
+  Version: VERSION,
+  Statement: [{ Sid: "QdfsNoAccess", Effect: "Deny", Action: ["s3:*"], Resource: [`${ARN}*`] }],
+});
+
+function statementsOf({ path, level }: FolderGrant): readonly StatementSource[] {
+  const [, bucket = "", prefix = ""] = /^\/([^/]+)\/(.*)$/s.exec(path) ?? [];
+  const pattern = `${prefix.replace(/[*?$]/g, (sign) => `\${${sign}}`)}*`;
+  const allow = (part: string, Action: string[], resource: string): StatementSource => {
+    return { Sid: `Qdfs${part}${fingerprintOf(path)}`, Effect: "Allow", Action, Resource: [ARN + resource] };
+  };
+  if (level === "public" && prefix === "") return publicReadStatement(bucket).map(({ source }) => source);
+  if (level === "public") return [{ ...allow("Public", ["s3:GetObject"], `${bucket}/${pattern}`), Principal: { AWS: ["*"] } }];
+  const listings = ["s3:ListBucket", ...(level === "write" ? ["s3:ListBucketMultipartUploads"] : [])];
+  return [
+    allow("Objects", level === "write" ? [...READS, ...WRITES] : READS, `${bucket}/${pattern}`),
+    { ...allow("List", listings, bucket), ...(prefix !== "" && { Condition: { StringLike: { "s3:prefix": [pattern] } } }) },
+    allow("Location", ["s3:GetBucketLocation"], bucket),
+  ];
+}
+
+function includes(statements: readonly StatementSource[], wanted: StatementSource): boolean {
+  return statements.some((one) => one.Sid === wanted.Sid && isSamePolicy(JSON.stringify(one), JSON.stringify(wanted)));
+}
+
+/** The grants whose statements are all in this document. A document that cannot be parsed has none. */
+export function grantsIn(text: string): readonly FolderGrant[] {
+  try {
+    const sources = text.includes('"Qdfs') ? parseDocument(text).sources : [];
+    const arns = new Set(
+      sources
+        .flatMap(({ Resource = [] }) => listOf(Resource))
+        .filter((arn) => /^arn:aws:s3:::[\w.-]+\//.test(arn) && arn.endsWith("/*")),
+    );
+    return [...arns]
+      .map((arn) => `/${arn.slice(ARN.length, -1).replace(/\$\{([*?$])\}/g, "$1")}`)
+      .flatMap((path) => (["read", "write", "public"] as const).map((level) => ({ path, level })))
+      .filter((grant) => statementsOf(grant).every((one) => includes(sources, one)));
+  } catch (error) {
+    if (error instanceof BucketError) return [];
+    throw error;
+  }
+}
+
+/**
+ * Replaces the grant for `path` in a document, or removes it if `level` is undefined. "" stands for an empty document.
+ * @throws BucketError MalformedPolicy; QdfsError BAD_USAGE
+ */
+export function withGrant(text: string, path: string, level: FolderGrant["level"] | undefined): string {
+  const isEmpty = text === "" || isSamePolicy(text, NO_ACCESS);
+  const { version, id, sources } = isEmpty ? { version: VERSION, id: undefined, sources: [] } : parseDocument(text);
+  if (level !== undefined && version !== VERSION && /[*?$]/.test(path))
+    throw fieldError("path", `Only a policy of the version ${VERSION} can name a folder with *, ? or $ in its name.`);
+  const old = grantsIn(text).flatMap((grant) => (grant.path === path ? statementsOf(grant) : []));
+  const Statement = [...sources.filter((one) => !includes(old, one)), ...(level ? statementsOf({ path, level }) : [])];
+  return Statement.length === 0 ? "" : JSON.stringify({ Version: version, Id: id, Statement });
+}

@@ -1,0 +1,172 @@
+/** The web console's API calls for users, groups and named policies. All but `changeOwnSecret` are for managers. */
+import { QdfsError } from "../../../core/base/errors.ts";
+import { isSameSecret } from "../../../core/base/same-secret.ts";
+import { readUsers, UserAdministration } from "../../iam/users/administration.ts";
+import * as changes from "../../iam/users/changes.ts";
+import { describeDifferences } from "../../iam/users/differences.ts";
+import { listingOf } from "../../iam/users/listing.ts";
+import { policyNamed } from "../../iam/users/named-policies.ts";
+import { explainAccess, QuestionError } from "../../s3/gateway/explain.ts";
+import { text } from "../buckets/query.ts";
+import type { AccessDecision, UserCredentials, UserListing } from "../models/admin-model.ts";
+import type { ConsoleRequest } from "../requests/call.ts";
+import { atFields, changedMeanwhile, type FieldsByRefusal, fieldError, fieldsIn, isOn, markedError } from "../requests/fields.ts";
+import { setGrant, wantedGrant } from "./grant-changes.ts";
+
+/** Stores the steps as one change, if the caller still has its rights. Resolves when all gateways apply it. */
+export async function changeUsers(
+  { client, runtime, rights, by, record }: ConsoleRequest,
+  fields: FieldsByRefusal,
+  ...steps: readonly (changes.Change | false)[]
+): Promise<object> {
+  const change = rights.guarded(changes.inOrder(...steps.filter((step) => step !== false)));
+  const result = await atFields(fields, new UserAdministration(client, runtime, by).change(change));
+  if (record !== undefined) record.changes = describeDifferences(result);
+  return {};
+}
+
+export async function listUsers({ client, runtime }: ConsoleRequest): Promise<UserListing> {
+  return listingOf(await readUsers(client, runtime));
+}
+
+export async function createUser(request: ConsoleRequest, name: string): Promise<UserCredentials> {
+  const sent = await fieldsIn(request, ["secretKey", "policy", "group", "path", "level"]);
+  const { policy = "", group = "" } = sent;
+  const secretKey = sent.secretKey || changes.drawSecret(request.runtime.random);
+  await changeUsers(
+    request,
+    { InvalidAccessKey: "name", NameInUse: "name", InvalidSecretKey: "secretKey", NoSuchPolicy: "policy", NoSuchGroup: "group" },
+    changes.addUser(name, secretKey),
+    policy !== "" && changes.attachPolicies({ user: name }, [policy]),
+    group !== "" && joining(group, name),
+    Boolean(sent.path) && setGrant({ user: name }, await wantedGrant(request, sent)),
+  );
+  return { accessKey: name, secretKey };
+}
+
+export async function changeUser(request: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(request, ["status", "add-policy", "remove-policy", "add-group", "remove-group"]);
+  const { status, "add-group": joined, "remove-group": left } = sent;
+  if (status !== undefined) requireOther(request, name, "change your own status");
+  return await changeUsers(
+    request,
+    { NoSuchPolicy: "add-policy", LimitExceeded: "add-policy", NoSuchGroup: "add-group" },
+    status !== undefined && changes.setUserEnabled(name, isOn("status", status)),
+    ...policyChanges({ user: name }, sent["add-policy"], sent["remove-policy"]),
+    joined !== undefined && joining(joined, name),
+    left !== undefined && changes.removeFromGroup(left, [name]),
+  );
+}
+
+export async function replaceSecret(request: ConsoleRequest, name: string): Promise<UserCredentials> {
+  const sent = await fieldsIn(request, ["secretKey"]);
+  // The change ends the caller's session, and with it the view that would show a generated secret.
+  if (!sent.secretKey && name === request.rights.user)
+    throw fieldError("secretKey", "Enter your new secret key yourself, because you need it to sign in again at once.");
+  const secretKey = sent.secretKey || changes.drawSecret(request.runtime.random);
+  await changeUsers(request, { InvalidSecretKey: "secretKey" }, changes.setUserSecret(name, secretKey));
+  return { accessKey: name, secretKey };
+}
+
+/** A session alone is not enough, or whoever finds an open browser could take the user over. */
+export async function changeOwnSecret(request: ConsoleRequest, name: string): Promise<object> {
+  const { current = "", secretKey = "" } = await fieldsIn(request, ["current", "secretKey"]);
+  const check: changes.Change = (before) => {
+    if (!isSameSecret(current, changes.requireUser(before, name).secretKey))
+      throw fieldError("current", "This is not your current secret key.");
+    if (secretKey === current) throw fieldError("secretKey", "The new secret key is the same as the current one.");
+    return before;
+  };
+  return await changeUsers(request, { InvalidSecretKey: "secretKey" }, check, changes.setUserSecret(name, secretKey));
+}
+
+export async function removeUser(request: ConsoleRequest, name: string): Promise<object> {
+  requireOther(request, name, "delete yourself");
+  return await changeUsers(request, {}, changes.removeUser(name));
+}
+
+export async function createGroup(request: ConsoleRequest, name: string): Promise<object> {
+  const { policy = "" } = await fieldsIn(request, ["policy"]);
+  const create: changes.Change = (before, context) => {
+    if (before.groups.has(name)) throw fieldError("name", `There is already a group called ${name}.`);
+    return changes.addToGroup(name, [])(before, context);
+  };
+  const attach = policy !== "" && changes.attachPolicies({ group: name }, [policy]);
+  return await changeUsers(request, { InvalidArgument: "name", NoSuchPolicy: "policy" }, create, attach);
+}
+
+export async function changeGroup(request: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(request, ["status", "add-policy", "remove-policy", "add-user", "remove-user"]);
+  const { status, "add-user": added, "remove-user": removed } = sent;
+  return await changeUsers(
+    request,
+    { NoSuchPolicy: "add-policy", LimitExceeded: "add-policy", NoSuchUser: "add-user" },
+    status !== undefined && changes.setGroupEnabled(name, isOn("status", status)),
+    ...policyChanges({ group: name }, sent["add-policy"], sent["remove-policy"]),
+    added !== undefined && joining(name, added),
+    removed !== undefined && changes.removeFromGroup(name, [removed]),
+  );
+}
+
+export async function removeGroup(request: ConsoleRequest, name: string): Promise<object> {
+  return await changeUsers(request, {}, changes.removeGroup(name));
+}
+
+export async function createPolicy(request: ConsoleRequest, name: string): Promise<object> {
+  return await putPolicy(request, name, (before) => {
+    if (policyNamed(before, name) !== undefined) throw fieldError("name", `There is already a policy called ${name}.`);
+    return before;
+  });
+}
+
+/** `seen` is the time of the last change that the form has shown. */
+export async function changePolicy(request: ConsoleRequest, name: string): Promise<object> {
+  return await putPolicy(request, name, (before) => {
+    if (policyNamed(before, name)?.updatedAtMs !== Number(text(request.query, "seen"))) throw changedMeanwhile("the policy");
+    return before;
+  });
+}
+
+async function putPolicy(request: ConsoleRequest, name: string, check: changes.Change): Promise<object> {
+  const { text: document = "" } = await fieldsIn(request, ["text"]);
+  return await changeUsers(
+    request,
+    { InvalidArgument: "name", MalformedPolicy: "text" },
+    check,
+    changes.putPolicy(name, document),
+  );
+}
+
+export async function removePolicy(request: ConsoleRequest, name: string): Promise<object> {
+  return await changeUsers(request, {}, changes.removePolicy(name));
+}
+
+export async function can({ client, runtime, query }: ConsoleRequest): Promise<AccessDecision> {
+  const [accessKey, action] = [text(query, "accessKey"), text(query, "action")];
+  const conditions = {
+    delimiter: query.get("delimiter") || undefined,
+    sourceIp: query.get("sourceIp") || undefined,
+    tls: isOn("tls", query.get("tls") ?? "off"),
+  };
+  try {
+    return await explainAccess(client, runtime, { accessKey, action, resource: query.get("resource") ?? "", ...conditions });
+  } catch (error) {
+    throw error instanceof QuestionError ? markedError(error, error.field) : error;
+  }
+}
+
+/** `addToGroup` would create the group, and so turn a mistyped name into a group without policies. */
+function joining(group: string, user: string): changes.Change {
+  return (before, context) => changes.addToGroup(changes.requireGroup(before, group).name, [user])(before, context);
+}
+
+function policyChanges(holder: changes.Holder, added: string | undefined, removed: string | undefined) {
+  return [
+    added !== undefined && changes.attachPolicies(holder, [added]),
+    removed !== undefined && changes.detachPolicies(holder, [removed]),
+  ];
+}
+
+function requireOther({ rights }: ConsoleRequest, name: string, action: string): void {
+  if (name === rights.user) throw new QdfsError("WRONG_STATE", `You cannot ${action}. Another administrator can do that.`);
+}

@@ -1,0 +1,95 @@
+/** The web console's API calls for buckets and users, with the rights that each needs. calls.ts lists all calls. */
+
+import type { Action } from "../iam/policy/actions.ts";
+import { bucketPolicy, putBucketPolicy, removeBucketPolicy, setPublic } from "./access/bucket-policy.ts";
+import { changeGrant, listGrants } from "./access/grants.ts";
+import { ownFolders } from "./access/own-folders.ts";
+import { publicPrefixes } from "./access/public-prefixes.ts";
+import {
+  changeServiceAccount,
+  createServiceAccount,
+  listServiceAccounts,
+  removeServiceAccount,
+} from "./access/service-accounts.ts";
+import * as users from "./access/users.ts";
+import * as settings from "./buckets/bucket-settings.ts";
+import { bucketSizes, changeBucket, createBucket, listBuckets, oneBucket, removeBucket } from "./buckets/buckets.ts";
+import { bucket, path, text } from "./buckets/query.ts";
+import { freeSpace, spaceOf, toCount } from "./buckets/space.ts";
+import {
+  type Call,
+  type ConsoleRequest,
+  managerCall,
+  operatorCall,
+  ownSecretCall,
+  perKeyCall,
+  s3Call,
+  serviceAccountCall,
+} from "./requests/call.ts";
+import { onBucket, toPublish } from "./requests/needs.ts";
+
+/** `name` is the query parameter that names the bucket, user, group or policy. */
+type Handler = (request: ConsoleRequest, name: string) => Promise<object>;
+
+function bucketCall(action: Action, handler: Handler): Call {
+  return s3Call(
+    (query) => [onBucket(action, bucket(query))],
+    (request) => handler(request, bucket(request.query)),
+  );
+}
+
+function entryCall(handler: Handler): Call {
+  return managerCall((request) => handler(request, text(request.query, "name")));
+}
+
+export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
+  ["GET buckets", perKeyCall(listBuckets)],
+  ["GET bucket-sizes", perKeyCall(bucketSizes)],
+  [
+    "GET space",
+    s3Call(
+      (query) => [toCount(path(query))],
+      (request) => spaceOf(request, path(request.query)),
+    ),
+  ],
+  ["POST free-space", operatorCall((request) => freeSpace(request, bucket(request.query)))],
+  ["GET bucket", bucketCall("ListBucket", oneBucket)],
+  ["POST create-bucket", bucketCall("CreateBucket", createBucket)],
+  ["POST change-bucket", perKeyCall((request) => changeBucket(request, bucket(request.query)))],
+  ["POST remove-bucket", bucketCall("DeleteBucket", removeBucket)],
+  ["GET lifecycle", bucketCall("GetLifecycleConfiguration", settings.lifecycleRules)],
+  ["POST lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.putLifecycleRule)],
+  ["POST remove-lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.removeLifecycleRule)],
+  ["GET cors", bucketCall("GetBucketCORS", settings.corsRules)],
+  ["POST cors-rule", bucketCall("PutBucketCORS", settings.putCorsRule)],
+  ["POST remove-cors-rule", bucketCall("PutBucketCORS", settings.removeCorsRule)],
+  ["GET notifications", bucketCall("GetBucketNotification", settings.notifications)],
+  ["GET retention", bucketCall("GetBucketObjectLockConfiguration", settings.retention)],
+  ["POST retention", bucketCall("PutBucketObjectLockConfiguration", settings.putRetention)],
+  ["GET bucket-policy", bucketCall("GetBucketPolicy", bucketPolicy)],
+  ["POST bucket-policy", bucketCall("PutBucketPolicy", putBucketPolicy)],
+  ["POST remove-bucket-policy", bucketCall("DeleteBucketPolicy", removeBucketPolicy)],
+  ["GET public", perKeyCall((request) => publicPrefixes(request, path(request.query)))],
+  ["POST public", s3Call((query) => toPublish(path(query)), setPublic)],
+
+  ["GET grants", serviceAccountCall(listGrants)],
+  ["POST grant", serviceAccountCall(changeGrant)],
+  ["GET own-folders", perKeyCall((request) => ownFolders(request, path(request.query)))],
+  ["POST own-secret", ownSecretCall(users.changeOwnSecret)],
+  ["GET users", managerCall(users.listUsers)],
+  ["GET can", managerCall(users.can)],
+  ["POST create-user", entryCall(users.createUser)],
+  ["POST change-user", entryCall(users.changeUser)],
+  ["POST user-secret", entryCall(users.replaceSecret)],
+  ["POST remove-user", entryCall(users.removeUser)],
+  ["POST create-group", entryCall(users.createGroup)],
+  ["POST change-group", entryCall(users.changeGroup)],
+  ["POST remove-group", entryCall(users.removeGroup)],
+  ["POST create-policy", entryCall(users.createPolicy)],
+  ["POST change-policy", entryCall(users.changePolicy)],
+  ["POST remove-policy", entryCall(users.removePolicy)],
+  ["GET service-accounts", serviceAccountCall(listServiceAccounts)],
+  ["POST create-service-account", serviceAccountCall(createServiceAccount)],
+  ["POST change-service-account", serviceAccountCall(changeServiceAccount)],
+  ["POST remove-service-account", serviceAccountCall(removeServiceAccount)],
+];

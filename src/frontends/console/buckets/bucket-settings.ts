@@ -1,0 +1,89 @@
+/** The web console's API calls for a bucket's lifecycle rules, CORS rules, notifications and default retention. */
+import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
+import { objectLockIn } from "../../s3/gateway/object-lock.ts";
+import { parseXml } from "../../s3-protocol/parse-xml.ts";
+import { xml } from "../../s3-protocol/xml.ts";
+import type { Notification, Retention, ShownRule } from "../models/admin-model.ts";
+import type { ConsoleRequest } from "../requests/call.ts";
+import { atField, fieldError, fieldsIn, parseField } from "../requests/fields.ts";
+import { CORS_FORM } from "./cors-form.ts";
+import { LIFECYCLE_FORM } from "./lifecycle-form.ts";
+import { text } from "./query.ts";
+import { shownRules, withoutRule, withRule } from "./rule-form.ts";
+
+export async function lifecycleRules({ buckets }: ConsoleRequest, name: string): Promise<readonly ShownRule[]> {
+  return shownRules(LIFECYCLE_FORM, (await buckets.requireCurrent(name)).lifecycle);
+}
+
+export async function putLifecycleRule(request: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(request, LIFECYCLE_FORM.names);
+  const [start] = [`/${name}/`, `s3://${name}/`].filter((one) => `${sent.prefix}/`.startsWith(one));
+  if (start !== undefined || sent.prefix?.startsWith("/")) {
+    const meant = sent.prefix?.slice(start?.length ?? 1);
+    const advice = meant ? `Write ${JSON.stringify(meant)}.` : "Leave it empty for the whole bucket.";
+    throw fieldError("prefix", `A prefix begins without a slash and without the bucket's name. ${advice}`);
+  }
+  return await changeLifecycle(request, name, (rules) => withRule(LIFECYCLE_FORM, rules, request.query.get("seen"), sent));
+}
+
+export async function removeLifecycleRule(request: ConsoleRequest, name: string): Promise<object> {
+  return await changeLifecycle(request, name, (rules) => withoutRule(rules, text(request.query, "seen")));
+}
+
+type Edit<Setting extends keyof BucketSettings> = (before: BucketSettings[Setting]) => BucketSettings[Setting];
+
+async function changeLifecycle(request: ConsoleRequest, name: string, edit: Edit<"lifecycle">): Promise<object> {
+  await request.buckets.changeEverywhere(name, ({ lifecycle }) => ({ lifecycle: edit(lifecycle) }), request.by);
+  return {};
+}
+
+export async function corsRules({ buckets }: ConsoleRequest, name: string): Promise<readonly ShownRule[]> {
+  return shownRules(CORS_FORM, (await buckets.requireCurrent(name)).cors);
+}
+
+export async function putCorsRule(request: ConsoleRequest, name: string): Promise<object> {
+  const sent = await fieldsIn(request, CORS_FORM.names);
+  return await changeCors(request, name, (rules) => withRule(CORS_FORM, rules, request.query.get("seen"), sent));
+}
+
+export async function removeCorsRule(request: ConsoleRequest, name: string): Promise<object> {
+  return await changeCors(request, name, (rules) => withoutRule(rules, text(request.query, "seen")));
+}
+
+async function changeCors(request: ConsoleRequest, name: string, edit: Edit<"cors">): Promise<object> {
+  await request.buckets.change(name, ({ cors }) => ({ cors: edit(cors) }), request.by);
+  await request.settingsChanged();
+  return {};
+}
+
+export async function notifications({ buckets }: ConsoleRequest, name: string): Promise<readonly Notification[]> {
+  const settings = await buckets.requireCurrent(name);
+  return settings.notifications.map(({ arn, events, prefix, suffix }) => ({ arn, events, prefix, suffix }));
+}
+
+export async function retention({ buckets }: ConsoleRequest, name: string): Promise<Retention> {
+  const { objectLock } = await buckets.requireCurrent(name);
+  const { mode = "", days, years } = objectLock ?? {};
+  const fields = { mode, period: String(days ?? years ?? ""), unit: years === undefined ? "days" : "years" };
+  return { hasObjectLock: objectLock !== undefined, fields };
+}
+
+/** A mode turns object lock on. Without a mode, a bucket that has no object lock stays without it, because that is permanent. */
+export async function putRetention(request: ConsoleRequest, name: string): Promise<object> {
+  const { buckets, by } = request;
+  const { mode = "", period = "", unit = "days" } = await fieldsIn(request, ["mode", "period", "unit"]);
+  if (unit !== "days" && unit !== "years") throw fieldError("unit", "The unit must be days or years.");
+  const parse = (count: string) => {
+    const Rule = mode === "" ? undefined : { DefaultRetention: { Mode: mode, [unit === "days" ? "Days" : "Years"]: count } };
+    return objectLockIn(parseXml(xml("ObjectLockConfiguration", { ObjectLockEnabled: "Enabled", Rule })));
+  };
+  parseField("mode", () => parse("1"));
+  const objectLock = parseField("period", () => parse(period));
+  if (mode !== "" || (await buckets.requireCurrent(name)).objectLock !== undefined)
+    await atField(
+      "mode",
+      buckets.setObjectLock(name, () => objectLock, by),
+    );
+  else if (period.trim() !== "") throw fieldError("mode", "A period has no effect without a mode.");
+  return {};
+}

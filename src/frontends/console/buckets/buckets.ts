@@ -1,0 +1,107 @@
+/** The web console's API calls that list, create, change and delete buckets. */
+
+import { several } from "../../../core/base/concurrency/parallel.ts";
+import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { applyOptions, optionsOf, parseOptions } from "../../buckets/bucket-options.ts";
+import type { Bucket as StoredBucket } from "../../buckets/buckets.ts";
+import { openedByAcls } from "../../buckets/public-acls.ts";
+import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
+import { type BucketSize, SETTING_ACTIONS } from "../models/admin-model.ts";
+import type { Bucket, MeasuredBucket } from "../models/model.ts";
+import { type ConsoleRequest, notManager, type Rights, type UncheckedRequest } from "../requests/call.ts";
+import { atField, parseField } from "../requests/fields.ts";
+import { onBucket } from "../requests/needs.ts";
+import { removeLoneMarkers } from "./delete-markers.ts";
+import { maySeeKeptSpace, spaceOf, toCount } from "./space.ts";
+
+/** Counting a bucket involves all servers. */
+const COUNTED_AT_ONCE = 4;
+
+export async function listBuckets({ rights }: UncheckedRequest): Promise<readonly Bucket[]> {
+  return await Promise.all((await rights.visibleBuckets()).map((bucket) => shownBucket(rights, bucket)));
+}
+
+export async function bucketSizes({ rights, permit, signal }: UncheckedRequest): Promise<readonly BucketSize[]> {
+  const sizes: BucketSize[] = [];
+  await several(await rights.visibleBuckets(), COUNTED_AT_ONCE, async ({ name }) => {
+    if (signal.aborted || !(await rights.allows(toCount(`/${name}`)))) return;
+    // The bucket may have been deleted since the listing.
+    const permitted = await permit(toCount(`/${name}`)).catch(ignoreFailure);
+    sizes.push({ name, count: null, ...(permitted && (await spaceOf(permitted, `/${name}`))) });
+  });
+  return sizes;
+}
+
+export async function oneBucket({ buckets, rights }: ConsoleRequest, name: string): Promise<MeasuredBucket> {
+  const settings = await buckets.requireCurrent(name);
+  const isAllowed = await Promise.all(SETTING_ACTIONS.map((action) => rights.allows(onBucket(action, name))));
+  return {
+    ...(await shownBucket(rights, { ...settings, name })),
+    usedBytes: (await maySeeKeptSpace(rights, `/${name}`)) ? ((await buckets.usedBytes(name)) ?? null) : null,
+    allowed: SETTING_ACTIONS.filter((_, index) => isAllowed[index]),
+  };
+}
+
+export async function createBucket({ buckets, by }: ConsoleRequest, name: string): Promise<object> {
+  await atField("name", buckets.create(name, by));
+  return {};
+}
+
+/** Settings that the request does not name stay as they are. All rights and values are checked before the first change. */
+export async function changeBucket(request: UncheckedRequest, name: string): Promise<object> {
+  const { query, rights } = request;
+  const toPublish = onBucket("PutBucketPolicy", name);
+  const needs = { versions: onBucket("PutBucketVersioning", name), public: toPublish, quota: undefined };
+  const named = Object.entries(needs).filter(([field]) => query.has(field));
+  if (query.has("quota") && !rights.isManager) throw notManager();
+  const [first = onBucket("GetBucketLocation", name), ...others] = named.flatMap(([, need]) => need ?? []);
+  const { buckets, policies, by } = await request.permit(first, ...others);
+  const context = rights.authorizerFor(toPublish)?.context;
+  if (context && query.get("public") === "read") {
+    requireMayGrant(context, [{ action: "GetObject", bucket: name }]);
+    // A Deny that names the user does not stop its unsigned requests.
+    requireMayRemove(context, await policies.of(name));
+  }
+  const changes = named.map(
+    ([field]) => [field, parseField(field, () => parseOptions({ [field]: query.get(field) ?? "" }))] as const,
+  );
+  try {
+    for (const [field, options] of changes) await atField(field, applyOptions(buckets, name, options, by));
+  } finally {
+    await request.settingsChanged();
+  }
+  return {};
+}
+
+/** As in S3, deleting a bucket that has a policy requires the right to remove that policy. */
+export async function removeBucket(request: ConsoleRequest, name: string): Promise<object> {
+  const authorizer = request.rights.authorizerFor(onBucket("DeleteBucket", name));
+  const policy = authorizer && (await request.policies.of(name));
+  if (authorizer && policy) {
+    await authorizer.requirePolicyRight(name);
+    requireMayRemove(authorizer.context, policy);
+  }
+  await removeLoneMarkers(request, name);
+  await request.buckets.remove(name, request.by);
+  await request.settingsChanged();
+  return {};
+}
+
+/** @throws QdfsError BAD_USAGE */
+export function validateBucket(name: string): string {
+  if (name !== "" && !name.includes("/")) return name;
+  throw new QdfsError("BAD_USAGE", `${JSON.stringify(name)} is not the name of a bucket, such as photos`, { field: "name" });
+}
+
+async function shownBucket(rights: Rights, bucket: StoredBucket): Promise<Bucket> {
+  const { name, createdAtMs } = bucket;
+  const { public: access, versions, trash, quotaBytes } = optionsOf(bucket);
+  return {
+    name,
+    createdAtMs,
+    trash,
+    ...((await rights.allows(onBucket("GetBucketPolicy", name))) && { public: access, openedByAcls: openedByAcls(bucket) }),
+    ...((await rights.allows(onBucket("GetBucketVersioning", name))) && { versions }),
+    ...(rights.isManager && { quotaBytes }),
+  };
+}

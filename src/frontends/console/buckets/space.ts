@@ -1,0 +1,73 @@
+/** The web console's API calls that count the space of a bucket or folder, and free it. */
+import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { markerOf, unmarked } from "../../../core/base/register-name.ts";
+import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
+import { bucketOf } from "../../buckets/bucket-name.ts";
+import { usageInBucket } from "../../buckets/usage.ts";
+import type { FreedSpace, Space } from "../models/admin-model.ts";
+import type { ConsoleRequest, Rights } from "../requests/call.ts";
+import { settingsOf } from "../requests/deletion-rules.ts";
+import { type Need, onFolder, onObject } from "../requests/needs.ts";
+
+/** A caller that may list all of a folder could add up its sizes itself. */
+export function toCount(folder: string): Need {
+  return onFolder("ListBucket", folder, { isRecursive: true });
+}
+
+/** The sums include files that a policy may hide key by key, so only those who could change that policy see them. */
+export async function maySeeKeptSpace(rights: Rights, folder: string): Promise<boolean> {
+  return (
+    rights.isManager &&
+    (await rights.allows(onFolder("ListBucketVersions", folder, { isRecursive: true }))) &&
+    (await rights.allows(onObject("DeleteObject", `${markerOf(folder)}*`)))
+  );
+}
+
+/** Old versions and the trash are counted only for whole buckets. */
+export async function spaceOf(request: ConsoleRequest, folder: string): Promise<Space> {
+  const { client, rights } = request;
+  const path = unmarked(folder);
+  const showsKept = path === `/${bucketOf(markerOf(path))}` && (await maySeeKeptSpace(rights, path));
+  const count = async (): Promise<Space> => {
+    const { versioned = [] } = (await settingsOf(request, markerOf(path))) ?? {};
+    const { reply, sizes } = showsKept
+      ? await usageInBucket(client, path, versioned)
+      : { reply: await client.usage(path), sizes: undefined };
+    // The usage of a path includes a file of that name, which the right to list the folder does not cover.
+    const file = await client.head(path).catch(rights.isOperator ? ignoreFailure : undefined);
+    if (reply.incomplete !== "") return { count: null };
+    return {
+      count: { objects: reply.files - (file ? 1 : 0), sizeBytes: reply.sizeBytes - (file?.sizeBytes ?? 0) },
+      ...(sizes && {
+        kept: { oldVersionBytes: sizes.oldVersionBytes, trashBytes: sizes.trashBytes, hadVersioning: versioned.length > 0 },
+      }),
+    };
+  };
+  return (await count().catch(ignoreFailure)) ?? { count: null };
+}
+
+/**
+ * Does what `qdfs purge` does for a bucket. The query has `trash`, `versions` or both, and `versioned` if the user has agreed to
+ * delete what versioning keeps. @throws QdfsError BAD_USAGE, WRONG_STATE, QUORUM_UNAVAILABLE
+ */
+export async function freeSpace(request: ConsoleRequest, name: string): Promise<FreedSpace> {
+  const { query } = request;
+  const path = `/${name}`;
+  const { client, buckets } = await request.permit(onObject("DeleteObjectVersion", `${path}/*`));
+  const kinds = { trash: query.has("trash"), versions: query.has("versions") };
+  if (!kinds.trash && !kinds.versions) throw new QdfsError("BAD_USAGE", "Choose what to delete.");
+  if (isKeeping((await buckets.requireCurrent(name)).keep, client.timeMs()))
+    throw new QdfsError("WRONG_STATE", "Nothing was deleted, because the --keep of a mirror still protects this bucket.");
+  const purged = await client.purge(path, { ...kinds, versioned: query.has("versioned") ? [path] : [] });
+  const { skipped, absent, failures, waitingTombstones, movingPartitions, causes, lockedVersions } = purged;
+  if (skipped.length > 0)
+    throw new QdfsError(
+      "WRONG_STATE",
+      "This bucket has or had versioning. Confirm that the versions which it keeps are deleted too.",
+    );
+  if (absent.length + failures + waitingTombstones + movingPartitions > 0) {
+    const reasons = [...absent.map(({ node }) => `${node} did not take part`), ...causes].join("; ") || "data is being moved";
+    throw new QdfsError("QUORUM_UNAVAILABLE", `Not all of the space was freed: ${reasons}. Try again later.`);
+  }
+  return { sizeBytes: purged.trashBytes + purged.oldVersionBytes, lockedVersions };
+}

@@ -1,0 +1,172 @@
+/** The cluster status for the web console, computed from the same observations and functions as `qdfs doctor`. Pure. */
+
+import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
+import { formatCount, formatMany, formatSize } from "../../../core/base/units.ts";
+import { VERSION } from "../../../core/base/version.ts";
+import { formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
+import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
+import { lacksReplicas } from "../../../core/cluster/health/health.ts";
+import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
+import { isReplica } from "../../../core/cluster/map/map.ts";
+import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
+import { byCause } from "../../../core/doctor/causes.ts";
+import { diagnose } from "../../../core/doctor/diagnose.ts";
+import { type Exposure, exposures, shortOf, stoppedBy } from "../../../core/doctor/exposure.ts";
+import { addition, type DoctorFinding } from "../../../core/doctor/finding.ts";
+import { type Headline, headline } from "../../../core/doctor/headline.ts";
+import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
+import { answering, type Observations } from "../../../core/doctor/observations.ts";
+import { canHoldBytes } from "../../../core/doctor/storage.ts";
+import { spareOf } from "../../../core/register/redundancy.ts";
+import { nodeRow } from "../../../core/views/cluster.ts";
+import { formatLeader, formatMayFail } from "../../../core/views/supernodes.ts";
+import { NodeState } from "../../../core/wire/messages.ts";
+import { capital } from "../models/capital.ts";
+import type { Command, Copy, Mirror, Node, ShownFinding, Status } from "../models/model.ts";
+import { singleNodeFindings, singleNodeHeadline } from "./single-node.ts";
+
+export function statusOf(observations: Observations): Status {
+  const { map, status } = observations;
+  const live = answering(observations);
+  const { n, w, r, name, sinceMs } = map.policy;
+  const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
+  const isSingle = map.nodes.length === 1 && n === 1;
+  const findings = (isSingle ? singleNodeFindings : byCause)(diagnose(observations));
+  const said = headline(map, live, status);
+  const died = new Map(
+    exposures(map, live).map((exposure) => [
+      exposure.node,
+      isSingle ? "all files would be unavailable" : formatDeath(exposure, map.partitions.length),
+    ]),
+  );
+  return {
+    address: map.supernodes[0] ?? "",
+    superNodes: shownSuperNodes(observations),
+    version: status?.version ?? VERSION,
+    headline: shownHeadline(isSingle ? singleNodeHeadline(said, live.size > 0) : said, findings),
+    quorum: { n, w, r, name, sinceMs: sinceMs || null },
+    spare: spareCopies(observations, live),
+    partitions: { all: map.partitions.length, short: new Set([...shortOf(map, live), ...incomplete]).size },
+    storage: shownStorage(observations),
+    stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
+    capacity: capacityOf(observations),
+    mirrors: observations.mirrors?.map((mirror) => shownMirror(observations, mirror)) ?? null,
+    backedUpAtMs: status?.backedUpAtMs ?? null,
+    findings: findings.map(shownFinding),
+    nodes: map.nodes.map(({ number }) => shownNode(observations, number, died.get(number))),
+    addition: shownCommand(addition(map)),
+    moves: status?.rebalance ?? null,
+  };
+}
+
+/** Counts the DataNodes that are not down, as `df` on a mount does. */
+function capacityOf({ map, status }: Observations): Status["capacity"] {
+  const up = status?.nodes.filter(({ node, version }) => node.state !== NodeState.DOWN && version !== "") ?? [];
+  if (up.length === 0) return null;
+  const { k = 0, m = 0 } = map.storage ?? {};
+  const usedBytes = up.reduce((sum, node) => sum + node.usedBytes, 0);
+  const capacityBytes = up.reduce((sum, node) => sum + canHoldBytes(node), 0);
+  const roomBytes = Math.floor((capacityBytes - usedBytes) / (k > 0 ? (k + m) / k : map.policy.n));
+  const hosts = up.flatMap(({ node }) => node.hostId || []);
+  return { usedBytes, capacityBytes, roomBytes, nodes: up.length, mayShareDisks: new Set(hosts).size < hosts.length };
+}
+
+function shownMirror(observations: Observations, mirror: MirrorStatus): Mirror {
+  const { bucket, source, state, completeAtMs, ageMs, failedCount } = mirror;
+  const problem = mirrorFindings({ ...observations, mirrors: [mirror] }).find(({ severity }) => severity !== "note");
+  const other = problem?.kind === "mirror-unreadable" ? "lacks permissions" : "behind";
+  const trouble = failedCount > 0 ? `cannot copy ${formatMany(failedCount, "object")}` : other;
+  return {
+    bucket,
+    source,
+    severity: problem?.severity ?? "note",
+    state: state === "running" && problem !== undefined ? trouble : state,
+    behindMs: completeAtMs === 0 ? null : ageMs,
+  };
+}
+
+/** The short headline appears in every view, so it must not report a healthy cluster while there are problems. */
+function shownHeadline(said: Headline, findings: readonly DoctorFinding[]): Headline {
+  const wrong = findings.filter(({ severity }) => severity !== "note");
+  const [worst] = wrong;
+  if (said.severity !== "note" || worst === undefined) return said;
+  return { ...said, severity: worst.severity, short: formatMany(wrong.length, "problem") };
+}
+
+function shownSuperNodes({ status }: Observations): Status["superNodes"] {
+  const { supernodes = [] } = status ?? {};
+  if (status === undefined || supernodes.length < 2) return null;
+  const up = supernodes.filter((member) => member.up).length;
+  const severity = up < supernodes.length || isLeaderless(status) ? "warning" : "note";
+  return { severity, leader: formatLeader(status), margin: `${up} of ${supernodes.length} up, ${formatMayFail(status)}` };
+}
+
+function shownStorage({ map, status }: Observations): Status["storage"] {
+  const storage = status?.storage;
+  if (!storage) return map.storage ? { severity: "note", code: formatCode(map.storage), words: "no SuperNode answers" } : null;
+  const { unreadable, shardBytes, copyBytes, settled } = storage;
+  const [code, thin] = [formatCode(storage), thinStripes(storage)];
+  if (unreadable > 0) return { severity: "critical", code, words: `${formatMany(unreadable, "chunk")} with too few shards` };
+  if (thin > 0) return { severity: "warning", code, words: `${formatMany(thin, "chunk")} short of shards` };
+  const bytes = `${formatSize(shardBytes)} in shards, ${formatSize(copyBytes)} in copies`;
+  return { severity: "note", code, words: settled ? bytes : `${bytes}; ${formatStorageWork(storage)}` };
+}
+
+function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber>): Status["spare"] {
+  const { nodes, worst } = spareOf(map, live, status?.storage);
+  const copies = (worst?.nodes ?? []).map((number): Copy => {
+    const answers = live.has(number);
+    return { node: nodeName(number), state: answers ? "current" : "unreachable", words: answers ? "answers" : "does not answer" };
+  });
+  copies.sort((a, b) => a.state.localeCompare(b.state)); // those that answer first
+  return { nodes, copies, need: Math.max(worst?.w ?? 0, worst?.r ?? 0) };
+}
+
+/** Describes the worst consequence that the failure of a DataNode would have. */
+function formatDeath(exposure: Exposure, partitions: number): string {
+  const { mayLose, lost } = exposure;
+  const stopping = stoppedBy(exposure);
+  if (lost.length > 0 && lost.length === partitions) return "no copy of any file would be left";
+  if (lost.length > 0) return `${formatMany(lost.length, "partition")} would have no copy left`;
+  if (exposure.fewShards.length > 0) return "large files would have too few shards";
+  if (stopping > 0) return `${formatMany(stopping, "partition")} would be unavailable`;
+  return mayLose.length > 0 ? `${formatMany(mayLose.length, "partition")} may lose writes` : "no outage";
+}
+
+const COMMENT = "   # ";
+
+function shownFinding({ severity, what, count, examples, fix }: DoctorFinding): ShownFinding {
+  const more = count > examples.length && examples.length > 1 ? [`… of ${formatCount(count)}`] : [];
+  return { severity, what: capital(what), details: [...examples, ...more].map(capital), fixes: fix.map(shownCommand) };
+}
+
+function shownCommand(line: string): Command {
+  const [command = "", remark = ""] = line.split(COMMENT);
+  return { command, remark: capital(remark) };
+}
+
+function shownNode({ map, nodes, status }: Observations, number: NodeNumber, ifItDied: string | undefined): Node {
+  const name = nodeName(number);
+  const found = status?.nodes.find(({ node }) => node.number === number);
+  const row = found && nodeRow(found);
+  const server = nodes.get(number);
+  const answers = server !== undefined && typeof server.answer !== "string";
+  const silence = alarmAbout(status, number, "down", "suspect");
+  // Until a DataNode's first heartbeat, the SuperNode knows neither its disk usage nor its load.
+  const reported = row !== undefined && row.version !== "" ? row : undefined;
+  return {
+    id: name,
+    address: server?.address ?? "",
+    zone: map.nodes.find((node) => node.number === number)?.zone ?? "",
+    severity: answers && silence === undefined ? "note" : "warning",
+    state: silence?.words[0] ?? (answers ? (row?.state ?? "up") : "does not answer"),
+    opsPerSec: answers && reported ? reported.opsPerSec : null,
+    behind: answers && reported ? reported.catchingUp : null,
+    usedBytes: reported?.usedBytes ?? null,
+    capacityBytes: found && reported ? canHoldBytes(found) : null,
+    partitions: map.partitions.filter((configuration) => isReplica(configuration, number)).length,
+    leads: row?.leads ?? null,
+    ifItDied: ifItDied ?? null,
+    version: reported?.version ?? "",
+  };
+}

@@ -1,0 +1,191 @@
+/** The web console's API calls that list folders and describe files. */
+
+import { shardsIn } from "../../../client/admin/file-health.ts";
+import type { Client } from "../../../client/client.ts";
+import type { Listing } from "../../../client/files/listing.ts";
+import type { Stat } from "../../../client/files/stat.ts";
+import type { FileVersion as StoredVersion } from "../../../client/types.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { ifFound } from "../../../core/base/if-found.ts";
+import { ROOT } from "../../../core/base/path.ts";
+import { markerOf, unmarked } from "../../../core/base/register-name.ts";
+import { LOCK, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
+import type { ListEntry, NameEntry } from "../../../core/wire/messages.ts";
+import { requireComplete } from "../../buckets/buckets.ts";
+import { keptVersions } from "../../buckets/versions.ts";
+import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
+import { shownVersions } from "../../s3-protocol/find-version.ts";
+import { ALL_RIGHTS, type FileDetails, type FolderRights, VERSIONS_MAX } from "../models/file-model.ts";
+import type { CopiesByPath, Copy, Entry, FileVersion, Folder } from "../models/model.ts";
+import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
+import { mediaOf } from "../requests/content.ts";
+import { isDeletionPermanent, settingsOf } from "../requests/deletion-rules.ts";
+import { isOfEarlierBucket } from "../requests/earlier-bucket.ts";
+import { maySeeDeleted, onHiddenVersions } from "../requests/hidden-versions.ts";
+import { type Need, onFolder, onObject, toPublish } from "../requests/needs.ts";
+
+/** The default page size of listings, and the most files whose replicas one request compares. */
+export const ENTRIES_MAX = 100;
+
+/** One page of a listing. */
+export interface Page {
+  readonly after: string;
+  readonly limit: number;
+}
+
+/** The entries of a folder. The root folder of a user consists of the buckets that the user may see. */
+export async function folder(request: UncheckedRequest, path: string, { after, limit }: Page): Promise<Folder> {
+  if (path === ROOT && !request.rights.isOperator) return await bucketsAsFolder(request, "");
+  const { client } = await request.permit(onFolder("ListBucket", path));
+  const listing = client.list(path, { after, limit: limit + 1 });
+  const found = await Array.fromAsync(listing);
+  const entries = permittedEntries(request, listing, found.slice(0, limit)).map(shownEntry);
+  return { entries, next: found.length > limit ? (entries.at(-1)?.path ?? "") : "", incomplete: listing.incomplete };
+}
+
+/** The listing of a path that is a file describes that file. The right to list the prefix `a/` does not cover the object `a`. */
+function permittedEntries({ rights }: UncheckedRequest, listing: Listing, found: ListEntry[]): readonly ListEntry[] {
+  if (rights.isOperator) return found;
+  // S3 does not tell authors, and an author can be the root key.
+  return listing.prefixIsFile ? [] : found.map((entry) => ({ ...entry, by: "" }));
+}
+
+/** The entries of a folder whose names begin with `begin`. The others are not read, however many there are. */
+export async function namesIn(request: UncheckedRequest, path: string, begin: string, page: Page): Promise<Folder> {
+  if (path === ROOT && !request.rights.isOperator) return await bucketsAsFolder(request, begin);
+  const { client } = await request.permit(onFolder("ListBucket", path, { begin }));
+  const { entries, more, incomplete } = await client.names(markerOf(path) + begin, { delimiter: "/", ...page });
+  return {
+    entries: entries.map((entry) => ({ ...shownName(entry), path: unmarked(entry.name) })),
+    next: more ? (entries.at(-1)?.name ?? "") : "",
+    incomplete,
+  };
+}
+
+/**
+ * All names below a folder, including the markers of folders, which end with "/". An incomplete listing is refused, because an
+ * action on it would seem to have covered the whole folder. @throws BucketError ServiceUnavailable
+ */
+export async function tree(request: UncheckedRequest, path: string, page: Page): Promise<Folder> {
+  const { client } = await request.permit(onFolder("ListBucket", path, { isRecursive: true }));
+  const { entries, more, incomplete } = await client.names(markerOf(path), page);
+  requireComplete(incomplete);
+  return { entries: entries.map(shownName), next: more ? (entries.at(-1)?.name ?? "") : "", incomplete };
+}
+
+/** Which buttons are of use in a folder. The rights in the root folder differ from bucket to bucket, so none is ruled out. */
+export async function folderRights({ rights, permit }: UncheckedRequest, path: string): Promise<FolderRights> {
+  if (path === ROOT) return ALL_RIGHTS;
+  const trash = onFolder("ListBucketVersions", path, { isRecursive: true });
+  const may = (action: Need["action"]) => rights.mayChangeBelow(action, trash.bucket, trash.listing?.prefix ?? "");
+  return {
+    mayWrite: await may("PutObject"),
+    mayDelete: await may("DeleteObject"),
+    maySeeTrash: (await rights.allows(trash)) && (await maySeeDeleted(await permit(trash), path)),
+    mayPublish: (await Promise.all(toPublish(path).map(rights.allows))).every(Boolean),
+    mayPurge: await may("DeleteObjectVersion"),
+  };
+}
+
+async function bucketsAsFolder({ rights }: UncheckedRequest, begin: string): Promise<Folder> {
+  const names = (await rights.visibleBuckets()).map(({ name }) => name).filter((name) => name.startsWith(begin));
+  const entries = names.map((name) => ({
+    path: `/${name}`,
+    isDirectory: true,
+    sizeBytes: 0,
+    version: 0,
+    changedAtMs: 0,
+    by: "",
+  }));
+  return { entries, next: "", incomplete: "" };
+}
+
+export function shownEntry({ path, directory, sizeBytes, version, modifiedAtMs, by }: ListEntry): Entry {
+  return { path, isDirectory: directory, sizeBytes, version, changedAtMs: modifiedAtMs, by };
+}
+
+function shownName({ name, sizeBytes, version, modifiedAtMs }: NameEntry): Entry {
+  return { path: name, isDirectory: name.endsWith("/"), sizeBytes, version, changedAtMs: modifiedAtMs, by: "" };
+}
+
+/** Describes the current version of a file. @throws QdfsError NOT_FOUND */
+export async function details(request: ConsoleRequest, path: string): Promise<FileDetails> {
+  const current = await request.client.head(path);
+  if (current === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+  request.requireJudged(path, current);
+  const { version, sizeBytes, modifiedAtMs, metadata, headers } = current;
+  const may = (action: Need["action"]): Promise<boolean> => request.rights.allows(onObject(action, path));
+  const maySet = (action: Need["action"], name: string, value: string): Promise<boolean> =>
+    request.rights.allows({ ...onObject(action, path), headers: new Map([[name, value]]) });
+  const hasLock = (await settingsOf(request, path))?.objectLock !== undefined;
+  const retention = { mode: headers[LOCK.MODE] ?? "", untilMs: retainedUntilMs(headers) };
+  return {
+    version,
+    sizeBytes,
+    modifiedAtMs,
+    contentType: contentTypeOf(path, current),
+    etag: etagOf(current),
+    metadata,
+    tags: (await may("GetObjectTagging")) ? [...tagsOf(headers[TAGGING] ?? "")] : null,
+    retention: (await may("GetObjectRetention")) ? retention : null,
+    hasLegalHold: (await may("GetObjectLegalHold")) ? headers[LOCK.HOLD] === "ON" : null,
+    media: mediaOf(path, current)?.kind ?? null,
+    isLostForGood: (await isDeletionPermanent(request, path, current)) !== false,
+    mayTag: await maySet("PutObjectTagging", TAGGING, headers[TAGGING] ?? ""),
+    mayHold: hasLock && (await maySet("PutObjectLegalHold", LOCK.HOLD, headers[LOCK.HOLD] === "ON" ? "OFF" : "ON")),
+    mayWrite: await may("PutObject"),
+    mayDelete: await may("DeleteObject"),
+  };
+}
+
+/** The newest versions of a file. With `below`, only those with a lower number. */
+export async function versions(client: Client, path: string, below?: number): Promise<readonly FileVersion[]> {
+  return (await client.versions(path, { limit: VERSIONS_MAX, below })).map(shownVersion);
+}
+
+function shownVersion({ version, tombstone, sizeBytes, writtenAtMs, by, checksum }: StoredVersion): FileVersion {
+  return { version, isDeletion: tombstone, sizeBytes, writtenAtMs, by, checksum };
+}
+
+/** Like `versions`, but a user sees no authors or checksums, and hidden versions only with the right to them. */
+export async function visibleVersions(request: ConsoleRequest, path: string, below?: number): Promise<readonly FileVersion[]> {
+  if (request.rights.isOperator) return await versions(request.client, path, below);
+  const settings = await settingsOf(request, path);
+  const all = (await request.rights.allows(onHiddenVersions(path)))
+    ? (await keptVersions(request, path, { limit: VERSIONS_MAX, below })).map((version) => ({ version }))
+    : shownVersions(request, path, settings?.versioned ?? [], below);
+  const found: FileVersion[] = [];
+  for await (const { version } of all) {
+    if (found.length === VERSIONS_MAX || (await isOfEarlierBucket(request, settings, path, version))) break;
+    found.push({ ...shownVersion(version), by: "", checksum: "" });
+  }
+  if (found.length === 0 && below === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+  return found;
+}
+
+/** What each replica of these files holds now. */
+export async function copies(client: Client, paths: readonly string[]): Promise<CopiesByPath> {
+  if (paths.length > ENTRIES_MAX)
+    throw new QdfsError("BAD_REQUEST", `the copies of at most ${ENTRIES_MAX} files are compared at a time`);
+  const found = await Promise.all(
+    paths.map(async (path) => {
+      const stat = await ifFound(client.stat(path));
+      if (stat === undefined) return [];
+      const health = await client.chunkHealth(stat);
+      return [
+        [path, { copies: stat.replicas.map(shownCopy), chunkCopies: health.chunkCopies, shards: shardsIn(health) }] as const,
+      ];
+    }),
+  );
+  return Object.fromEntries(found.flat());
+}
+
+function shownCopy({ node, state, version }: Stat["replicas"][number]): Copy {
+  const words = {
+    current: "holds the current version",
+    behind: `holds version ${version}, and will catch up`,
+    absent: "does not hold it yet",
+    unreachable: "does not answer",
+  }[state];
+  return { node, state, words };
+}

@@ -1,0 +1,89 @@
+/** The JSON types of the web console's calls for bucket settings and users. See model.ts for the conventions. */
+
+export type {
+  AccessDecision,
+  GroupSummary,
+  PolicySummary,
+  ServiceAccountSummary,
+  UserCredentials,
+  UserListing,
+  UserSummary,
+} from "../../../client/user-types.ts";
+
+/** The values of a form, by the names of its fields. */
+export type FormFields = Readonly<Record<string, string>>;
+
+/** An item of the answer to `GET /api/bucket-sizes`. A bucket that the caller may not list is left out. */
+export interface BucketSize extends Space {
+  readonly name: string;
+}
+
+/** The answer to `GET /api/space`. */
+export interface Space {
+  /** The current objects, without old versions. Null if the cluster cannot count all of them now. */
+  readonly count: { readonly objects: number; readonly sizeBytes: number } | null;
+  /** Only for a whole bucket, and only for callers that may manage users. */
+  readonly kept?: { readonly oldVersionBytes: number; readonly trashBytes: number; readonly hadVersioning: boolean };
+}
+
+/** The answer to `POST /api/free-space`. */
+export interface FreedSpace {
+  readonly sizeBytes: number;
+  readonly lockedVersions: number;
+}
+
+/** The S3 actions that the view of one bucket offers. */
+export const SETTING_ACTIONS = [
+  "PutBucketVersioning",
+  "DeleteBucket",
+  "GetBucketNotification",
+  "GetLifecycleConfiguration",
+  "PutLifecycleConfiguration",
+  "GetBucketCORS",
+  "PutBucketCORS",
+  "GetBucketObjectLockConfiguration",
+  "PutBucketObjectLockConfiguration",
+  "GetBucketPolicy",
+  "PutBucketPolicy",
+  "DeleteBucketPolicy",
+] as const;
+
+export type SettingAction = (typeof SETTING_ACTIONS)[number];
+
+/** An item of the answer to `GET /api/notifications`. */
+export interface Notification {
+  /** The ARN of the webhook. */
+  readonly arn: string;
+  readonly events: readonly string[];
+  readonly prefix: string;
+  readonly suffix: string;
+}
+
+/** An item of the answers to `GET /api/lifecycle` and `GET /api/cors`. */
+export interface ShownRule {
+  /** Identifies the rule with exactly this content. A change names it, and is refused if the rule has changed since. */
+  readonly seen: string;
+  readonly title: string;
+  /** What the rule does, in sentences. */
+  readonly summary: string;
+  readonly fields: FormFields;
+}
+
+/** The answer to `GET /api/retention`. */
+export interface Retention {
+  readonly hasObjectLock: boolean;
+  /** `mode` is empty if new versions are not locked by default. `period` is a number, and `unit` is `days` or `years`. */
+  readonly fields: { readonly mode: string; readonly period: string; readonly unit: string };
+}
+
+/** The answer to `GET /api/bucket-policy`. */
+export interface BucketPolicy {
+  /** The policy document. Empty if the bucket has none. */
+  readonly text: string;
+  /** As in ShownRule. */
+  readonly seen: string;
+  /** The key that stored the policy is gone, so only its Deny statements apply. `text` still has all statements. */
+  readonly hasLapsed: boolean;
+  /** One sentence for each part of the policy that never matches. Absent if there is none. */
+  readonly warnings?: readonly string[];
+}

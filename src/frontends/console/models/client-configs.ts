@@ -1,0 +1,91 @@
+/** The configuration of common S3 clients, as text to copy. It runs in the browser, so a secret need not be sent back. Pure. */
+import { shellCommand } from "../../../core/base/shell.ts";
+
+export interface Connection {
+  readonly endpoint: string;
+  readonly region: string;
+  readonly accessKey: string;
+  readonly secretKey: string;
+  /** The bucket for restic's repository. */
+  readonly bucket: string;
+}
+
+export interface ClientConfig {
+  readonly client: string;
+  /** Says where the text goes, and what it does. */
+  readonly about: string;
+  readonly text: string;
+}
+
+/** Keys may begin with a hyphen, so `--` ends the flags before them. Each text ends with a request that tests the connection. */
+export function clientConfigs({ endpoint, region, accessKey, secretKey, bucket }: Connection): readonly ClientConfig[] {
+  const credentials = [
+    shellCommand`export AWS_ACCESS_KEY_ID=${accessKey}`,
+    shellCommand`export AWS_SECRET_ACCESS_KEY=${secretKey}`,
+    shellCommand`export AWS_DEFAULT_REGION=${region}`,
+  ];
+  const remote = [
+    "provider=Other",
+    `endpoint=${endpoint}`,
+    `region=${region}`,
+    `access_key_id=${accessKey}`,
+    `secret_access_key=${secretKey}`,
+  ];
+  return [
+    {
+      client: "aws",
+      about: "Run this in a shell. It configures the AWS CLI for that shell, and lists the buckets.",
+      text: [...credentials, shellCommand`export AWS_ENDPOINT_URL=${endpoint}`, 'aws --endpoint-url "$AWS_ENDPOINT_URL" s3 ls'],
+    },
+    {
+      client: "rclone",
+      about:
+        "Run this in a shell. It creates or replaces the remote “qdfs”, and lists the buckets. If the key may not create buckets, add no_check_bucket=true.",
+      text: [
+        ["rclone config create qdfs s3", ...remote.map((pair) => shellCommand`  ${pair}`)].join(" \\\n"),
+        "rclone lsd qdfs:",
+      ],
+    },
+    {
+      client: "mc",
+      about: "Run this in a shell. It creates or replaces the alias “qdfs”, and lists the buckets.",
+      text: [shellCommand`mc alias set --api S3v4 -- qdfs ${endpoint} ${accessKey} ${secretKey}`, "mc ls qdfs"],
+    },
+    {
+      client: "restic",
+      about: `Run this in a shell. It asks for a new password, and creates a repository in the bucket “${bucket}”.`,
+      text: [...credentials, shellCommand`export RESTIC_REPOSITORY=${`s3:${endpoint}/${bucket}/restic`}`, "restic init"],
+    },
+    {
+      client: "boto3",
+      about: "This Python program lists the buckets.",
+      text: [
+        "import boto3",
+        "",
+        "s3 = boto3.client(",
+        '    "s3",',
+        // A JSON string is a valid Python string.
+        `    endpoint_url=${JSON.stringify(endpoint)},`,
+        `    region_name=${JSON.stringify(region)},`,
+        `    aws_access_key_id=${JSON.stringify(accessKey)},`,
+        `    aws_secret_access_key=${JSON.stringify(secretKey)},`,
+        ")",
+        'print([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]])',
+      ],
+    },
+  ].map(({ text, ...rest }) => ({ ...rest, text: text.join("\n") }));
+}
+
+/**
+ * The S3 endpoint as a client on the browser's machine reaches it. A gateway that listens on all addresses is reached under the
+ * host name of the web console.
+ */
+export function reachableEndpoint(endpoint: string, consoleHost: string): string {
+  return endpoint.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/, consoleHost);
+}
+
+/** The endpoint that a user has typed, without a final slash. Undefined: S3 clients could not use it. */
+export function parseEndpoint(text: string): string | undefined {
+  const url = URL.parse(text.trim());
+  return url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/` ? url.origin : undefined;
+}

@@ -1,0 +1,235 @@
+/** The lifecycle rules, the CORS rules and the notifications of a bucket. */
+
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Notification, ShownRule } from "../../models/admin-model.ts";
+import { ConfirmButton } from "../common/dialog.tsx";
+import { Choice, changedFields, type Fields, Form, Input, type Question } from "../common/form.tsx";
+import { Failure, useNotice } from "../common/notice.tsx";
+import { Section } from "../common/section.tsx";
+import { ask, post, useAnswer } from "../common/server.ts";
+
+interface BucketProps {
+  readonly name: string;
+  readonly mayChange: boolean;
+}
+
+interface RulesProps extends BucketProps {
+  readonly call: "lifecycle" | "cors";
+  /** As in "lifecycle rule". */
+  readonly noun: string;
+  readonly heading: string;
+  readonly about: string;
+  readonly fields: (first: Fields) => ComponentChildren;
+  readonly question?: (fields: Fields) => Question | undefined;
+}
+
+function Rules({ name, mayChange, call, noun, heading, about, fields, question }: RulesProps) {
+  const { answer: rules, failure, again } = useAnswer(name, () => ask<readonly ShownRule[]>(call, { name }));
+  const [edited, edit] = useState<Partial<ShownRule>>();
+  const [notice, say] = useNotice();
+  const editor = useRef<HTMLDivElement>(null);
+  useEffect(() => editor.current?.querySelector("input")?.focus(), [edited]);
+  const open = (rule: Partial<ShownRule>): void => {
+    say("");
+    edit(rule);
+  };
+  const close = (text: string): void => {
+    edit(undefined);
+    say(text);
+  };
+  const save = async (values: Fields): Promise<void> => {
+    const query: Fields = edited?.seen === undefined ? { name } : { name, seen: edited.seen };
+    await post(`${call}-rule`, query, changedFields(values, edited?.fields ?? {})).finally(again);
+    close(`The ${noun} is saved.`);
+  };
+  const remove = async ({ seen, title }: ShownRule): Promise<void> => {
+    await post(`remove-${call}-rule`, { name, seen }).finally(again);
+    close(`The ${noun} ${title} is deleted.`);
+  };
+  return (
+    <Section heading={heading} about={about}>
+      <Failure>{failure}</Failure>
+      {rules?.length === 0 && !mayChange && <p>There are no {noun}s.</p>}
+      {rules?.length ? (
+        <ul class="list">
+          {rules.map((rule, index) => (
+            <li key={`${index} ${rule.seen}`}>
+              <span>
+                {rule.title}
+                <small>{rule.summary}</small>
+              </span>
+              {mayChange && (
+                <span class="row">
+                  <button type="button" aria-label={`Edit ${rule.title}`} onClick={() => open(rule)}>
+                    Edit
+                  </button>
+                  <ConfirmButton
+                    label="Delete"
+                    subject={rule.title}
+                    title={`Delete the ${noun} ${rule.title}?`}
+                    action="Delete rule"
+                    undo="To undo this, you would have to enter the rule again. No objects are deleted."
+                    onConfirm={() => remove(rule)}
+                  >
+                    <p>{rule.summary}</p>
+                  </ConfirmButton>
+                </span>
+              )}
+            </li>
+          ))}
+        </ul>
+      ) : null}
+      {edited !== undefined ? (
+        <div ref={editor} class="editor" key={edited.seen ?? ""}>
+          <h3>{edited.title === undefined ? `New ${noun}` : `Edit ${edited.title}`}</h3>
+          <Form action="Save rule" onSubmit={save} question={question} onCancel={() => close("Nothing was changed.")}>
+            {fields(edited.fields ?? {})}
+          </Form>
+        </div>
+      ) : (
+        rules !== undefined &&
+        mayChange && (
+          <p>
+            <button type="button" onClick={() => open({})}>
+              Add {noun}
+            </button>
+          </p>
+        )
+      )}
+      {notice}
+    </Section>
+  );
+}
+
+export function LifecycleSection({ name, mayChange }: BucketProps) {
+  const question = (fields: Fields): Question | undefined => {
+    const { status, prefix, expireDays, expireDate, oldDays, keepOld } = fields;
+    const deleted = [(expireDays || expireDate) && "objects", (oldDays || keepOld) && "old versions"].filter(Boolean);
+    if (status === "off" || deleted.length === 0) return undefined;
+    return {
+      title: `Let this rule delete ${deleted.join(" and ")}?`,
+      action: "Save and apply",
+      children: (
+        <p>
+          The rule also applies to what is already stored {prefix ? `under the prefix “${prefix}”` : "anywhere"} in {name}, so it
+          may begin to delete at once.
+        </p>
+      ),
+      undo: "You can change or delete the rule later, but that does not bring back what it has deleted.",
+    };
+  };
+  return (
+    <Rules
+      name={name}
+      mayChange={mayChange}
+      call="lifecycle"
+      noun="lifecycle rule"
+      heading="Lifecycle rules"
+      about="Lifecycle rules delete objects, old versions and incomplete uploads automatically."
+      fields={lifecycleFields}
+      question={question}
+    />
+  );
+}
+
+function lifecycleFields(first: Fields) {
+  const input = (name: string) => ({ name, first: first[name] });
+  const hasMore = Boolean(first.tags || first.above || first.below || first.expireDate || first.markers === "on");
+  return (
+    <>
+      <Input label="Rule name" {...input("id")} isRequired />
+      <Choice
+        label="Status"
+        {...input("status")}
+        options={[
+          ["on", "Enabled"],
+          ["off", "Disabled"],
+        ]}
+      />
+      <Input label="Prefix" {...input("prefix")} hint="For example logs/. Without a prefix, the rule covers the whole bucket." />
+      <Input label="Delete objects after (days)" {...input("expireDays")} isNumber />
+      <Input label="Delete old versions after (days)" {...input("oldDays")} isNumber hint="Counted from their replacement." />
+      <Input label="Old versions to keep" {...input("keepOld")} isNumber hint="The newest ones stay, whatever their age." />
+      <Input label="Abort incomplete uploads after (days)" {...input("abortDays")} isNumber />
+      <details open={hasMore}>
+        <summary>Tags, sizes, date and delete markers</summary>
+        <fieldset>
+          <Input label="Only objects with these tags" {...input("tags")} hint="For example kind=log&team=web." />
+          <Input label="Only objects larger than" {...input("above")} hint="For example 10 MiB." />
+          <Input label="Only objects smaller than" {...input("below")} />
+          <Input label="Delete objects from this date on" {...input("expireDate")} hint="For example 2031-12-31, in UTC." />
+          <Choice
+            label="Delete markers that hide no version"
+            {...input("markers")}
+            options={[
+              ["off", "Keep"],
+              ["on", "Remove"],
+            ]}
+          />
+        </fieldset>
+      </details>
+    </>
+  );
+}
+
+export function CorsSection({ name, mayChange }: BucketProps) {
+  return (
+    <Rules
+      name={name}
+      mayChange={mayChange}
+      call="cors"
+      noun="CORS rule"
+      heading="CORS rules"
+      about="CORS rules let other web sites use the bucket from a browser. The first rule that matches applies."
+      fields={corsFields}
+    />
+  );
+}
+
+function corsFields(first: Fields) {
+  const input = (name: string) => ({ name, first: first[name] });
+  return (
+    <>
+      <Input
+        label="Allowed origins"
+        {...input("origins")}
+        isRequired
+        hint="For example https://example.com, https://*.example.com. A single * allows all."
+      />
+      <Input label="Allowed methods" {...input("methods")} isRequired hint="Any of GET, HEAD, PUT, POST, DELETE." />
+      <Input label="Allowed request headers" {...input("headers")} hint="A single * allows all, which S3 SDKs need." />
+      <Input label="Exposed response headers" {...input("exposed")} hint="Multipart uploads need ETag." />
+      <Input label="Preflight cache time (seconds)" {...input("maxAge")} isNumber />
+    </>
+  );
+}
+
+export function NotificationSection({ name }: { readonly name: string }) {
+  const { answer: rules, failure } = useAnswer(name, () => ask<readonly Notification[]>("notifications", { name }));
+  const about = (
+    <>
+      Webhooks that are told about changes. Set them with an S3 client, for example with <code>mc event add</code>.
+    </>
+  );
+  return (
+    <Section heading="Notifications" about={about}>
+      <Failure>{failure}</Failure>
+      {rules?.length === 0 && <p>No webhook is notified.</p>}
+      {rules?.length ? (
+        <ul class="list">
+          {rules.map(({ arn, events, prefix, suffix }, index) => (
+            <li key={index}>
+              <span>
+                {arn}
+                <small>
+                  {events.join(", ")} for {prefix || suffix ? `the keys ${prefix}*${suffix}` : "all keys"}
+                </small>
+              </span>
+            </li>
+          ))}
+        </ul>
+      ) : null}
+    </Section>
+  );
+}

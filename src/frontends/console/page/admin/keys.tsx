@@ -1,0 +1,159 @@
+/** The access keys of S3 clients. A user sees its own service accounts instead. */
+
+import { useState } from "preact/hooks";
+import type { Bucket, Key, Keys, NewKey } from "../../models/model.ts";
+import { ConfirmButton } from "../common/dialog.tsx";
+import { Choice, type Fields, Form, Input } from "../common/form.tsx";
+import { Failure, useNotice } from "../common/notice.tsx";
+import { Section } from "../common/section.tsx";
+import { ask, post, Refusal, useAnswer } from "../common/server.ts";
+import { useSession } from "../common/session.ts";
+import { when } from "../common/times.ts";
+import { NewSecret } from "../sharing/connect.tsx";
+import { LIFETIMES, ServiceAccounts } from "./service-accounts.tsx";
+
+export function KeysView() {
+  const { isOperator, isManager, mayManageOwnServiceAccounts, mayChangeOwnSecret, user = "" } = useSession();
+  return (
+    <>
+      <header>
+        <h1>S3 keys</h1>
+        <p class="soft">Give each program its own key, so that you can revoke each one separately.</p>
+      </header>
+      {isOperator ? (
+        <ClusterKeys />
+      ) : isManager || mayManageOwnServiceAccounts ? (
+        <div class="sections">
+          <ServiceAccounts user={user} />
+        </div>
+      ) : (
+        <p>You may not create keys. Ask an administrator for one.</p>
+      )}
+      {mayChangeOwnSecret && <OwnSecret />}
+    </>
+  );
+}
+
+function OwnSecret() {
+  const change = async ({ repeated, ...fields }: Fields): Promise<void> => {
+    if (repeated !== fields.secretKey) throw new Refusal("The two new secret keys differ.", "repeated");
+    await post("own-secret", {}, fields);
+    location.reload();
+  };
+  return (
+    <Section
+      heading="Your secret key"
+      about="After a change, you sign in again, and clients need the new secret key. Your service accounts keep working."
+    >
+      <Form action="Change secret key" onSubmit={change}>
+        <Input label="Current secret" name="current" isSecret isRequired />
+        <Input label="New secret" name="secretKey" isSecret isRequired />
+        <Input label="New secret again" name="repeated" isSecret isRequired />
+      </Form>
+    </Section>
+  );
+}
+
+function ClusterKeys() {
+  const { answer, failure, again } = useAnswer("keys", () => ask<Keys>("keys"));
+  const [made, show] = useState<NewKey>();
+  const [notice, say] = useNotice();
+  const create = async ({ name = "", ...limits }: Fields): Promise<void> => {
+    show(await post<NewKey>("create-key", { name: name.trim(), role: "writer", ...limits }));
+    say("");
+    again();
+  };
+  const revoke = async (name: string): Promise<void> => {
+    await post("revoke-key", { name });
+    if (made?.name === name) show(undefined);
+    say(`${name} is revoked. Gateways refuse it within a second.`);
+    again();
+  };
+  if (answer === undefined) return <Failure>{failure}</Failure>;
+  return (
+    <>
+      <Failure>{failure}</Failure>
+      {notice}
+      <ul class="list">
+        {answer.keys.map((key) => (
+          <OneKey key={key.accessKey} listed={key} onRevoke={() => revoke(key.name)} />
+        ))}
+      </ul>
+      <Section heading="New key">
+        {made !== undefined ? (
+          <NewSecret name={made.name} credentials={made} onDone={() => show(undefined)} />
+        ) : (
+          <Form action="Create" onSubmit={create}>
+            <Input label="Name" name="name" isRequired hint="The user or program that will use the key, in one word." />
+            {answer.canLimit ? (
+              <Limits />
+            ) : (
+              <p class="banner">
+                The key may read, change and delete all buckets until you revoke it. For a key with fewer permissions, create a{" "}
+                <a href="#/users">user</a>, or start a secure cluster with <code>--secure</code>.
+              </p>
+            )}
+          </Form>
+        )}
+      </Section>
+    </>
+  );
+}
+
+function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke: () => Promise<void> }) {
+  const { name, accessKey, mayWrite, buckets, untilMs, seenAtMs, isOwn, isOfGateway, isOfUsers } = listed;
+  const use = isOwn
+    ? "used by this session"
+    : isOfUsers
+      ? "used by gateways for all users"
+      : isOfGateway && "used by an S3 gateway";
+  const details = [
+    `${mayWrite ? "Reads and writes" : "Reads"} ${buckets?.join(", ") ?? "all buckets"}`,
+    untilMs !== null && `${untilMs < Date.now() ? "Expired" : "Expires"} ${when(untilMs)}`,
+    seenAtMs !== null && `Last used ${when(seenAtMs)}`,
+  ];
+  return (
+    <li>
+      <span>
+        {name}
+        {accessKey !== name && <small>{accessKey}</small>}
+        <small>{details.filter(Boolean).join(". ")}.</small>
+      </span>
+      {use ? (
+        <small>{use}</small>
+      ) : (
+        <ConfirmButton
+          label="Revoke"
+          subject={name}
+          title={`Revoke the key ${name}?`}
+          action="Revoke permanently"
+          undo={null}
+          onConfirm={onRevoke}
+        >
+          <p>
+            Clients and presigned URLs that use this key stop working. Bucket policies that it has stored no longer allow
+            anything.
+          </p>
+        </ConfirmButton>
+      )}
+    </li>
+  );
+}
+
+function Limits() {
+  const { answer: buckets = [] } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
+  return (
+    <>
+      <Choice
+        label="Permissions"
+        name="role"
+        options={[
+          ["reader", "Read only"],
+          ["writer", "Read and write"],
+        ]}
+      />
+      <Choice label="Bucket" name="bucket" options={[["", "All buckets"], ...buckets.map(({ name }) => [name, name] as const)]} />
+      <Choice label="Expires after" name="ttl" options={LIFETIMES} />
+    </>
+  );
+}

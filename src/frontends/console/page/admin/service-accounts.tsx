@@ -1,0 +1,171 @@
+/** The service accounts of one user. */
+
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { ServiceAccountSummary, UserCredentials } from "../../models/admin-model.ts";
+import { ConfirmButton } from "../common/dialog.tsx";
+import { Choice, changedFields, type Fields, Form, Input, TextArea } from "../common/form.tsx";
+import { Failure, useNotice, Warnings } from "../common/notice.tsx";
+import { indented, replacementOf } from "../common/policy-text.ts";
+import { Section } from "../common/section.tsx";
+import { ask, post, useAnswer } from "../common/server.ts";
+import { when } from "../common/times.ts";
+import { AccessButton } from "../sharing/access.tsx";
+import { NewSecret } from "../sharing/connect.tsx";
+import { GrantFields, Grants, withTypedPath } from "../sharing/grants.tsx";
+
+export const LIFETIMES = [
+  ["", "Never"],
+  ["1d", "1 day"],
+  ["30d", "30 days"],
+  ["1y", "1 year"],
+] as const;
+
+export function ServiceAccounts({ user }: { readonly user: string }) {
+  const { answer, failure, again } = useAnswer(user, () => ask<readonly ServiceAccountSummary[]>("service-accounts", { user }));
+  const [edited, edit] = useState<Partial<ServiceAccountSummary>>();
+  const [made, show] = useState<UserCredentials>();
+  const [notice, say] = useNotice();
+  const open = (account: Partial<ServiceAccountSummary>): void => {
+    say("");
+    edit(account);
+  };
+  const close = (text: string): void => {
+    edit(undefined);
+    say(text);
+    again();
+  };
+  const save = async (fields: Fields): Promise<void> => {
+    const accessKey = edited?.accessKey;
+    if (accessKey === undefined) show(await post<UserCredentials>("create-service-account", { user }, withTypedPath(fields)));
+    else await post("change-service-account", { accessKey }, fields);
+    close(accessKey === undefined ? "" : `The service account ${accessKey} is saved.`);
+  };
+  const remove = async (accessKey: string): Promise<void> => {
+    await post("remove-service-account", { accessKey });
+    if (made?.accessKey === accessKey) show(undefined);
+    close(`The service account ${accessKey} is deleted.`);
+  };
+  return (
+    <Section
+      heading="Service accounts"
+      about={<>A service account is a separate key for one program. It has at most the permissions of {user}.</>}
+    >
+      <Failure>{failure}</Failure>
+      {answer?.length ? (
+        <ul class="list">
+          {answer.map((account) => (
+            <OneAccount key={account.accessKey} account={account} onEdit={open} onRemove={remove} onChange={again} />
+          ))}
+        </ul>
+      ) : null}
+      <Warnings texts={answer?.flatMap(({ accessKey, warnings = [] }) => warnings.map((text) => `for ${accessKey}, ${text}`))} />
+      {made && <NewSecret name={made.accessKey} credentials={made} onDone={() => show(undefined)} />}
+      {edited && <Editor key={edited.accessKey} account={edited} onSave={save} onCancel={() => close("Nothing was changed.")} />}
+      {answer && !made && !edited && (
+        <p>
+          <button type="button" onClick={() => open({})}>
+            Add service account
+          </button>
+        </p>
+      )}
+      {notice}
+    </Section>
+  );
+}
+
+interface AccountProps {
+  readonly account: ServiceAccountSummary;
+  readonly onEdit: (account: ServiceAccountSummary) => void;
+  readonly onChange: () => void;
+  readonly onRemove: (accessKey: string) => Promise<void>;
+}
+
+function OneAccount({ account, onEdit, onChange, onRemove }: AccountProps) {
+  const { accessKey, name, description, isEnabled, needsSecret, expiresAtMs, policy } = account;
+  const title = name || accessKey;
+  const details = [
+    !isEnabled && "Disabled",
+    needsSecret && "Has no secret key",
+    policy === undefined ? "Has all permissions of its user" : "Limited by its own policy",
+    expiresAtMs !== 0 && `${expiresAtMs < Date.now() ? "Expired" : "Expires"} ${when(expiresAtMs)}`,
+  ];
+  return (
+    <li>
+      <span>
+        {title}
+        {name !== "" && <small>{accessKey}</small>}
+        {description !== "" && <small>{description}</small>}
+        <small>{details.filter(Boolean).join(". ")}.</small>
+      </span>
+      <span class="row">
+        <AccessButton title={`Access of ${title}`}>
+          <p class="soft">The key never has more rights than its user. Other statements in its policy stay as they are.</p>
+          <Grants of={{ kind: "key", name: accessKey }} onChange={onChange} />
+        </AccessButton>
+        <button type="button" aria-label={`Edit ${title}`} onClick={() => onEdit(account)}>
+          Edit
+        </button>
+        <ConfirmButton
+          label="Delete"
+          subject={title}
+          title={`Delete the service account ${title}?`}
+          action="Delete permanently"
+          undo={null}
+          onConfirm={() => onRemove(accessKey)}
+        >
+          <p>Clients and presigned URLs that use it stop working. To stop them only for a while, disable it instead.</p>
+        </ConfirmButton>
+      </span>
+    </li>
+  );
+}
+
+interface EditorProps {
+  readonly account: Partial<ServiceAccountSummary>;
+  /** Gets the fields that have changed. */
+  readonly onSave: (fields: Fields) => Promise<void>;
+  readonly onCancel: () => void;
+}
+
+function Editor({ account, onSave, onCancel }: EditorProps) {
+  const { accessKey, name = "", description = "", isEnabled = true, expiresAtMs = 0, policy = "" } = account;
+  const editor = useRef<HTMLDivElement>(null);
+  useEffect(() => editor.current?.querySelector("input")?.focus(), []);
+  const ttl = expiresAtMs === 0 ? "" : "same";
+  const shown = { name, description, status: isEnabled ? "on" : "off", ttl, policy: indented(policy) };
+  const same = expiresAtMs === 0 ? [] : [["same", `As before: ${when(expiresAtMs)}`] as const];
+  const question = (fields: Fields) =>
+    policy !== "" && "policy" in changedFields(fields, shown) ? replacementOf(`the policy of ${name || accessKey}`) : undefined;
+  return (
+    <div class="editor" ref={editor}>
+      <h3>{accessKey === undefined ? "New service account" : `Edit ${name || accessKey}`}</h3>
+      <Form
+        action={accessKey === undefined ? "Create service account" : "Save service account"}
+        onSubmit={(fields) => onSave(changedFields(fields, shown))}
+        question={question}
+        onCancel={onCancel}
+      >
+        <Input label="Name" name="name" first={name} hint="The program that will use the key." />
+        <Input label="Description" name="description" first={description} />
+        <Choice
+          label="Status"
+          name="status"
+          first={shown.status}
+          options={[
+            ["on", "Enabled"],
+            ["off", "Disabled"],
+          ]}
+        />
+        <Choice label="Expires after" name="ttl" first={ttl} options={[...same, ...LIFETIMES]} />
+        {accessKey === undefined && <GrantFields hint="Limits the key to it. Leave it empty for no such limit." />}
+        <TextArea
+          label="Limiting policy (JSON)"
+          name="policy"
+          first={shown.policy}
+          rows={6}
+          hint="Without any limit, the service account has all permissions of its user."
+        />
+      </Form>
+    </div>
+  );
+}

@@ -1,0 +1,241 @@
+import { formatCount, formatDuration, formatFiles, formatMany, formatSize } from "../../../../core/base/units.ts";
+import type { Capacity, Mirror, Node, ShownFinding, Status } from "../../models/model.ts";
+import { FirstSteps } from "../common/first-steps.tsx";
+import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, State } from "../common/parts.tsx";
+import { routeOf } from "../common/routes.ts";
+import { when } from "../common/times.ts";
+import { Plots } from "./plots.tsx";
+
+/** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
+const NODES_MAX = 12;
+
+export function Overview({ status }: { readonly status: Status }) {
+  const { headline, findings, partitions } = status;
+  const isLarge = status.nodes.length > NODES_MAX;
+  const nodes = status.nodes.filter(({ severity }) => !isLarge || severity !== "note");
+  const wrong = findings.filter(({ severity }) => severity !== "note");
+  const notes = findings.filter(({ severity }) => severity === "note");
+  const zones = [...new Set(nodes.map(({ zone }) => zone))].sort();
+  return (
+    <>
+      <header class="health">
+        <Mark severity={headline.severity} />
+        <h1>{headline.sentence}</h1>
+      </header>
+      {headline.severity !== "critical" && partitions.all > 0 && <FirstSteps isEmpty={status.stored?.files === 0} />}
+      <Summary status={status} />
+      {wrong.length > 0 && <Findings findings={wrong} label="What to do" />}
+      {status.mirrors?.length ? <Mirrors mirrors={status.mirrors} /> : null}
+      {partitions.all > 0 && <Plots />}
+      <section hidden={status.nodes.length === 0 || isSingleNode(status)}>
+        <h2>Nodes</h2>
+        {isLarge && (
+          <p>
+            {formatCount(status.nodes.length - nodes.length)} are up.{" "}
+            <a href="#/nodes">Show all {formatCount(status.nodes.length)}</a>
+          </p>
+        )}
+        <div class={zones.length > 1 ? "zones" : "zones one"}>
+          {zones.map((zone) => (
+            <section class="zone" key={zone} aria-label={zone || "Nodes"}>
+              {zone !== "" && <h3>{zone}</h3>}
+              {nodes
+                .filter((node) => node.zone === zone)
+                .map((node) => (
+                  <NodeCard node={node} key={node.id} />
+                ))}
+            </section>
+          ))}
+        </div>
+      </section>
+      {notes.length > 0 && (
+        <details>
+          <summary>{formatMany(notes.length, "note")}: for information only</summary>
+          <Findings findings={notes} label="Notes" />
+        </details>
+      )}
+    </>
+  );
+}
+
+/** With one DataNode and one copy, partitions and quorums explain nothing, so the views leave them out. */
+export function isSingleNode({ nodes, quorum }: Status): boolean {
+  return nodes.length === 1 && quorum.n === 1;
+}
+
+function Summary({ status }: { readonly status: Status }) {
+  const { partitions, quorum, superNodes, storage, stored, backedUpAtMs } = status;
+  const { n } = quorum;
+  return (
+    <dl class="facts">
+      {partitions.all > 0 && <FaultTolerance status={status} />}
+      {!isSingleNode(status) && (
+        <div>
+          <dt>Copies</dt>
+          <dd>
+            {formatCount(n)} of each {storage === null ? "file" : "small file"}
+            <small>{formatShortPartitions(partitions)}</small>
+          </dd>
+        </div>
+      )}
+      {storage !== null && (
+        <div>
+          <dt>Large files</dt>
+          <dd class={storage.severity === "note" ? "" : storage.severity}>
+            as {storage.code}
+            <small>{storage.words}</small>
+          </dd>
+        </div>
+      )}
+      {superNodes !== null && (
+        <div>
+          <dt>SuperNodes</dt>
+          <dd class={superNodes.severity === "note" ? "" : superNodes.severity}>
+            {superNodes.leader}
+            <small>{superNodes.margin}</small>
+          </dd>
+        </div>
+      )}
+      <div>
+        <dt>Stored</dt>
+        <dd>
+          {stored === null ? "unknown" : formatSize(stored.sizeBytes)}
+          <small>{stored === null ? "no SuperNode answers" : formatFiles(stored.files)}</small>
+        </dd>
+      </div>
+      <div>
+        <dt>Capacity</dt>
+        {status.capacity === null ? <dd>unknown</dd> : <TotalCapacity capacity={status.capacity} all={status.nodes.length} />}
+      </div>
+      {!isSingleNode(status) && (
+        <div>
+          <dt>Last backup</dt>
+          <dd>
+            {backedUpAtMs === null ? "unknown" : backedUpAtMs === 0 ? "never" : when(backedUpAtMs)}
+            <small>of the SuperNode's state</small>
+          </dd>
+        </div>
+      )}
+    </dl>
+  );
+}
+
+/** Nodes that share a disk each count its free space, so their sum is only an upper limit. */
+function TotalCapacity({ capacity, all }: { readonly capacity: Capacity; readonly all: number }) {
+  const { usedBytes, capacityBytes, roomBytes, nodes, mayShareDisks } = capacity;
+  const done = usedBytes / Math.max(1, capacityBytes);
+  const isFull = done >= NEARLY_FULL;
+  return (
+    <dd class={isFull ? "warning" : ""} title={mayShareDisks ? "Nodes that share a disk each count its free space." : undefined}>
+      {mayShareDisks && "up to "}
+      {formatSize(capacityBytes)}
+      {isFull && ", nearly full"}
+      <Gauge done={done} isFull={isFull} />
+      <small>
+        {formatSize(usedBytes)} used{nodes < all && ` on ${formatCount(nodes)} of ${formatMany(all, "node")}`}; room for{" "}
+        {mayShareDisks ? "at most" : "about"} {formatSize(roomBytes)} of files
+      </small>
+    </dd>
+  );
+}
+
+function Mirrors({ mirrors }: { readonly mirrors: readonly Mirror[] }) {
+  return (
+    <section>
+      <h2>Mirrors</h2>
+      <ul class="list">
+        {mirrors.map(({ bucket, source, severity, state, behindMs }) => (
+          <li key={bucket}>
+            <span>
+              <a href={routeOf("buckets", `/${bucket}`)}>{bucket}</a>
+              <small>A copy of {source}</small>
+              <small>
+                {behindMs === null ? "Not complete yet" : `Complete as of ${formatDuration(Math.round(behindMs))} ago`}
+              </small>
+            </span>
+            <State severity={severity}>{state}</State>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+/** How many more DataNodes can fail before a file becomes unavailable. */
+function FaultTolerance({ status: { headline, spare, quorum, storage } }: { readonly status: Status }) {
+  const isSingleCopy = quorum.n === 1 && storage === null;
+  const isExceeded = spare.copies.filter(({ state }) => state === "current").length < spare.need;
+  const [atLimit, why] = isSingleCopy
+    ? ["No redundancy", "keep a backup of your files"]
+    : isExceeded
+      ? ["Exceeded", "too few nodes are available"]
+      : ["No further failure", "one more would stop reads or writes"];
+  return (
+    <div>
+      <dt>Fault tolerance</dt>
+      <dd class={spare.nodes === 0 && !isSingleCopy && headline.severity !== "note" ? headline.severity : ""}>
+        {spare.nodes === 0 ? atLimit : formatMany(spare.nodes, "node failure")} {!isSingleCopy && <Copies {...spare} />}
+        <small>{spare.nodes === 0 ? why : "all files would stay available"}</small>
+      </dd>
+    </div>
+  );
+}
+
+function formatShortPartitions({ all, short }: Status["partitions"]): string {
+  if (all === 0) return "as soon as there are enough nodes";
+  return short === 0 ? "all copies are available" : `${formatCount(short)} of ${formatCount(all)} partitions are degraded`;
+}
+
+function Findings({ findings, label }: { readonly findings: readonly ShownFinding[]; readonly label: string }) {
+  return (
+    <ol class="findings" aria-label={label}>
+      {findings.map(({ severity, what, details, fixes }) => (
+        <li class="finding" key={what}>
+          <Mark severity={severity} />
+          <div>
+            <h2>{what}</h2>
+            {details.map((detail) => (
+              <p key={detail}>{detail}</p>
+            ))}
+          </div>
+          <div class="fixes">
+            {fixes.map(({ command, remark }) => (
+              <div key={command + remark}>
+                {remark !== "" && <small>{remark}</small>}
+                <Command>{command}</Command>
+              </div>
+            ))}
+          </div>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function NodeCard({ node }: { readonly node: Node }) {
+  const { id, severity, state, opsPerSec, behind, ifItDied } = node;
+  return (
+    <a class={`node ${severity}`} href={`#/nodes/${id}`}>
+      <span class="row apart">
+        <strong>{id}</strong>
+        <State severity={severity}>{state}</State>
+      </span>
+      <dl>
+        <dt>Load</dt>
+        <dd>{opsPerSec === null ? "unknown" : `${formatMany(Math.round(opsPerSec), "operation")}/s`}</dd>
+        <dt>Lag</dt>
+        <dd>{formatBehind(behind)}</dd>
+        <dt>Disk</dt>
+        <dd>
+          <Disk {...node} />
+        </dd>
+      </dl>
+      {ifItDied !== null && <span class="death">If it fails: {ifItDied}</span>}
+    </a>
+  );
+}
+
+export function formatBehind(behind: number | null): string {
+  if (behind === null) return "unknown";
+  return behind === 0 ? "up to date" : formatMany(behind, "change");
+}

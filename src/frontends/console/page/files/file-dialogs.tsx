@@ -1,0 +1,300 @@
+/** The dialogs that create a folder, and delete, rename or move files and folders. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import { isMarker, markerOf, unmarked } from "../../../../core/base/register-name.ts";
+import { hasControls } from "../../../../core/base/text.ts";
+import { formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
+import type { DeletionRule, Outcome } from "../../models/file-model.ts";
+import type { Entry, Folder } from "../../models/model.ts";
+import { isBucket, isInBucket } from "../../models/places.ts";
+import { Confirmation, Dialog } from "../common/dialog.tsx";
+import { type Fields, FormDialog, Input } from "../common/form.tsx";
+import { Icon } from "../common/icons.tsx";
+import { directoryOf, nameOf } from "../common/routes.ts";
+import { ask, post, Refusal, useAnswer } from "../common/server.ts";
+import { filesChanged } from "../common/signal.ts";
+import { storedName } from "./entries.tsx";
+import { useFolderRights } from "./folder-rights.ts";
+import { formatItems, startJob } from "./jobs.tsx";
+import { extended, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, type Source } from "./listing.ts";
+
+const DAY_MS = 24 * 3_600_000;
+
+export interface ActionProps {
+  /** The folder that contains the entries. */
+  readonly directory: string;
+  readonly entries: readonly Entry[];
+  readonly onClose: () => void;
+  /** Called when the user has confirmed. */
+  readonly onStart?: () => void;
+}
+
+/** Loads a whole listing, up to LISTED_MAX entries. @throws Refusal */
+export async function wholeListing<Item extends Entry>(source: Source, signal: AbortSignal): Promise<Listed<Item>> {
+  let listed = await extended<Item>(source, undefined, undefined, signal);
+  while (hasMore(listed)) listed = await extended(source, listed, undefined, signal);
+  return listed;
+}
+
+/** A signal that aborts when the dialog closes. */
+export function useClosing(): AbortSignal {
+  const { current } = useRef(new AbortController());
+  useEffect(() => () => current.abort(), []);
+  return current.signal;
+}
+
+/** The selected files, and all names below the selected folders. The markers of buckets are left out. @throws Refusal */
+async function expanded(entries: readonly Entry[], signal: AbortSignal): Promise<readonly Entry[]> {
+  let all = entries.filter(({ isDirectory }) => !isDirectory);
+  for (const { path } of entries.filter(({ isDirectory }) => isDirectory)) {
+    const below = await wholeListing({ call: "tree", query: { path } }, signal);
+    all = all.concat(below.entries.filter((entry) => !isBucket(entry)));
+    if (below.next !== "" || all.length > LISTED_MAX)
+      throw new Refusal(`The selection has more than ${formatCount(LISTED_MAX)} files. Select fewer, or use an S3 client.`);
+  }
+  return all;
+}
+
+function subjectOf(entries: readonly Entry[]): string {
+  const [only] = entries.length === 1 ? entries : [];
+  if (only === undefined) return formatMany(entries.length, "item");
+  return only.isDirectory ? `the folder ${nameOf(only.path)}` : nameOf(only.path);
+}
+
+export function formatTotal(entries: readonly Entry[]): string {
+  return `${formatItems(entries)} (${formatSize(entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))})`;
+}
+
+/** A dialog without an action: it waits for a listing, or says why nothing can be done. */
+export function Notice({
+  title,
+  text,
+  onClose,
+}: {
+  readonly title: string;
+  readonly text: string;
+  readonly onClose: () => void;
+}) {
+  return (
+    <Dialog title={title} onClose={onClose}>
+      <p role="status">{text}</p>
+      <div class="row buttons">
+        <button type="button" onClick={onClose}>
+          Cancel
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+function fateOf({ isInTrash }: Outcome): string {
+  return isInTrash ? "in the trash" : isInTrash === null ? "deleted" : "permanently deleted";
+}
+
+function undoOf(rules: readonly DeletionRule[]): string | null {
+  if (rules.some(({ keeps }) => keeps === "nothing" || keeps === "unknown")) return null;
+  const trashMs = rules.find(({ keeps }) => keeps === "trash")?.trashMs;
+  const sooner = [
+    rules.some(({ hasLifecycle }) => hasLifecycle) ? " A lifecycle rule may delete it sooner." : "",
+    rules.some(({ hasAutoPurge }) => hasAutoPurge) ? " If a disk runs low, the trash is emptied early." : "",
+  ].join("");
+  if (trashMs === undefined)
+    return `You can restore it from the trash. Versioning keeps it until somebody deletes its versions.${sooner}`;
+  return `You can restore it from the trash for ${trashMs % DAY_MS === 0 ? formatMany(trashMs / DAY_MS, "day") : formatDuration(trashMs)}.${sooner}`;
+}
+
+/** Deletes exactly the files that it has counted for the question. */
+function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
+  const signal = useClosing();
+  const { mayWrite, maySeeTrash } = useFolderRights(directory);
+  // Each folder in the root folder is a bucket with its own settings.
+  const folders = new Set(entries.map(({ path, isDirectory }) => (directory === "/" && isDirectory ? path : directory)));
+  const { answer, failure } = useAnswer("plan", async () => {
+    const rules: DeletionRule[] = [];
+    for (const path of folders) rules.push(await ask<DeletionRule>("keeping", { path }, { signal }));
+    const isUnknown = rules.some(({ keeps }) => keeps === "unknown");
+    return { undo: undoOf(rules), isUnknown, all: await expanded(entries, signal) };
+  });
+  const title = `Delete ${subjectOf(entries)}?`;
+  if (answer === undefined) return <Notice title={title} text={failure ?? "Counting the files …"} onClose={onClose} />;
+  const { undo, isUnknown, all } = answer;
+  const hasBuckets = entries.some(isBucket);
+  const aboutBuckets = hasBuckets ? " A bucket is only emptied here, and keeps its settings." : "";
+  if (all.length === 0) return <Notice title={title} text={`There are no files to delete.${aboutBuckets}`} onClose={onClose} />;
+  const confirm = (): void => {
+    const items = all.map(({ path }) => ({ path }));
+    startJob({
+      call: "remove-files",
+      query: undo === null ? {} : { toTrash: "" },
+      items,
+      doing: "Deleting",
+      done: fateOf,
+      mayUndo: mayWrite && maySeeTrash,
+    });
+    onStart?.();
+  };
+  return (
+    <Confirmation
+      title={title}
+      action={undo === null ? "Delete permanently" : "Move to trash"}
+      undo={undo}
+      isDestructive
+      onConfirm={confirm}
+      onClose={onClose}
+    >
+      <p>
+        This deletes {formatTotal(all)}.{aboutBuckets}
+        {isUnknown && " Your token may not read whether the bucket has a trash, so assume that it has none."}
+        {undo === null && !isUnknown && (folders.size > 1 ? " Some of the buckets have no trash." : " There is no trash here.")}
+      </p>
+    </Confirmation>
+  );
+}
+
+/** @throws Refusal */
+function checkedSegment(typed: string): string {
+  if (typed === "" || typed === "." || typed === ".." || typed.includes("/") || hasControls(typed))
+    throw new Refusal("A name cannot be empty, “.” or “..”, and cannot contain “/” or control characters.", "name");
+  return typed;
+}
+
+/** `entries` are those of the folder. The server does not notice a folder that exists only through its files. */
+export function NewFolderDialog({ directory, entries, onClose }: ActionProps) {
+  const create = async ({ name = "" }: Fields): Promise<void> => {
+    const path = markerOf(directory) + checkedSegment(name.trim());
+    const taken = entries.find((entry) => entry.path === path);
+    if (taken !== undefined)
+      throw new Refusal(`There is already a ${taken.isDirectory ? "folder" : "file"} with this name.`, "name");
+    await post("create-folder", { path });
+    filesChanged.now();
+  };
+  return (
+    <FormDialog title="New folder" action="Create" onSubmit={create} onClose={onClose}>
+      <Input label="Name" name="name" isRequired />
+    </FormDialog>
+  );
+}
+
+const ABOUT_MOVES =
+  "You can undo this by moving the files back. No file is replaced, and a folder is merged with one of the same name. Earlier versions that are kept stay with the old name.";
+
+interface MoveProps extends ActionProps {
+  /** Called with the new path of the first entry, if all have been moved. */
+  readonly onMoved?: (path: string) => void;
+}
+
+/** Undefined if the caller may not list there, or the listing fails. The move then reports its own errors. */
+function ifListed<Result>(listing: Promise<Result>): Promise<Result | undefined> {
+  return listing.catch((error: unknown) => (error instanceof Refusal ? undefined : Promise.reject(error)));
+}
+
+/** The server would refuse each file. This check reports a mistyped destination once, in the dialog. @throws Refusal */
+async function requireBucket(folder: string, signal: AbortSignal): Promise<void> {
+  const [, bucket = ""] = folder.split("/");
+  if (!isInBucket(markerOf(folder))) throw new Refusal("Choose a bucket, or a folder in a bucket.");
+  const found = await ifListed(ask<Folder>("tree", { path: `/${bucket}`, limit: 1 }, { signal }));
+  if (found?.entries.length === 0)
+    throw new Refusal(`There is no bucket called ${bucket}. The destination must begin with the name of a bucket.`);
+}
+
+/** S3 allows a file and a folder of one name, but a mount shows only one of them. `names` share a folder. @throws Refusal */
+async function requireNoClash(names: readonly string[], signal: AbortSignal): Promise<void> {
+  const [first = ""] = names;
+  const query = { path: directoryOf(first), begin: names.length === 1 ? nameOf(unmarked(first)) : "" };
+  const taken = new Set((await ifListed(wholeListing({ call: "names", query }, signal)))?.entries.map(storedName));
+  const clash = names.find((name) => !taken.has(name) && taken.has(isMarker(name) ? unmarked(name) : markerOf(name)));
+  if (clash !== undefined)
+    throw new Refusal(`There is already a ${isMarker(clash) ? "file" : "folder"} called ${nameOf(unmarked(clash))}.`, "name");
+}
+
+/** `newName` gives the new stored name of a selected entry. @throws Refusal */
+async function startMove(props: MoveProps, signal: AbortSignal, done: string, newName: (entry: Entry) => string): Promise<void> {
+  const { directory, entries, onStart, onMoved } = props;
+  const targets = new Map(entries.map((entry) => [storedName(entry), newName(entry)]));
+  for (const [from, to] of targets) {
+    if (from === to) throw new Refusal("The new name is the same as the old one.", "name");
+    if (isMarker(from) && to.startsWith(from)) throw new Refusal("A folder cannot be moved into itself.");
+  }
+  await requireNoClash([...targets.values()], signal);
+  const items = (await expanded(entries, signal)).map(({ path }) => {
+    const selected = path.slice(0, path.indexOf("/", markerOf(directory).length) + 1 || undefined);
+    return { path, to: targets.get(selected) + path.slice(selected.length) };
+  });
+  if (items.length === 0) throw new Refusal("The selection does not exist any more.");
+  const [first = ""] = targets.values();
+  startJob({ call: "move-files", items, doing: "Moving", done: () => done, onSuccess: () => onMoved?.(first) });
+  onStart?.();
+}
+
+function RenameDialog(props: MoveProps) {
+  const { directory, entries, onClose } = props;
+  const signal = useClosing();
+  // Typing replaces the name, and keeps its extension.
+  useEffect(() => {
+    const field = document.activeElement;
+    if (!(field instanceof HTMLInputElement)) return;
+    const dot = entries[0]?.isDirectory ? -1 : field.value.lastIndexOf(".");
+    field.setSelectionRange(0, dot > 0 ? dot : field.value.length);
+  }, []);
+  const rename = async ({ name = "" }: Fields): Promise<void> => {
+    const path = markerOf(directory) + checkedSegment(name.trim());
+    const done = entries[0]?.isDirectory ? `moved to ${path}` : `renamed to ${nameOf(path)}`;
+    await startMove(props, signal, done, (entry) => storedName({ ...entry, path }));
+  };
+  return (
+    <FormDialog title={`Rename ${subjectOf(entries)}`} action="Rename" onSubmit={rename} onClose={onClose}>
+      <Input label="New name" name="name" first={nameOf(entries[0]?.path ?? "")} isRequired />
+      <p class="banner">{ABOUT_MOVES}</p>
+    </FormDialog>
+  );
+}
+
+function MoveDialog(props: MoveProps) {
+  const { directory, entries, onClose } = props;
+  const signal = useClosing();
+  const [typed, type] = useState(directory);
+  const [browsed, browse] = useState(directory);
+  const field = useRef<HTMLInputElement>(null);
+  const { answer } = useAnswer(browsed, () => ask<Folder>("files", { path: browsed, limit: FIRST_PAGE }));
+  const open = (path: string): void => {
+    type(path);
+    browse(path);
+    field.current?.focus();
+  };
+  const move = async (): Promise<void> => {
+    const segments = typed.trim().split("/").filter(Boolean);
+    const target = typed === browsed ? browsed : `/${segments.map((one) => checkedSegment(one)).join("/")}`;
+    const newName = (entry: Entry): string => markerOf(target) + storedName(entry).slice(markerOf(directory).length);
+    await requireBucket(target, signal);
+    await startMove(props, signal, `moved to ${target}`, newName);
+  };
+  const folders = answer?.entries.filter((entry) => entry.isDirectory && isInBucket(storedName(entry))) ?? [];
+  return (
+    <FormDialog title={`Move ${subjectOf(entries)}`} action="Move" onSubmit={move} onClose={onClose}>
+      <label>
+        Destination folder
+        <input ref={field} value={typed} onInput={(event) => type(event.currentTarget.value)} autocapitalize="off" required />
+      </label>
+      <ul class="folders" aria-label={`Folders in ${browsed}`}>
+        {browsed !== "/" && (
+          <li>
+            <button type="button" class="bare" onClick={() => open(directoryOf(browsed))}>
+              Parent folder
+            </button>
+          </li>
+        )}
+        {folders.map(({ path }) => (
+          <li key={path}>
+            <button type="button" class="bare" onClick={() => open(path)}>
+              <Icon name="folder" />
+              {nameOf(path)}/
+            </button>
+          </li>
+        ))}
+      </ul>
+      <p class="banner">{ABOUT_MOVES}</p>
+    </FormDialog>
+  );
+}
+
+/** The dialogs for selected entries, by the label of their button. */
+export const DIALOGS = { Rename: RenameDialog, Move: MoveDialog, Delete: DeleteDialog };

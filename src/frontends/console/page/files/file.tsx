@@ -1,0 +1,283 @@
+/** The details of one file: a preview, its properties, its copies, its versions, and its actions. */
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { formatCopies, formatCount, formatMany, formatSize } from "../../../../core/base/units.ts";
+import { formatSafety, formatShards } from "../../../../core/views/copies.ts";
+import { type FileDetails, VERSIONS_MAX } from "../../models/file-model.ts";
+import type { CopiesByPath, FileCopies, FileVersion } from "../../models/model.ts";
+import { isInBucket } from "../../models/places.ts";
+import { ConfirmButton } from "../common/dialog.tsx";
+import { ExactName, Mark } from "../common/parts.tsx";
+import { directoryOf, nameOf, routeOf } from "../common/routes.ts";
+import { addressOf, ask, post, type QueryState, reasonOf, useAnswer } from "../common/server.ts";
+import { filesChanged } from "../common/signal.ts";
+import { when } from "../common/times.ts";
+import { PublicUrl } from "../sharing/public.tsx";
+import { Share } from "../sharing/share.tsx";
+import { EditLegalHold, EditTags } from "./file-attributes.tsx";
+import { DIALOGS } from "./file-dialogs.tsx";
+import { announceSuccess, startJob } from "./jobs.tsx";
+import { Preview } from "./preview.tsx";
+import { enqueue } from "./upload-queue.ts";
+import { Chooser } from "./uploads.tsx";
+
+/** Like `useAnswer`, but asks again when this browser has changed files. */
+function useCurrent<Answer>(key: string, question: () => Promise<Answer>): QueryState<Answer> {
+  const state = useAnswer(key, question);
+  useEffect(() => filesChanged.subscribe(state.again), []);
+  return state;
+}
+
+interface OneFileProps {
+  readonly path: string;
+  readonly need: number;
+  /** Whether the caller may write in the file's folder. It counts only for a deleted file, which has no details. */
+  readonly mayWrite: boolean;
+  /** True in a mirror's copy, which nobody may change. */
+  readonly isReadOnly: boolean;
+}
+
+const READ_ONLY = { mayWrite: false, mayDelete: false, mayTag: false, mayHold: false };
+
+export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
+  const details = useCurrent(path, () => ask<FileDetails>("file", { path }));
+  const versions = useCurrent(path, () => ask<readonly FileVersion[]>("versions", { path }));
+  const copies = useCurrent(path, async () => (need === 0 ? {} : await ask<CopiesByPath>("copies", { path })));
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => {
+    heading.current?.focus({ preventScroll: true });
+    heading.current?.scrollIntoView({ block: "nearest" });
+  }, []);
+  const [name, folder] = [nameOf(path), routeOf("files", directoryOf(path))];
+  const file = details.failure === undefined ? details.answer && { ...details.answer, ...(isReadOnly && READ_ONLY) } : undefined;
+  const kept = versions.failure === undefined ? versions.answer : undefined;
+  const isDeleted = kept?.[0]?.isDeletion === true;
+  const isInTrash = isDeleted && kept.some(({ isDeletion }) => !isDeletion);
+  const found = copies.answer?.[path];
+  const restore = (): void => startJob({ call: "restore-files", items: [{ path }], doing: "Restoring", done: () => "restored" });
+  return (
+    <aside class="detail" aria-label={name} onKeyDown={({ key }) => key === "Escape" && location.assign(folder)}>
+      <header>
+        <h2 ref={heading} tabIndex={-1}>
+          <ExactName name={name} />
+        </h2>
+        <a class="button" href={folder} aria-label={`Close ${name}`}>
+          Close
+        </a>
+      </header>
+      {file !== undefined && <Actions path={path} file={file} />}
+      {file !== undefined && <Preview path={path} file={file} key={file.version} />}
+      {file !== undefined && <Properties path={path} file={file} />}
+      {details.failure !== undefined && (
+        <div class="row apart">
+          <p>{isDeleted ? "This file is deleted." : details.failure}</p>
+          {isInTrash && mayWrite && !isReadOnly && (
+            <button type="button" onClick={restore}>
+              Restore
+            </button>
+          )}
+        </div>
+      )}
+      {kept !== undefined && (
+        <Versions
+          path={path}
+          newest={kept}
+          file={file}
+          mayRestore={!isReadOnly && (file?.mayWrite ?? mayWrite)}
+          key={kept[0]?.version}
+        />
+      )}
+      {file !== undefined && versions.failure !== undefined && <p class="soft">The versions are not shown: {versions.failure}</p>}
+      {found !== undefined && <CopyList found={found} need={need} path={path} />}
+    </aside>
+  );
+}
+
+function Actions({ path, file }: { readonly path: string; readonly file: FileDetails }) {
+  const { version, sizeBytes, modifiedAtMs, mayWrite, mayDelete } = file;
+  const [isSharing, setSharing] = useState(false);
+  const [open, setOpen] = useState<keyof typeof DIALOGS>();
+  const button = (action: keyof typeof DIALOGS) => (
+    <button
+      type="button"
+      class={action === "Delete" ? "destructive" : undefined}
+      aria-haspopup="dialog"
+      onClick={() => setOpen(action)}
+    >
+      {action}
+    </button>
+  );
+  const follow = (moved: string): void =>
+    void (location.hash === routeOf("file", path) && location.replace(routeOf("file", moved)));
+  const entry = { path, isDirectory: false, sizeBytes, version, changedAtMs: modifiedAtMs, by: "" };
+  const Open = open && DIALOGS[open];
+  return (
+    <>
+      <div class="file-actions">
+        <a class="button main" href={addressOf("content", { path })} download={nameOf(path)}>
+          Download
+        </a>
+        <button type="button" aria-expanded={isSharing} onClick={() => setSharing(!isSharing)}>
+          Share
+        </button>
+        {mayWrite && isInBucket(path) && (
+          <Chooser label="Replace" takes="file" onChoose={(files) => enqueue(files.map(([, one]) => [path, one]))} />
+        )}
+        {mayDelete && isInBucket(path) && button("Rename")}
+        {mayDelete && button("Move")}
+        {mayDelete && button("Delete")}
+      </div>
+      {Open && <Open directory={directoryOf(path)} entries={[entry]} onMoved={follow} onClose={() => setOpen(undefined)} />}
+      <PublicUrl name={path} />
+      {isSharing && <Share path={path} />}
+    </>
+  );
+}
+
+function Properties({ path, file }: { readonly path: string; readonly file: FileDetails }) {
+  const { sizeBytes, modifiedAtMs, contentType, etag, metadata, tags, retention, hasLegalHold } = file;
+  const rows: readonly (readonly [label: string, value: ComponentChildren, edit?: ComponentChildren])[] = [
+    ["Size", sizeBytes < 1_024 ? formatSize(sizeBytes) : `${formatSize(sizeBytes)} (${formatCount(sizeBytes)} bytes)`],
+    ["Modified", when(modifiedAtMs)],
+    ["Content type", contentType],
+    ["ETag", etag],
+    ["Metadata", pairsOf(Object.entries(metadata))],
+    ["Tags", tags && pairsOf(tags), file.mayTag && <EditTags path={path} file={file} />],
+    ["Retention", retention && formatRetention(retention)],
+    [
+      "Legal hold",
+      hasLegalHold === null ? null : hasLegalHold ? "On" : "Off",
+      file.mayHold && <EditLegalHold path={path} file={file} />,
+    ],
+  ];
+  return (
+    <dl class="properties">
+      {rows.map(([label, value, edit]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{value ?? <span class="soft">You may not read this</span>}</dd>
+          {value !== null && edit && <dd>{edit}</dd>}
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function pairsOf(pairs: readonly (readonly [string, string])[]): ComponentChildren {
+  return pairs.length === 0 ? "None" : pairs.map(([name, value]) => <div key={name}>{`${name}: ${value}`}</div>);
+}
+
+function formatRetention({ mode, untilMs }: NonNullable<FileDetails["retention"]>): string {
+  if (untilMs === 0) return "None";
+  return `${mode === "COMPLIANCE" ? "Compliance" : "Governance"} mode, ${untilMs > Date.now() ? "until" : "ended"} ${when(untilMs)}`;
+}
+
+interface VersionsProps {
+  readonly path: string;
+  /** The first page of versions. */
+  readonly newest: readonly FileVersion[];
+  /** Undefined if the file is deleted, or may not be read. */
+  readonly file: FileDetails | undefined;
+  readonly mayRestore: boolean;
+}
+
+function Versions({ path, newest, file, mayRestore }: VersionsProps) {
+  const [older, setOlder] = useState<readonly (readonly FileVersion[])[]>([]);
+  const [said, say] = useState("");
+  const all = [newest, ...older].flat();
+  const hasMore = (older.at(-1) ?? newest).length === VERSIONS_MAX;
+  const more = (): Promise<void> =>
+    ask<readonly FileVersion[]>("versions", { path, below: all.at(-1)?.version ?? 0 }).then(
+      (page) => setOlder([...older, page]),
+      (error: unknown) => say(reasonOf(error)),
+    );
+  const restore = async (version: number): Promise<void> => {
+    await post("restore", { path, version });
+    announceSuccess(`Version ${version} of ${nameOf(path)} is restored as a new version.`);
+    filesChanged.now();
+  };
+  const undo = newest[0]?.isDeletion
+    ? "You can delete the file again."
+    : "You can restore the current version for as long as the bucket keeps old versions.";
+  return (
+    <section>
+      <h3>{hasMore ? `The newest ${formatCount(all.length)} versions` : formatMany(all.length, "version")}</h3>
+      <ol class="list">
+        {all.map(({ version, isDeletion, sizeBytes, writtenAtMs, by }, index) => (
+          <li key={version}>
+            <span>
+              {isDeletion ? "Deleted" : `Version ${version}`}
+              <small>{[when(writtenAtMs), isDeletion ? "" : formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
+            </span>
+            {index === 0 && <small>current</small>}
+            {index > 0 && !isDeletion && (
+              <div class="row actions">
+                <a
+                  class="button bare"
+                  href={addressOf("content", { path, version })}
+                  download={nameOf(path)}
+                  aria-label={`Download version ${version}`}
+                >
+                  Download
+                </a>
+                {mayRestore && (
+                  <ConfirmButton
+                    label="Restore"
+                    subject={`version ${version}`}
+                    kind="bare"
+                    title={`Restore version ${version} of ${nameOf(path)}?`}
+                    action="Restore"
+                    undo={file?.isLostForGood ? null : undo}
+                    onConfirm={() => restore(version)}
+                  >
+                    <p>A copy of this version becomes the current one.</p>
+                  </ConfirmButton>
+                )}
+              </div>
+            )}
+          </li>
+        ))}
+      </ol>
+      {hasMore && (
+        <button type="button" onClick={more}>
+          Show older versions
+        </button>
+      )}
+      {said !== "" && <p role="alert">{said}</p>}
+    </section>
+  );
+}
+
+interface CopyListProps {
+  readonly found: FileCopies;
+  readonly need: number;
+  readonly path: string;
+}
+
+function CopyList({ found, need, path }: CopyListProps) {
+  return (
+    <section>
+      <div>
+        <h3>{formatSafety(found, need)}</h3>
+        <a href={routeOf("explain", path)}>Explain a read</a>
+        {found.chunkCopies !== null && (need > 1 || found.chunkCopies !== 1) && (
+          <p class="soft">
+            Its content is spread over all nodes.{" "}
+            {found.shards === null ? `Every chunk has at least ${formatCopies(found.chunkCopies)}` : formatShards(found.shards)}.
+            These nodes store its metadata:
+          </p>
+        )}
+      </div>
+      <ul class="list">
+        {found.copies.map(({ node, state, words }) => (
+          <li key={node}>
+            <span>
+              <a href={`#/nodes/${node}`}>{node}</a> {words}
+            </span>
+            <Mark severity={state === "current" ? "note" : "warning"} />
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

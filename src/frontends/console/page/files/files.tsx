@@ -1,0 +1,334 @@
+/** The file browser: a folder's listing, the actions on its entries, and the details of one file beside it. */
+
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { directoriesAbove, markerOf } from "../../../../core/base/register-name.ts";
+import { shellCommand } from "../../../../core/base/shell.ts";
+import { formatCount, formatFiles, formatMany } from "../../../../core/base/units.ts";
+import { type FolderRights, LEFT_OUT_NAME, type PreparedZip } from "../../models/file-model.ts";
+import type { Entry } from "../../models/model.ts";
+import { isBucket, isInBucket } from "../../models/places.ts";
+import { FirstSteps } from "../common/first-steps.tsx";
+import { type Fields, Form, Input } from "../common/form.tsx";
+import { Icon } from "../common/icons.tsx";
+import { NewBucket } from "../common/new-bucket.tsx";
+import { Failure } from "../common/notice.tsx";
+import { Command } from "../common/parts.tsx";
+import { directoryOf, nameOf, routeOf, titleOf } from "../common/routes.ts";
+import { addressOf, post, reasonOf } from "../common/server.ts";
+import { useSession } from "../common/session.ts";
+import { FolderAccess } from "../sharing/access.tsx";
+import { PublicMarks, PublicUrl } from "../sharing/public.tsx";
+import { Entries, type Order, sorted, storedName } from "./entries.tsx";
+import { OneFile } from "./file.tsx";
+import { DIALOGS, NewFolderDialog } from "./file-dialogs.tsx";
+import { useFolderRights } from "./folder-rights.ts";
+import { announce, announceSuccess } from "./jobs.tsx";
+import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, useListing } from "./listing.ts";
+import { OwnFolders } from "./own-folders.tsx";
+import { enqueue } from "./upload-queue.ts";
+import { Chooser, type Chosen, useDrop } from "./uploads.tsx";
+
+const NOTHING: ReadonlySet<string> = new Set();
+
+interface FilesProps {
+  /** A directory, or with `isFile` a file in it. */
+  readonly path: string;
+  readonly isFile: boolean;
+  /** How many copies of a file a read or a write needs. It is 0 for users, who see nothing of the cluster. */
+  readonly need: number;
+  /** The source of the mirror that fills this bucket. Only operators know it. */
+  readonly copyOf: string | undefined;
+}
+
+export function Files(props: FilesProps) {
+  return (
+    <PublicMarks directory={props.isFile ? directoryOf(props.path) : props.path}>
+      <Browser {...props} />
+    </PublicMarks>
+  );
+}
+
+function Browser({ path, isFile, need, copyOf }: FilesProps) {
+  const directory = isFile ? directoryOf(path) : path;
+  const { isOperator, mayCreateBuckets } = useSession();
+  const isRoot = directory === "/";
+  const isOutside = !isInBucket(markerOf(directory));
+  const granted = useFolderRights(directory);
+  const isReadOnly = copyOf !== undefined;
+  const rights = {
+    ...granted,
+    mayWrite: granted.mayWrite && !isReadOnly && !isOutside,
+    mayDelete: granted.mayDelete && !isReadOnly,
+  };
+  const [search, setSearch] = useState("");
+  const [order, setOrder] = useState<Order>({ by: "name", isDescending: false });
+  const [selected, select] = useState(NOTHING);
+  const [isSelectingAll, setSelectingAll] = useState(false);
+  const [reached, reach] = useState(0);
+  const [isCreating, setCreating] = useState(false);
+  // The server lists by name, so any other order needs all entries.
+  const needsAll = isSelectingAll || order.by !== "name" || order.isDescending;
+  const { listed, failure, isLarge, matches } = useFolder(directory, search, needsAll ? LISTED_MAX : reached + AHEAD);
+  const isLoading = listed !== undefined && needsAll && hasMore(listed);
+  const entries = useMemo(() => sorted(matches, order, isLarge), [matches, order, isLarge]);
+  const chosen = useMemo(
+    () => (selected.size === 0 ? [] : entries.filter((one) => selected.has(storedName(one)))),
+    [entries, selected],
+  );
+  useEffect(() => {
+    if (!isSelectingAll || listed === undefined || isLoading) return;
+    select(new Set(entries.map(storedName)));
+    setSelectingAll(false);
+  }, [isSelectingAll, isLoading, entries]);
+  const add = (files: readonly Chosen[]): void => enqueue(files.map(([name, file]) => [markerOf(directory) + name, file]));
+  const mayAdd = rights.mayWrite;
+  const refuse = (): void => announce(isOutside ? "Open a bucket first." : "You may not upload into this folder.");
+  const isOver = useDrop((files) => void files.then(mayAdd ? add : refuse, (error: unknown) => announce(reasonOf(error))));
+  const hint = isLarge ? "Search by prefix" : isRoot ? "Search buckets" : "Search this folder";
+  const searched = (text: string): void => {
+    setSearch(text);
+    select(NOTHING);
+    setSelectingAll(false);
+  };
+  // The headings stay in sight, so they can be clicked far down the list.
+  const sortBy = (next: Order): void => {
+    setOrder(next);
+    scrollTo(0, 0);
+  };
+  const isEmpty = listed?.entries.length === 0 && search === "" && !listed.incomplete;
+  return (
+    <div class={`files${isFile ? " with-file" : ""}${isOver && mayAdd ? " over" : ""}`}>
+      <header>
+        {directory !== "/" && <Above path={directory} />}
+        <div class="row apart">
+          <h1>{titleOf(directory)}</h1>
+          <div class="row tools">
+            <input
+              type="search"
+              placeholder={hint}
+              aria-label={hint}
+              value={search}
+              onInput={(event) => searched(event.currentTarget.value)}
+            />
+            {rights.maySeeTrash && (
+              <a class="button" href={routeOf("trash", directory)}>
+                Trash
+              </a>
+            )}
+            {!isOutside && <FolderAccess directory={directory} mayPublish={rights.mayPublish} />}
+            {isRoot && mayCreateBuckets && <NewBucket />}
+            {mayAdd && (
+              <button type="button" onClick={() => setCreating(true)}>
+                New folder
+              </button>
+            )}
+            {mayAdd && <Chooser label="Upload folder" takes="folder" onChoose={add} />}
+            {mayAdd && <Chooser label="Upload" kind="main" takes="files" onChoose={add} />}
+          </div>
+        </div>
+      </header>
+      {isCreating && <NewFolderDialog directory={directory} entries={listed?.entries ?? []} onClose={() => setCreating(false)} />}
+      {copyOf !== undefined && (
+        <p class="banner warning">
+          A mirror keeps this bucket as a copy of {copyOf}. The copy is read-only, so make changes there.
+        </p>
+      )}
+      {isOutside && !isRoot && (
+        <p class="banner warning">
+          This folder is not in a valid bucket, so S3 clients may not see it, and you cannot upload here. Select its files to move
+          them into a bucket.
+        </p>
+      )}
+      {!isFile && <FirstSteps isEmpty={isRoot && isEmpty} directory={directory} />}
+      {!isFile && <PublicUrl name={markerOf(directory)} />}
+      {failure !== undefined && listed === undefined && !isOperator && !isFile ? (
+        <OwnFolders inside={directory}>
+          <Failure>{failure}</Failure>
+          <OpenFolder inside={directory} />
+        </OwnFolders>
+      ) : (
+        <Failure>{failure}</Failure>
+      )}
+      {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}
+      <div class="browser">
+        <div class="listing">
+          {isEmpty && <Empty directory={directory} mayAdd={mayAdd} />}
+          {!isEmpty && listed !== undefined && (
+            <>
+              <Selection
+                directory={directory}
+                entries={chosen}
+                rights={rights}
+                isWholeFolder={directory !== "/" && search === "" && listed.next === "" && chosen.length === entries.length}
+                count={isLoading ? `Loading the whole folder: ${countOf(listed, entries)} …` : countOf(listed, entries)}
+                onClear={() => select(NOTHING)}
+              />
+              <Entries
+                entries={entries}
+                isComplete={!hasMore(listed)}
+                opened={isFile ? path : ""}
+                need={need}
+                order={order}
+                onOrder={sortBy}
+                selected={selected}
+                onSelect={select}
+                onSelectAll={() => setSelectingAll(true)}
+                onReach={reach}
+              />
+              {entries.length === 0 && search !== "" && (
+                <p class="soft">
+                  {isLarge ? `No name here begins with “${search}”.` : `Nothing here has “${search}” in its name.`}
+                </p>
+              )}
+              {need > 1 && entries.some(({ isDirectory }) => !isDirectory) && (
+                <p class="copies-legend soft wide">
+                  Each square is a copy or a shard: filled if current, half filled if outdated, empty if missing, and crossed out
+                  if unreachable. The line below the squares marks a quorum.
+                </p>
+              )}
+            </>
+          )}
+        </div>
+        {isFile && <OneFile path={path} need={need} mayWrite={granted.mayWrite} isReadOnly={isReadOnly} key={path} />}
+      </div>
+    </div>
+  );
+}
+
+/** A small folder is searched in the browser, for any part of a name. A large one is searched by the server, for a prefix. */
+function useFolder(path: string, search: string, wanted: number) {
+  const all = useListing({ call: "files", query: { path } }, search === "" ? wanted : 0);
+  const isLarge = all.listed !== undefined && (all.listed.next !== "" || all.listed.entries.length > FIRST_PAGE);
+  const isRemote = isLarge && search !== "";
+  const found = useListing(isRemote ? { call: "names", query: { path, begin: search } } : undefined, wanted);
+  const { listed, failure } = isRemote ? found : all;
+  const matches = useMemo(() => {
+    const entries = listed?.entries ?? [];
+    return isRemote || search === ""
+      ? entries
+      : entries.filter((one) => nameOf(one.path).toLowerCase().includes(search.toLowerCase()));
+  }, [listed, search]);
+  return { listed, failure, isLarge, matches };
+}
+
+function countOf(listed: Listed<Entry>, entries: readonly Entry[]): string {
+  const { length } = entries;
+  if (listed.next === "") return formatMany(length, length > 0 && entries.every(isBucket) ? "bucket" : "item");
+  return hasMore(listed)
+    ? `More than ${formatMany(length, "item")}`
+    : `The first ${formatMany(length, "item")}. Search for the others`;
+}
+
+interface SelectionProps {
+  readonly directory: string;
+  readonly entries: readonly Entry[];
+  readonly rights: FolderRights;
+  readonly isWholeFolder: boolean;
+  /** What to show while nothing is selected. */
+  readonly count: string;
+  readonly onClear: () => void;
+}
+
+/** The bar above the table, with the actions on the selected entries. */
+function Selection({ directory, entries, rights: { mayWrite, mayDelete }, isWholeFolder, count, onClear }: SelectionProps) {
+  const [open, setOpen] = useState<{ readonly action: keyof typeof DIALOGS; readonly entries: readonly Entry[] }>();
+  const download = async (): Promise<void> => {
+    announce("Preparing the zip archive …");
+    const names = isWholeFolder ? [] : entries.map((entry) => storedName(entry).slice(markerOf(directory).length));
+    const { query, files } = await post<PreparedZip>("zip", { path: directory }, names);
+    Object.assign(document.createElement("a"), { href: addressOf("zip", query), download: "" }).click();
+    announceSuccess(
+      `Your browser is downloading ${formatFiles(files)}. If any cannot be read, ${LEFT_OUT_NAME} in the archive lists them.`,
+    );
+  };
+  const hasBuckets = entries.some(isBucket);
+  const button = (action: keyof typeof DIALOGS) => (
+    <button
+      type="button"
+      class={action === "Delete" ? "destructive" : undefined}
+      aria-haspopup="dialog"
+      onClick={() => setOpen({ action, entries })}
+    >
+      {action}
+    </button>
+  );
+  const Open = open && DIALOGS[open.action];
+  return (
+    <section class={`selection${entries.length > 0 ? " active" : ""}`} aria-label="Selection">
+      <p class="soft" aria-live="polite">
+        {entries.length > 0 ? `${formatCount(entries.length)} selected` : count}
+      </p>
+      {entries.length > 0 && (
+        <div class="row">
+          <button
+            type="button"
+            aria-label="Download zip"
+            onClick={() => download().catch((error: unknown) => announce(reasonOf(error)))}
+          >
+            <span class="wide">Download zip</span>
+            <span class="narrow">Zip</span>
+          </button>
+          {mayDelete && mayWrite && !hasBuckets && entries.length === 1 && button("Rename")}
+          {mayDelete && !hasBuckets && button("Move")}
+          {mayDelete && button("Delete")}
+        </div>
+      )}
+      {Open && <Open directory={directory} entries={open.entries} onStart={onClear} onClose={() => setOpen(undefined)} />}
+    </section>
+  );
+}
+
+/** Breadcrumb links to the parent directories. */
+export function Above({ path: inner }: { readonly path: string }) {
+  const paths = directoriesAbove(inner).filter((path) => path !== inner);
+  return (
+    <nav aria-label="Breadcrumb" class="row">
+      <a href="#/files/">All files</a>
+      {paths.map((path) => (
+        <span class="row" key={path}>
+          <span class="soft">/</span>
+          <a href={routeOf("files", path)}>{titleOf(path)}</a>
+        </span>
+      ))}
+    </nav>
+  );
+}
+
+/** A user may be allowed to list a folder, but not the folders that lead to it. */
+function OpenFolder({ inside }: { readonly inside: string }) {
+  const open = async ({ path = "" }: Fields): Promise<void> =>
+    location.assign(routeOf("files", `/${path.trim().split("/").filter(Boolean).join("/")}`));
+  return (
+    <Form action="Open" onSubmit={open}>
+      <Input
+        label="Folder"
+        name="path"
+        first={markerOf(inside)}
+        hint="If you have access to a subfolder, enter its path."
+        isRequired
+      />
+    </Form>
+  );
+}
+
+function Empty({ directory, mayAdd }: { readonly directory: string; readonly mayAdd: boolean }) {
+  const { isOperator, mayCreateBuckets } = useSession();
+  if (directory === "/")
+    return (
+      <div class="empty">
+        <Icon name="bucket" />
+        <h2>{mayCreateBuckets ? "No buckets yet" : "You have access to no bucket."}</h2>
+        <p class="soft">
+          {mayCreateBuckets ? "Files are stored in buckets. Choose “New bucket” to begin." : "Ask an administrator for access."}
+        </p>
+      </div>
+    );
+  return (
+    <div class="empty">
+      <Icon name="folder" />
+      <h2>No files yet</h2>
+      {mayAdd && <p class="soft">Drop files or folders here{isOperator ? ", or upload a folder from a terminal:" : "."}</p>}
+      {isOperator && mayAdd && <Command>{shellCommand`qdfs put -r photos ${`${markerOf(directory)}photos`}`}</Command>}
+    </div>
+  );
+}

@@ -1,0 +1,183 @@
+/** The queue of this browser's uploads. Larger files are sent in parts, so that any size is possible and a retry resumes. */
+import { CHUNK_BYTES_MAX, PARTS_MAX } from "../../../../core/limits.ts";
+import type { OverwriteCheck } from "../../models/model.ts";
+import { addressOf, ask, post, type Query, Refusal, reasonOf } from "../common/server.ts";
+import { filesChanged, Signal, warnBeforeLeaving } from "../common/signal.ts";
+
+const PART_BYTES = 8 * 2 ** 20;
+/** The largest request body that a server accepts. */
+const PART_BYTES_MAX = CHUNK_BYTES_MAX;
+/** Browsers open six connections to a server, and the rest of the console needs some. */
+const IN_FLIGHT = 3;
+
+/** `asking`: the file exists, and the user has to decide. `skipped` includes cancelled uploads. */
+type State = "waiting" | "sending" | "asking" | "failed" | "done" | "skipped";
+
+export interface Upload {
+  readonly id: number;
+  readonly path: string;
+  /** Undefined for an empty folder. */
+  readonly file: File | undefined;
+  state: State;
+  sentBytes: number;
+  failure?: string;
+  /** What the user was told about the file that this upload replaces. */
+  replaces?: OverwriteCheck;
+  /** The multipart upload, and how many of its parts are stored. */
+  multipart?: { readonly upload: string; readonly parts: number } | undefined;
+  abort?: AbortController;
+}
+
+export const queueChanged = new Signal(100);
+let uploads: readonly Upload[] = [];
+/** The waiting uploads, with the next one last. */
+let waiting: Upload[] = [];
+let [lastId, sending] = [0, 0];
+warnBeforeLeaving(() => !uploads.every(isFinished));
+
+export function allUploads(): readonly Upload[] {
+  return uploads;
+}
+
+export function isFinished({ state }: Upload): boolean {
+  return state === "done" || state === "skipped";
+}
+
+export function enqueue(files: readonly (readonly [path: string, file: File | undefined])[]): void {
+  const added = files.map(([path, file]): Upload => ({ id: ++lastId, path, file, state: "waiting", sentBytes: 0 }));
+  uploads = (uploads.every(isFinished) ? [] : uploads).concat(added);
+  resume(added);
+}
+
+/** Queues uploads again after a failure, or after the user has agreed that they replace files. */
+export function resume(some: readonly Upload[]): void {
+  for (const upload of some) upload.state = "waiting";
+  waiting = some.toReversed().concat(waiting);
+  sendNext();
+  queueChanged.now();
+}
+
+/** An upload whose last request has been sent cannot be cancelled any more, and ends as it would have. */
+export function cancel(some: readonly Upload[]): void {
+  for (const upload of some) {
+    if (upload.state === "sending") upload.abort?.abort();
+    else if (!isFinished(upload)) skip(upload);
+  }
+  queueChanged.now();
+}
+
+export function clearUploads(): void {
+  cancel(uploads);
+  uploads = uploads.filter((upload) => !isFinished(upload));
+  queueChanged.now();
+}
+
+function skip(upload: Upload): void {
+  upload.state = "skipped";
+  // If this fails, the cluster discards the parts when they have expired.
+  if (upload.multipart) post("abort-upload", { path: upload.path, upload: upload.multipart.upload }).catch(() => undefined);
+}
+
+function sendNext(): void {
+  while (sending < IN_FLIGHT) {
+    const upload = waiting.pop();
+    if (upload === undefined) return;
+    if (upload.state !== "waiting") continue;
+    sending += 1;
+    void attempt(upload).finally(() => {
+      sending -= 1;
+      sendNext();
+      queueChanged.soon();
+      if (sending === 0) filesChanged.now();
+      else filesChanged.soon();
+    });
+  }
+}
+
+async function attempt(upload: Upload): Promise<void> {
+  upload.state = "sending";
+  upload.abort = new AbortController();
+  const { signal } = upload.abort;
+  try {
+    upload.state = upload.file === undefined ? await createFolder(upload) : await store(upload, upload.file, signal);
+  } catch (error) {
+    if (signal.aborted) return skip(upload);
+    upload.state = "failed";
+    upload.failure = reasonOf(error);
+  }
+}
+
+async function createFolder({ path }: Upload): Promise<State> {
+  await post("create-folder", { path, mayExist: "" });
+  return "done";
+}
+
+/** @throws Refusal; TypeError: the server does not answer; AbortError */
+async function store(upload: Upload, file: File, signal: AbortSignal): Promise<State> {
+  const { path, replaces } = upload;
+  const now = await ask<OverwriteCheck>("at-stake", { path }, { signal });
+  if (now.exists && (replaces === undefined || (now.isLostForGood && !replaces.isLostForGood))) {
+    upload.replaces = now;
+    return "asking";
+  }
+  if (!now.exists) upload.replaces = undefined;
+  // A file that appears meanwhile is not replaced.
+  const last = { path, type: file.type, ...(!now.exists && { ifAbsent: "" }) };
+  if (file.size <= PART_BYTES) await put(upload, "content", last, file, 0, signal);
+  else await storeInParts(upload, file, last, signal);
+  upload.sentBytes = file.size;
+  return "done";
+}
+
+async function storeInParts(
+  upload: Upload,
+  file: File,
+  last: Readonly<Record<string, string>>,
+  signal: AbortSignal,
+): Promise<void> {
+  const partBytes = Math.max(PART_BYTES, Math.ceil(file.size / PARTS_MAX));
+  if (partBytes > PART_BYTES_MAX) throw new Refusal("The file is too large for a browser. In a terminal, run: qdfs put");
+  const parts = Math.ceil(file.size / partBytes);
+  const id = (): Readonly<Record<string, string>> => (upload.multipart ? { upload: upload.multipart.upload } : {});
+  for (let number = (upload.multipart?.parts ?? 0) + 1; number <= parts; number++) {
+    const start = (number - 1) * partBytes;
+    const query = { path: upload.path, number, totalBytes: file.size, ...id() };
+    const answer = await put(upload, "part", query, file.slice(start, start + partBytes), start, signal);
+    upload.multipart = { upload: answer.upload, parts: number };
+  }
+  signal.throwIfAborted();
+  try {
+    await post("upload", { ...last, parts, ...id() });
+  } catch (error) {
+    if (error instanceof Refusal && error.field === "parts") upload.multipart = undefined; // so a retry starts again
+    throw error;
+  }
+}
+
+/** Sends a body with XMLHttpRequest, because `fetch` does not report its progress. `start`: the body's offset in the file. */
+function put(upload: Upload, call: string, query: Query, body: Blob, start: number, signal: AbortSignal) {
+  return new Promise<{ readonly upload: string }>((resolve, reject) => {
+    signal.throwIfAborted();
+    const request = new XMLHttpRequest();
+    const abort = (): void => request.abort();
+    request.open("PUT", addressOf(call, query));
+    request.responseType = "json";
+    request.upload.onprogress = ({ loaded }) => {
+      upload.sentBytes = start + loaded;
+      queueChanged.soon();
+    };
+    // Once the server has the whole body, it may store it. Only its answer tells.
+    request.upload.onload = () => signal.removeEventListener("abort", abort);
+    request.onloadend = () => {
+      signal.removeEventListener("abort", abort);
+      const { status, response } = request;
+      if (status === 200 && response !== null) return resolve(response);
+      if (response?.code === "NOT_FOUND") upload.multipart = undefined; // it has expired, so a retry starts again
+      const otherwise =
+        status === 0 ? "The connection was lost, or the file cannot be read." : `The server answered with status ${status}.`;
+      reject(new Refusal(response?.message ?? otherwise));
+    };
+    signal.addEventListener("abort", abort);
+    request.send(body);
+  });
+}

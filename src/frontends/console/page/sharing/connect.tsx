@@ -1,0 +1,133 @@
+/** How S3 clients reach this cluster, and their configuration to copy. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { UserCredentials } from "../../models/admin-model.ts";
+import { clientConfigs, parseEndpoint, reachableEndpoint } from "../../models/client-configs.ts";
+import type { Sharing } from "../../models/model.ts";
+import { type Fields, Form, Input } from "../common/form.tsx";
+import { Failure } from "../common/notice.tsx";
+import { Command } from "../common/parts.tsx";
+import { ask, Refusal, useAnswer } from "../common/server.ts";
+import { useSession } from "../common/session.ts";
+
+export function ConnectView() {
+  const { user = "ACCESS_KEY" } = useSession();
+  return (
+    <>
+      <header>
+        <h1>Connect</h1>
+        <p class="soft">
+          An S3 client needs the endpoint, the region and a key. Put your secret key in the place of SECRET_KEY, or{" "}
+          <a href="#/keys">create a key</a> to get a complete configuration.
+        </p>
+      </header>
+      <Connection credentials={{ accessKey: user, secretKey: "SECRET_KEY" }} />
+    </>
+  );
+}
+
+interface NewSecretProps {
+  /** Whose secret it is. */
+  readonly name: string;
+  readonly credentials: UserCredentials;
+  readonly onDone: () => void;
+}
+
+/** A secret key that has just been created, with everything else that a client needs. */
+export function NewSecret({ name, credentials, onDone }: NewSecretProps) {
+  const banner = useRef<HTMLParagraphElement>(null);
+  // The button that had the focus is gone.
+  useEffect(() => banner.current?.focus(), [credentials]);
+  return (
+    <div class="connect">
+      <p class="banner warning" tabIndex={-1} ref={banner}>
+        Copy the secret key of {name} now. It is not shown again.
+      </p>
+      <Value label="Access key">{credentials.accessKey}</Value>
+      <Value label="Secret key">{credentials.secretKey}</Value>
+      <Connection credentials={credentials} />
+      <p>
+        <button type="button" onClick={onDone}>
+          Done
+        </button>
+      </p>
+    </div>
+  );
+}
+
+function Value({ label, children }: { readonly label: string; readonly children: string }) {
+  return (
+    <div>
+      <strong>{label}</strong>
+      <Command>{children}</Command>
+    </div>
+  );
+}
+
+/** Behind a proxy or in a container, the server cannot know its address. So the browser remembers what the user has typed. */
+export function rememberedEndpoint({ endpoint }: Sharing) {
+  const name = `endpoint instead of ${endpoint}`;
+  return {
+    get: (): string => localStorage.getItem(name) ?? reachableEndpoint(endpoint ?? "", location.hostname),
+    set: (typed: string): void => (typed === "" ? localStorage.removeItem(name) : localStorage.setItem(name, typed)),
+  };
+}
+
+function Connection({ credentials }: { readonly credentials: UserCredentials }) {
+  const { answer: sharing, failure, again } = useAnswer("sharing", () => ask<Sharing>("sharing"));
+  const [client, choose] = useState("aws");
+  if (sharing === undefined) return <Failure>{failure}</Failure>;
+  const remembered = rememberedEndpoint(sharing);
+  const [endpoint, region] = [remembered.get(), sharing.region ?? "us-east-1"];
+  const correct = async ({ endpoint: typed = "" }: Fields): Promise<void> => {
+    const parsed = typed.trim() === "" ? "" : parseEndpoint(typed);
+    if (parsed === undefined) throw new Refusal("Enter a URL without a path, such as https://s3.example.com.", "endpoint");
+    remembered.set(parsed);
+    again();
+  };
+  const form = (
+    <Form action="Use this endpoint" onSubmit={correct}>
+      <Input
+        key={endpoint}
+        label="S3 endpoint for clients"
+        name="endpoint"
+        first={endpoint}
+        placeholder="http://10.0.0.5:9000"
+        hint="This browser remembers it, also for share links."
+      />
+    </Form>
+  );
+  if (endpoint === "")
+    return (
+      <div class="connect">
+        <p>
+          This console does not run beside an S3 gateway, so it does not know the endpoint. Enter the address that{" "}
+          <code>qdfs up</code> or <code>qdfs s3</code> printed at its start.
+        </p>
+        {form}
+      </div>
+    );
+  const configs = clientConfigs({ endpoint, region, ...credentials, bucket: "backups" });
+  const config = configs.find((one) => one.client === client);
+  return (
+    <div class="connect">
+      <Value label="S3 endpoint">{endpoint}</Value>
+      <details>
+        <summary>Clients use another address, such as that of a proxy</summary>
+        {form}
+      </details>
+      <Value label={sharing.region === null ? "Region, unless the gateway has another --region" : "Region"}>{region}</Value>
+      <div>
+        <strong>Configuration</strong>
+        <fieldset class="row choices" aria-label="Client">
+          {configs.map((one) => (
+            <button type="button" key={one.client} aria-pressed={one === config} onClick={() => choose(one.client)}>
+              {one.client}
+            </button>
+          ))}
+        </fieldset>
+        <small class="soft">{config?.about}</small>
+        <Command name={`the configuration for ${client}`}>{config?.text ?? ""}</Command>
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,72 @@
+/** Creates a presigned URL, with which anybody can download a file until the URL expires. */
+import { useState } from "preact/hooks";
+import type { Link, Sharing } from "../../models/model.ts";
+import { Choice, type Fields, Form } from "../common/form.tsx";
+import { Command } from "../common/parts.tsx";
+import { ask, useAnswer } from "../common/server.ts";
+import { when } from "../common/times.ts";
+import { rememberedEndpoint } from "./connect.tsx";
+
+const LIFETIMES = [
+  ["10m", "10 minutes"],
+  ["1h", "1 hour"],
+  ["1d", "1 day"],
+  ["3d", "3 days"],
+  ["7d", "7 days"],
+] as const;
+
+export function Share({ path }: { readonly path: string }) {
+  const { answer: sharing, failure } = useAnswer("sharing", () => ask<Sharing>("sharing"));
+  const [link, show] = useState<Link>();
+  if (sharing === undefined) return failure === undefined ? null : <p class="banner warning">{failure}</p>;
+  const remembered = rememberedEndpoint(sharing);
+  const create = async (fields: Fields): Promise<void> => {
+    show(undefined);
+    show(await ask<Link>("link", { path }, { method: "POST", body: new URLSearchParams(fields) }));
+    remembered.set(fields.endpoint ?? "");
+  };
+  return (
+    <section>
+      <Form action="Create link" onSubmit={create} onInput={() => show(undefined)}>
+        <Choice label="Valid for" name="ttl" options={LIFETIMES} first="1d" />
+        <label>
+          S3 endpoint
+          <input name="endpoint" type="url" defaultValue={remembered.get()} placeholder="http://10.0.0.5:9000" required />
+          <small>The address at which recipients reach S3. It is signed, so it cannot be edited in the link.</small>
+        </label>
+        {sharing.region === null && (
+          <label>
+            Region
+            <input name="region" defaultValue="us-east-1" required />
+          </label>
+        )}
+        {sharing.needsKey && (
+          <>
+            <label>
+              Access key
+              <input name="accessKey" autocomplete="off" autocapitalize="off" spellcheck={false} required />
+              <small>An S3 key that may read the file.</small>
+            </label>
+            <label>
+              Secret key
+              <input name="secretKey" type="password" autocomplete="off" required />
+            </label>
+          </>
+        )}
+      </Form>
+      <div class="link" role="status">
+        {link !== undefined && (
+          <>
+            <Command>{link.url}</Command>
+            <small>
+              Anybody with this link gets the current version until {when(link.untilMs)}.{" "}
+              <a href={link.url} target="_blank" rel="noreferrer">
+                Open link
+              </a>
+            </small>
+          </>
+        )}
+      </div>
+    </section>
+  );
+}

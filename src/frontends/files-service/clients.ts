@@ -1,0 +1,97 @@
+/** The clients with which the service Files acts for its callers. */
+
+import type { Client } from "../../client/client.ts";
+import { assert, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import type { Cancel, Timers } from "../../core/ports.ts";
+
+/** Each credential has its own connections to the DataNodes. */
+export const CREDENTIALS_MAX = 32;
+const IDLE_MS = 60_000;
+
+interface Delegate {
+  readonly client: Client;
+  calls: number;
+  cancelClose?: Cancel;
+}
+
+/** A `server` client fetches only the cluster map in the server's name. It is never handed to a call. */
+export type ClientKind = "anonymous" | "server";
+
+export class Clients {
+  readonly #connect: (kind: ClientKind) => Promise<Client>;
+  readonly #timers: Timers;
+  readonly #connected = new Map<ClientKind, Promise<Client>>();
+  /** By delegation, the least recently used first. */
+  readonly #delegates = new Map<string, Delegate>();
+  #isClosed = false;
+
+  constructor(connect: (kind: ClientKind) => Promise<Client>, timers: Timers) {
+    this.#connect = connect;
+    this.#timers = timers;
+  }
+
+  /** Runs `work` with a client that has the rights of the delegation. @throws QdfsError OVERLOADED, CLUSTER_UNREACHABLE */
+  async use<T>(delegation: string | undefined, work: (client: Client) => Promise<T>): Promise<T> {
+    if (delegation === undefined) return await work(await this.#client("anonymous"));
+    const delegate = this.#delegate(await this.#client("server"), delegation);
+    delegate.cancelClose?.();
+    delegate.calls += 1;
+    try {
+      return await work(delegate.client);
+    } catch (error) {
+      throw explainOldServer(error);
+    } finally {
+      delegate.calls -= 1;
+      if (delegate.calls === 0 && !this.#isClosed)
+        delegate.cancelClose = this.#timers.after(IDLE_MS, () => this.#drop(delegation));
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const { cancelClose } of this.#delegates.values()) cancelClose?.();
+    await Promise.all([...this.#connected.values()].map((client) => client.then((one) => one.close(), ignoreFailure)));
+  }
+
+  #client(kind: ClientKind): Promise<Client> {
+    if (this.#isClosed) throw new QdfsError("SHUTTING_DOWN", "the server is stopping");
+    let client = this.#connected.get(kind);
+    if (client === undefined) {
+      client = this.#connect(kind);
+      this.#connected.set(kind, client);
+      client.catch(() => this.#connected.delete(kind));
+    }
+    return client;
+  }
+
+  #delegate(server: Client, delegation: string): Delegate {
+    if (!this.#delegates.has(delegation) && this.#delegates.size >= CREDENTIALS_MAX) {
+      const [idle] = [...this.#delegates].find(([, { calls }]) => calls === 0) ?? [];
+      if (idle === undefined) throw new QdfsError("OVERLOADED", `this server is busy with ${CREDENTIALS_MAX} other credentials`);
+      this.#drop(idle);
+    }
+    const delegate = this.#delegates.get(delegation) ?? { client: server.onBehalfOf(delegation), calls: 0 };
+    assert(delegate.client !== server, "a caller never gets the rights of the server");
+    this.#delegates.delete(delegation);
+    this.#delegates.set(delegation, delegate);
+    return delegate;
+  }
+
+  #drop(delegation: string): void {
+    const delegate = this.#delegates.get(delegation);
+    this.#delegates.delete(delegation);
+    delegate?.cancelClose?.();
+    void delegate?.client.close();
+  }
+}
+
+/** A server before version 0.5.0 takes a delegation for the name of an S3 key, and refuses it in words that blame this server. */
+function explainOldServer(error: unknown): unknown {
+  if (!(error instanceof QdfsError) || error.code !== "ACCESS_DENIED" || !error.message.endsWith("cannot speak for others"))
+    return error;
+  return new QdfsError(
+    error.code,
+    "a server older than version 0.5.0 refuses the credential. Upgrade all servers to use Files",
+    error.details,
+  );
+}

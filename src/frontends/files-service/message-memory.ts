@@ -1,0 +1,41 @@
+/** Limits the memory for the messages of Files. The client limits that for chunks. */
+
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { budgeted } from "../../core/base/memory/memory-budget.ts";
+import { CHUNK_MEMORY_WAIT_MS, MESSAGE_BYTES_MAX, MIB } from "../../core/limits.ts";
+import type { Timers } from "../../core/ports.ts";
+
+/** gRPC copies a message once, and its size is not known before it has arrived. */
+const SLOT_BYTES = 2 * MESSAGE_BYTES_MAX;
+const POOL_BYTES = 512 * MIB;
+/** One slow client alone must not stop the others. */
+const SLOTS_MIN = 2;
+
+export class MessageMemory {
+  readonly #slots = new Semaphore(Math.max(SLOTS_MIN, Math.floor(budgeted("fileMessages", POOL_BYTES) / SLOT_BYTES)));
+  readonly #timers: Timers;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** Runs `work` with room for one message, which it may release early. @throws QdfsError OVERLOADED, or the signal's reason */
+  async hold<T>(signal: AbortSignal, work: (release: () => void) => Promise<T>): Promise<T> {
+    signal.throwIfAborted();
+    const { granted, cancel } = this.#slots.request(1, this.#timers, CHUNK_MEMORY_WAIT_MS);
+    signal.addEventListener("abort", cancel);
+    let isHeld = await granted;
+    signal.removeEventListener("abort", cancel);
+    if (!isHeld) throw signal.reason ?? new QdfsError("OVERLOADED", "this server has no free memory for another transfer");
+    const release = (): void => {
+      if (isHeld) this.#slots.give();
+      isHeld = false;
+    };
+    try {
+      return await work(release);
+    } finally {
+      release();
+    }
+  }
+}

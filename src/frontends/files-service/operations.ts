@@ -1,0 +1,126 @@
+/** Translates the messages of files.proto into calls of the client, and the results back. */
+
+import type { Client } from "../../client/client.ts";
+import type { Content, ExpectedVersion, PutOptions, ReadOptions } from "../../client/types.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import {
+  type DeleteFileRequest,
+  type FileChangeReply,
+  type FileInfo,
+  type FileReply,
+  type FileVersionsReply,
+  type FileVersionsRequest,
+  type GetFileRequest,
+  Kind,
+  type ListFilesReply,
+  type ListFilesRequest,
+  type PutFileRequest,
+  type StatFileRequest,
+  type Version,
+} from "../../core/wire/messages.ts";
+
+/** Pages of these sizes stay below the 4 MiB that gRPC clients accept by default. */
+const ENTRIES_MAX = 1_000;
+const VERSIONS_MAX = 100;
+
+export interface OpenedFile {
+  /** The reply without its content. */
+  readonly reply: FileReply;
+  /** The size of the requested range. */
+  readonly sizeBytes: number;
+  /** Each piece is overwritten once the next one is requested. */
+  readonly body: AsyncIterable<Uint8Array>;
+}
+
+/** The operations of one call. */
+export class FileOperations {
+  readonly #client: Client;
+  readonly #path: string;
+  readonly #by: string;
+  readonly #readers = new Set<NodeNumber>();
+  #acceptors: readonly NodeNumber[] = [];
+
+  /** `path` is the absolute path of the request. `by` is recorded as the author in an open cluster. */
+  constructor(client: Client, path: string, by: string) {
+    this.#path = path;
+    this.#by = by;
+    this.#client = client.observed((node, { held, mutated }) => {
+      if (held) this.#readers.add(node);
+      if (mutated?.nodes?.length) this.#acceptors = mutated.nodes;
+    });
+  }
+
+  async put(request: PutFileRequest, content: Content, options: PutOptions): Promise<FileChangeReply> {
+    const { ifAbsent, ack, contentType, metadata, modifiedAtMs } = request;
+    const { version, random, guarantee, node, sizeBytes, checksum } = await this.#client.put(this.#path, content, {
+      ...options,
+      ifAbsent,
+      ifVersion: expectedIn(request),
+      ack: ack || undefined,
+      contentType,
+      metadata,
+      modifiedAtMs: modifiedAtMs || undefined,
+      by: this.#by,
+    });
+    return { version, versionId: random, guarantee, coordinator: node, datanodes: namesOf(this.#acceptors), sizeBytes, checksum };
+  }
+
+  async delete(request: DeleteFileRequest): Promise<FileChangeReply> {
+    const { version, random, node } = await this.#client.remove(this.#path, { ifVersion: expectedIn(request), by: this.#by });
+    const datanodes = namesOf(this.#acceptors);
+    return { version, versionId: random, guarantee: "linearizable", coordinator: node, datanodes, sizeBytes: 0, checksum: "" };
+  }
+
+  async open(request: GetFileRequest): Promise<OpenedFile> {
+    const { offset, length } = request;
+    const found = await this.#client.get(this.#path, readOptionsOf(request));
+    const sizeBytes = Math.min(found.version.sizeBytes - offset, length || Number.POSITIVE_INFINITY);
+    const isWhole = sizeBytes === found.version.sizeBytes;
+    const { passingBody } = isWhole ? found : found.withRange({ start: offset, end: offset + Math.max(1, sizeBytes) - 1 });
+    return { reply: this.#replyOf(found), sizeBytes, body: passingBody };
+  }
+
+  async stat(request: StatFileRequest): Promise<FileReply> {
+    return this.#replyOf(await this.#client.stat(this.#path, readOptionsOf(request)));
+  }
+
+  async list({ recursive, datanode, eventual, limit, after }: ListFilesRequest): Promise<ListFilesReply> {
+    const count = Math.min(limit || ENTRIES_MAX, ENTRIES_MAX);
+    const listing = this.#client.list(this.#path, { recursive, node: datanode || undefined, eventual, limit: count + 2, after });
+    const found = await Array.fromAsync(listing);
+    // A file and a directory can have the same path. They stay on one page, because the next one begins after that path.
+    const end = found[count]?.path === found[count - 1]?.path ? count + 1 : count;
+    const last = found.length > end ? found[end - 1] : undefined;
+    return { entries: found.slice(0, end), nextAfter: last?.path ?? "", incomplete: listing.incomplete };
+  }
+
+  async versions({ limit, below }: FileVersionsRequest): Promise<FileVersionsReply> {
+    const count = Math.min(limit || VERSIONS_MAX, VERSIONS_MAX);
+    const found = await this.#client.versions(this.#path, { limit: count + 1, below: below || undefined });
+    const last = found.length > count ? found[count - 1] : undefined;
+    return { versions: found.slice(0, count).map(infoOf), nextBelow: last?.version ?? 0, datanodes: namesOf(this.#readers) };
+  }
+
+  #replyOf({ version, guarantee }: { readonly version: Version; readonly guarantee: string }): FileReply {
+    return { file: infoOf(version), content: NO_BYTES, guarantee, datanodes: namesOf(this.#readers) };
+  }
+}
+
+function expectedIn({ ifVersion, ifVersionId }: DeleteFileRequest): ExpectedVersion | undefined {
+  if (ifVersion === 0 && ifVersionId !== "") throw new QdfsError("BAD_USAGE", "if_version_id needs if_version");
+  return ifVersion === 0 ? undefined : { version: ifVersion, random: ifVersionId };
+}
+
+function readOptionsOf({ version, eventual }: StatFileRequest): ReadOptions {
+  return { version, consistency: eventual ? "eventual" : "strong" };
+}
+
+function infoOf(version: Version): FileInfo {
+  return { ...version, versionId: version.operation.random, link: version.kind === Kind.LINK, deleted: version.tombstone };
+}
+
+function namesOf(nodes: Iterable<NodeNumber>): readonly string[] {
+  return [...nodes].sort((a, b) => a - b).map(nodeName);
+}

@@ -1,0 +1,13 @@
+/** Connects the front end of the service Files to the cluster of the server in which it runs. */
+
+import { diskSpills, temporaryDirectories } from "../../adapters/storage/files/spill-file.ts";
+import type { OpenFiles } from "../../adapters/transport/grpc/files.ts";
+import { connect } from "../../client/connect.ts";
+import { Clients } from "./clients.ts";
+import { FrontEnd } from "./front-end.ts";
+
+export const openFiles: OpenFiles = async ({ runtime, http, credentials }) => {
+  const options = { runtime, addresses: [http], cacheDir: null, openSpill: diskSpills(temporaryDirectories(), runtime.log) };
+  const clients = new Clients((kind) => connect(kind === "server" ? { ...options, credentials } : options), runtime.timers);
+  return new FrontEnd(clients, runtime.timers);
+};

@@ -1,0 +1,178 @@
+/**
+ * The access keys that a gateway accepts. It reads them again every second, because keys are added and removed elsewhere. There
+ * are two kinds of clusters:
+ * * A secure cluster has keys for different people and services (`qdfs key create`). Their secrets stay at the SuperNode,
+ *   except for keys that may sign with version 2.
+ * * An open cluster has keys that allow everything (open-keys.ts).
+ */
+
+import type { Client } from "../../client/client.ts";
+import { dayKeyOf } from "../../core/access/s3-keys.ts";
+import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { isUsersAccount } from "../../core/cluster/accounts.ts";
+import type { Cancel, Clock, Timers } from "../../core/ports.ts";
+import type { SigningKey } from "../../core/wire/messages.ts";
+import type { Secret } from "../s3-protocol/secrets.ts";
+import type { AccessKey } from "./keys/open-keys.ts";
+import type { Caller } from "./policy/decide.ts";
+
+export interface KnownKey extends Caller {
+  /** This field tells a key from a KnownUser, and keeps the compiler from accepting a user in the place of a key. */
+  readonly kind?: undefined;
+  readonly secret: Secret;
+  /** The name of the account that owns the key. Undefined in an open cluster. */
+  readonly owner?: string;
+  /** The key's permissions. Undefined in an open cluster, or if the SuperNode is too old to report them. */
+  readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies" | "untilMs"> | undefined;
+  /** In an open cluster: a gateway was started with this key, whereas the others come from `qdfs key create`. */
+  readonly isOfGateway?: boolean;
+  /** For an alias, the stored key that it stands for. Policies name that key as their author, so that they outlast the alias. */
+  readonly aliasOf?: Caller;
+}
+
+/** A key that one gateway accepts while it runs, and that is stored nowhere. */
+export interface KeyAlias extends AccessKey {
+  /** The stored access key whose permissions the alias has. */
+  readonly of: string;
+}
+
+/** DataNodes reject an expired key, but never see it in a request that a policy grants, so the gateway checks as well. */
+export function hasExpired({ rights }: KnownKey, nowMs: number): boolean {
+  return rights !== undefined && rights.untilMs !== 0 && nowMs > rights.untilMs;
+}
+
+type Keys = ReadonlyMap<string, KnownKey>;
+
+const KNOWN_MS = 1_000;
+/** A secure cluster hands out signing keys for only a few days, so even an idle gateway must refresh them at this interval. */
+const UNUSED_MS = 3_600_000;
+/** While the cluster is unreachable, requests wait for the keys only once in ten seconds. */
+const UNREACHABLE_MS = 10_000;
+
+export class AccessKeys {
+  readonly #read: (timeoutMs: number) => Promise<Keys>;
+  readonly #clock: Clock;
+  #keys: Keys = new Map();
+  #owners: ReadonlySet<string | undefined> = new Set();
+  #usersAccount: KnownKey | undefined;
+  #alias: KeyAlias | undefined;
+  #untilMs = 0;
+  #lastRead: "done" | "denied" | "failed" = "done";
+  #refreshing: Promise<void> | undefined;
+
+  /** `read`: reads the current keys. `keys`: the initial keys. */
+  constructor(read: (timeoutMs: number) => Promise<Keys>, keys: Keys, clock: Clock) {
+    this.#read = read;
+    this.#clock = clock;
+    this.#adopt(keys);
+  }
+
+  /** The key with which the gateway acts for users. `get` does not find it, so that nobody can sign with it. */
+  get usersAccount(): KnownKey | undefined {
+    return this.#usersAccount;
+  }
+
+  get(accessKey: string): KnownKey | undefined {
+    const alias = this.#alias;
+    const stored = this.#keys.get(accessKey);
+    if (stored !== undefined || accessKey !== alias?.accessKey) return stored;
+    const original = this.#keys.get(alias.of);
+    return original && { ...original, accessKey, secret: alias.secretKey, aliasOf: original };
+  }
+
+  /** Returns false if a stored key has the same access key but another secret; the alias then has no effect. */
+  addAlias(alias: KeyAlias): boolean {
+    this.#alias = alias;
+    const secret = this.get(alias.accessKey)?.secret;
+    if (typeof secret !== "object") return secret === alias.secretKey;
+    return [...secret].every(([day, dayKey]) => dayKeyOf(alias.secretKey, day).equals(dayKey));
+  }
+
+  /** The accounts that have a key. */
+  owners(): ReadonlySet<string | undefined> {
+    return this.#owners;
+  }
+
+  /** Whether `name` is a known access key, or the name of an account that has one. */
+  hasKeyNamed(name: string): boolean {
+    return this.get(name) !== undefined || this.#owners.has(name);
+  }
+
+  /** Reads the keys again if they are older than a second. */
+  async refresh(): Promise<void> {
+    if (this.#clock.monotonicMs() < this.#untilMs) return;
+    this.#refreshing ??= this.#readAgain().finally(() => {
+      this.#refreshing = undefined;
+    });
+    await this.#refreshing;
+  }
+
+  /** Whether the cluster refuses the gateway's own token. It asks now, unless the last attempt has recently failed. */
+  async isGatewayRefused(): Promise<boolean> {
+    await this.#refreshing; // it may have been answered before the token was revoked
+    if (this.#lastRead === "done") this.#untilMs = 0;
+    await this.refresh();
+    return this.#lastRead === "denied";
+  }
+
+  /** Reads the keys every hour, even if there are no requests. */
+  keepFresh(timers: Timers): Cancel {
+    let cancel: Cancel = () => {};
+    const later = (): void => {
+      cancel = timers.after(UNUSED_MS, () => {
+        later();
+        void this.refresh();
+      });
+    };
+    later();
+    return () => cancel();
+  }
+
+  #adopt(keys: Keys): void {
+    const all = [...keys.values()];
+    this.#usersAccount = all.find(({ name, accessKey }) => isUsersAccount(name, accessKey));
+    this.#keys = new Map([...keys].filter(([, key]) => key !== this.#usersAccount));
+    this.#owners = new Set(all.map(({ owner }) => owner));
+  }
+
+  async #readAgain(): Promise<void> {
+    let knownMs = UNREACHABLE_MS;
+    try {
+      this.#adopt(await this.#read(KNOWN_MS));
+      knownMs = KNOWN_MS;
+      this.#lastRead = "done";
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      this.#lastRead = codeOf(error) === "ACCESS_DENIED" ? "denied" : "failed";
+    }
+    this.#untilMs = this.#clock.monotonicMs() + knownMs;
+  }
+}
+
+/**
+ * Loads the access keys of a secure cluster.
+ * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the client is not a gateway
+ */
+export async function keysOfAccounts(client: Client, clock: Clock): Promise<AccessKeys> {
+  const read = async (timeoutMs?: number): Promise<Keys> => {
+    const keys = await client.signingKeys(timeoutMs);
+    return new Map(
+      keys.map(({ accessKey, owner, days, secretKey, ...rights }) => {
+        const secret = secretKey || new Map(days.map(({ day, key }) => [day, key]));
+        return [accessKey, { accessKey, name: owner, owner, secret, rights: rights.role === "" ? undefined : rights }];
+      }),
+    );
+  };
+  try {
+    return new AccessKeys(read, await read(), clock);
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === "ACCESS_DENIED")
+      throw new QdfsError(code, "an S3 gateway needs a token of its own: qdfs token create --role gateway");
+    if (code !== "CLUSTER_UNREACHABLE") throw error;
+    throw new QdfsError(
+      code,
+      `an S3 gateway gets its signing keys from the SuperNode, so it cannot start now: ${messageOf(error)}`,
+    );
+  }
+}

@@ -1,0 +1,119 @@
+/** Lists everybody who can reach a bucket, for `qdfs bucket access`. */
+
+import type { Client } from "../../client/client.ts";
+import { isOpen } from "../../core/cluster/accounts.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { SecurityMode } from "../../core/wire/messages.ts";
+import { type AccessKeys, hasExpired } from "./access-keys.ts";
+import { type AnyCaller, type EffectiveGrant, effectiveGrants, hypotheticalContext } from "./effective-grants.ts";
+import { listedKeys } from "./listed-keys.ts";
+import { isManager } from "./managing.ts";
+import { Owners } from "./owners.ts";
+import { type KnownUser, UserDirectory } from "./user-directory.ts";
+import { readUsers } from "./users/administration.ts";
+import type { Group, User, Users } from "./users/model.ts";
+
+interface Principal {
+  readonly kind: "everybody" | "group" | "user" | "service-account" | "key" | "token" | "direct";
+  readonly name: string;
+  /** The user of a service account. */
+  readonly user?: string;
+  /** The access key of an S3 key. */
+  readonly accessKey?: string;
+  /** The members of a group. */
+  readonly members?: readonly string[];
+}
+
+export type AccessRow = Principal & EffectiveGrant;
+
+export interface BucketAccess {
+  readonly rows: readonly AccessRow[];
+  /** The names of the principals whose policies are too complex to analyse completely. */
+  readonly incomplete: readonly string[];
+}
+
+type Subject = readonly [Principal, AnyCaller];
+
+const UNLIMITED = { statement: null, limitedBy: [] } as const;
+const MANAGER: EffectiveGrant = {
+  source: "manager",
+  via: "the right to change all users' policies",
+  actions: ["Manage"],
+  ...UNLIMITED,
+};
+
+/** @throws BucketError NoSuchBucket. QdfsError ACCESS_DENIED: the client is not an admin */
+export async function bucketAccess(client: Client, runtime: Runtime, bucket: string): Promise<BucketAccess> {
+  const { keys, signers } = await listedKeys(client, runtime);
+  const owners = new Owners(client, runtime, keys);
+  const settings = await owners.gateway.buckets.require(bucket);
+  const nowMs = runtime.clock.wallMs();
+  const audited = { bucket, settings, policy: await owners.gateway.policies.of(bucket), owners, nowMs };
+  const subjects: Subject[] = [
+    [{ kind: "everybody", name: "*" }, undefined],
+    ...userSubjects(await readUsers(client, runtime), keys, nowMs),
+    ...signers
+      .filter((key) => !hasExpired(key, nowMs))
+      .map((key): Subject => [{ kind: "key", name: key.name, accessKey: key.accessKey }, key]),
+  ];
+  const rows: AccessRow[] = [];
+  const incomplete: string[] = [];
+  for (const [principal, caller] of subjects) {
+    const { grants, isComplete } = await effectiveGrants(audited, caller);
+    if (!isComplete) incomplete.push(principal.name);
+    // A bucket cannot grant anything to a group.
+    for (const grant of grants)
+      if (principal.kind !== "group" || grant.source === "user-policy") rows.push({ ...principal, ...grant });
+    if (isManager(hypotheticalContext(caller, nowMs))) rows.push({ ...principal, ...MANAGER });
+  }
+  return { rows: [...rows, ...(await directAccess(client, bucket, nowMs))], incomplete };
+}
+
+/** The groups, and the users and service accounts that gateways accept. */
+function* userSubjects(all: Users, keys: AccessKeys, nowMs: number): Generator<Subject> {
+  for (const group of [...all.groups.values()].sort((a, b) => (a.name < b.name ? -1 : 1))) {
+    const member = newMemberOf(all, group, nowMs);
+    if (member !== undefined) yield [{ kind: "group", name: group.name, members: group.members }, member];
+  }
+  const directory = new UserDirectory(all);
+  for (const name of [...[...all.users.keys()].sort(), ...[...all.serviceAccounts.keys()].sort()]) {
+    const caller = directory.get(name, nowMs);
+    if (caller === undefined || keys.hasKeyNamed(caller.name) || keys.get(name) !== undefined) continue;
+    yield [caller.serviceAccount ? { kind: "service-account", name, user: caller.name } : { kind: "user", name }, caller];
+  }
+}
+
+/** An imaginary user that has only the policies of this group. */
+function newMemberOf(all: Users, group: Group, nowMs: number): KnownUser | undefined {
+  const name = "(new member)";
+  const user: User = {
+    name,
+    id: "",
+    secretKey: "",
+    isEnabled: true,
+    sessionEpoch: 0,
+    policies: [],
+    createdAtMs: nowMs,
+    updatedAtMs: nowMs,
+  };
+  const groups = new Map([[group.name, { ...group, members: [name] }]]);
+  return new UserDirectory({ ...all, users: new Map([[name, user]]), groups }).get(name, nowMs);
+}
+
+/** Access that does not pass a gateway, so that no policy or ACL applies to it. */
+async function directAccess(client: Client, bucket: string, nowMs: number): Promise<readonly AccessRow[]> {
+  const rows: AccessRow[] = [];
+  if (client.map.security?.mode !== SecurityMode.SECURE) {
+    const via = "the DataNodes' own ports, which require no token";
+    rows.push({ kind: "direct", name: "*", source: "open-cluster", via, actions: ["Read", "Write"], ...UNLIMITED });
+  }
+  for (const { name, role, prefixes, untilMs, s3 } of isOpen(client.map) ? [] : await client.accounts()) {
+    if (s3 || (untilMs !== 0 && nowMs > untilMs) || !["reader", "writer", "admin", "gateway"].includes(role)) continue;
+    // A gateway acts with the rights of any S3 key.
+    const paths = role === "gateway" ? ["/"] : prefixes.filter((path) => path === "/" || `${path}/`.startsWith(`/${bucket}/`));
+    const actions = role === "reader" ? ["Read"] : ["Read", "Write"];
+    for (const path of paths)
+      rows.push({ kind: "token", name, source: "role", via: `the role ${role} for ${path}`, actions, ...UNLIMITED });
+  }
+  return rows;
+}

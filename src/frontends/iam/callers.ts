@@ -1,0 +1,132 @@
+/** Finds out who has signed a request: an S3 key, a user, a service account, or a session of one of these. */
+
+import { signingTimeMs } from "../../core/cluster/time/running-time.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { S3Error } from "../s3-protocol/s3-error.ts";
+import { noSuchKey, type Secrets, type Signed } from "../s3-protocol/secrets.ts";
+import type { AccessKeys } from "./access-keys.ts";
+import { KnownUsers, NOBODY } from "./known-users.ts";
+import type { Owners } from "./owners.ts";
+import { type Identity, Sessions, type Signer } from "./sessions.ts";
+import type { UserDirectory } from "./user-directory.ts";
+import { UserRegister } from "./users/register.ts";
+
+/** The access keys that qdfs generates, for keys, sessions and the admin API's service accounts. */
+const GENERATED_KEY = /^(?:QDF[ST][0-9A-F]{16}|[0-9A-F]{20})$/;
+
+/** Both fields are undefined for a request that is not signed. */
+export interface Authenticated {
+  readonly signed: Signed | undefined;
+  readonly signer: Signer | undefined;
+}
+
+interface UsersOfAccount {
+  readonly accessKey: string;
+  readonly register: UserRegister;
+  readonly known: KnownUsers;
+}
+
+export class Callers {
+  readonly #keys: AccessKeys;
+  readonly #owners: Owners;
+  readonly #runtime: Runtime;
+  readonly #sessions: Sessions;
+  #users: UsersOfAccount | undefined;
+
+  constructor(keys: AccessKeys, owners: Owners, runtime: Runtime) {
+    this.#keys = keys;
+    this.#owners = owners;
+    this.#runtime = runtime;
+    this.#sessions = new Sessions(keys, runtime.clock);
+  }
+
+  /**
+   * `verify` checks the signature of a request, and may run twice.
+   * @throws S3Error as `verify`; InvalidAccessKeyId, InvalidToken, ExpiredToken, ServiceUnavailable
+   */
+  authenticate(nowMs: number, verify: (secrets: Secrets) => Signed | undefined): Promise<Authenticated> {
+    return this.#withUsers(undefined, (users) => {
+      let identity: Identity | undefined;
+      const signed = verify((accessKey, token) => {
+        identity = this.#sessions.identify(accessKey, token, nowMs, users);
+        return identity?.secret;
+      });
+      return { signed, signer: signed && signerOf(signed, identity) };
+    });
+  }
+
+  /**
+   * Looks up who has an access key, without checking a signature. `ageMs`: how old the copy of the users may be.
+   * @throws S3Error InvalidAccessKeyId, InvalidToken, ExpiredToken, ServiceUnavailable
+   */
+  identify(accessKey: string, token?: string, ageMs?: number): Promise<Identity> {
+    return this.#withUsers(ageMs, (users) => {
+      const identity = this.#sessions.identify(accessKey, token, signingTimeMs(this.#runtime.clock), users);
+      if (identity === undefined) throw noSuchKey(accessKey);
+      return identity;
+    });
+  }
+
+  /** Looks up the signer of a verified request again, because it may have been removed since. @throws S3Error as `identify` */
+  async signerOf(signed: Signed | undefined, ageMs?: number): Promise<Signer | undefined> {
+    return signed && signerOf(signed, await this.identify(signed.accessKey, signed.token, ageMs));
+  }
+
+  /** The secrets of all callers, for a signature that can be checked only once. Follow it with `signerOf`. */
+  async secrets(nowMs: number): Promise<Secrets> {
+    // S3 keys must work while the users cannot be read, so that failure is reported only to callers that are not S3 keys.
+    const read = await this.users().catch((failure: unknown) => ({ failure }));
+    return (accessKey, token) => {
+      const identity = this.#sessions.identify(accessKey, token, nowMs, "failure" in read ? NOBODY : read);
+      if (identity === undefined && "failure" in read) throw read.failure;
+      return identity?.secret;
+    };
+  }
+
+  /** Whether this text is or was an access key, and so is safe to log. It need not be valid. */
+  isAccessKey(text: string): boolean {
+    return this.#keys.get(text) !== undefined || this.#users?.known.hasSeen(text) === true || GENERATED_KEY.test(text);
+  }
+
+  /** The users that are in force. @throws S3Error ServiceUnavailable */
+  async users(ageMs?: number): Promise<UserDirectory> {
+    return (await this.#ofAccount()?.known.current(ageMs)) ?? NOBODY;
+  }
+
+  /** The register of the users, for changes. Undefined: this secure cluster does not have the account for users yet. */
+  get register(): UserRegister | undefined {
+    return this.#ofAccount()?.register;
+  }
+
+  /** Tries `find` without reading the users, and reads them only if it does not know the caller. */
+  async #withUsers<Found>(ageMs: number | undefined, find: (users: UserDirectory) => Found): Promise<Found> {
+    await this.#keys.refresh();
+    const current = ageMs === undefined ? this.#ofAccount()?.known.ifCurrent : undefined;
+    if (current !== undefined) return find(current);
+    try {
+      return find(NOBODY);
+    } catch (error) {
+      if (!(error instanceof S3Error) || (error.code !== "InvalidAccessKeyId" && error.code !== "InvalidToken")) throw error;
+    }
+    return find(await this.users(ageMs));
+  }
+
+  /** Users belong to one account. When it is revoked or replaced, everything that was read with it is forgotten. */
+  #ofAccount(): UsersOfAccount | undefined {
+    const account = this.#keys.usersAccount;
+    if (account === undefined) this.#users = undefined;
+    else if (account.accessKey !== this.#users?.accessKey) {
+      const { accessKey, owner, secret } = account;
+      if (owner !== undefined && typeof secret !== "string") return undefined;
+      const sealing = typeof secret === "string" ? { accessKey, secretKey: secret } : undefined;
+      const register = new UserRegister(this.#owners.storeFor(account).client, this.#runtime, sealing);
+      this.#users = { accessKey, register, known: new KnownUsers(register, this.#runtime.clock) };
+    }
+    return this.#users;
+  }
+}
+
+function signerOf({ accessKey, algorithm, authType, signedAtMs }: Signed, identity: Identity | undefined): Signer {
+  if (identity === undefined) throw noSuchKey(accessKey);
+  return { ...identity, algorithm, authType, signedAtMs };
+}

@@ -1,0 +1,53 @@
+/** Who may manage users, and who may manage their own service accounts. */
+
+import { isRootAccount } from "../../core/cluster/accounts.ts";
+import { hasExpired } from "./access-keys.ts";
+import { type CallerContext, conditionValues, contextFor } from "./condition-values.ts";
+import type { UserAction } from "./policy/actions.ts";
+import type { Question } from "./policy/decide.ts";
+import { isDenied, ruleOn } from "./policy/user-rights.ts";
+
+/**
+ * Managers are the users who are allowed `admin:*`, the root key, and in an open cluster the key of any gateway. Other
+ * keys, service accounts and sessions manage nobody, so that they cannot create credentials that outlast or exceed their own.
+ */
+export function isManager(context: CallerContext): boolean {
+  const { signer, nowMs } = context;
+  if (signer === undefined || signer.session !== undefined) return false;
+  const { caller } = signer;
+  if (caller.kind === "user")
+    return caller.serviceAccount === undefined && ruleOn(caller.policies, questionFor("Manage", context))?.isAllowed === true;
+  if (caller.owner === undefined) return caller.isOfGateway === true;
+  const { rights } = caller;
+  const hasAllRights = rights?.role === "writer" && rights.policies === true && rights.prefixes.includes("/");
+  return isRootAccount(caller.owner) && hasAllRights && !hasExpired(caller, nowMs);
+}
+
+/** Whether the caller is a user that signs with its own secret, and no policy denies it the actions on service accounts. */
+export function mayManageOwnServiceAccounts(context: CallerContext): boolean {
+  return mayActOnItself("ManageOwnServiceAccounts", context);
+}
+
+/** Whether the caller is a user that signs with its own secret, and no policy denies it `admin:CreateUser`. */
+export function mayChangeOwnSecret(context: CallerContext): boolean {
+  return mayActOnItself("ChangeOwnSecret", context);
+}
+
+function mayActOnItself(action: UserAction, context: CallerContext): boolean {
+  const { caller, session } = context.signer ?? {};
+  if (caller?.kind !== "user" || caller.serviceAccount !== undefined || session !== undefined) return false;
+  return !isDenied(caller.policies, questionFor(action, context));
+}
+
+/** Everybody may call AssumeRole, except for users to whom a policy denies it. */
+export function mayAssumeRole(context: CallerContext): boolean {
+  const caller = context.signer?.caller;
+  return caller?.kind !== "user" || !isDenied(caller.policies, questionFor("AssumeRole", context));
+}
+
+/** Conditions see only the keys about the caller and its connection, as for a listing of buckets. */
+function questionFor(action: UserAction, context: CallerContext): Question {
+  const need = { action: "ListAllMyBuckets", bucket: "", key: "" } as const;
+  const valuesOf = (key: string) => conditionValues(key, contextFor(context, need), need, undefined);
+  return { caller: context.signer?.caller, action, resource: "", valuesOf };
+}

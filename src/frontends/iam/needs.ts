@@ -1,0 +1,91 @@
+/**
+ * The rights that a request needs: the action of its operation (operations.ts), and the actions for what its headers ask in
+ * addition. They follow Amazon's "Required permissions for Amazon S3 API operations".
+ */
+
+import { LOCK } from "../../core/cluster/retention/locks.ts";
+import { TAGGING } from "../s3-protocol/attributes.ts";
+import { PUBLIC_READ } from "../s3-protocol/canned-acl.ts";
+import type { SupportedOptions } from "../s3-protocol/demands.ts";
+import type { S3Request } from "../s3-protocol/request.ts";
+import { copySource, type Target } from "../s3-protocol/target.ts";
+import { isTrue, oneOf } from "../s3-protocol/values.ts";
+import { type Action, OF_VERSION } from "./policy/actions.ts";
+
+/** One permission that a request requires. For an action on a bucket, `key` is "". */
+export interface RequiredPermission extends Target {
+  readonly action: Action;
+}
+
+/** A request and its operation. */
+export interface OperationRequest {
+  readonly request: S3Request;
+  readonly operation: SupportedOptions & { readonly name: string; readonly action: Action };
+}
+
+/** The value of a header, or undefined if the operation ignores it: an ignored header must not influence authorization. */
+export function usedHeader({ request, operation }: OperationRequest, name: string): string | undefined {
+  return operation.headers.has(name) ? request.headers.get(name) : undefined;
+}
+
+/** As usedHeader, for a parameter of the query. */
+export function usedParameter({ request, operation }: OperationRequest, name: string): string | undefined {
+  return operation.query.has(name) ? request.query.get(name) : undefined;
+}
+
+/** Whether the request is a copy that keeps the tags of its source, and therefore ignores `x-amz-tagging`. */
+export function inheritsTags(asked: OperationRequest): boolean {
+  const name = "x-amz-tagging-directive";
+  return asked.operation.headers.has(name) && oneOf(name, usedHeader(asked, name), ["COPY", "REPLACE"]) !== "REPLACE";
+}
+
+export function permissionFor(action: Action, target: Target): RequiredPermission {
+  return { ...target, action: target.versionId === undefined ? action : (OF_VERSION[action] ?? action) };
+}
+
+export function requiredPermissions(asked: OperationRequest): readonly RequiredPermission[] {
+  const { request, operation } = asked;
+  const { action } = operation;
+  const target = { bucket: request.bucket, key: request.key, versionId: usedParameter(asked, "versionId") };
+  const needs = [action, ...impliedActions(asked)].map((one) => permissionFor(one, target));
+  return operation.headers.has("x-amz-copy-source") ? [...needs, permissionFor("GetObject", copySource(asked))] : needs;
+}
+
+function impliedActions(asked: OperationRequest): readonly Action[] {
+  const sent = (name: string): string => usedHeader(asked, name) ?? "";
+  const isOn = (name: string): boolean => isTrue(name, sent(name));
+  // The result of a write that is conditional on an ETag reveals the ETag, so it also requires GetObject.
+  const comparesEtag = (): boolean => ["if-match", "if-none-match"].some((name) => !["", "*"].includes(sent(name).trim()));
+  const bypass = () => isOn("x-amz-bypass-governance-retention") && "BypassGovernanceRetention";
+  const only = (...actions: readonly (Action | false)[]) => actions.filter((one) => one !== false);
+  switch (asked.operation.action) {
+    case "GetObjectAttributes":
+      return ["GetObject"];
+    case "DeleteObject":
+      return only(bypass(), comparesEtag() && "GetObject");
+    case "PutObject":
+      return only(
+        sent("x-amz-acl") === PUBLIC_READ && "PutObjectAcl",
+        sent(TAGGING) !== "" && !inheritsTags(asked) && "PutObjectTagging",
+        sent(LOCK.MODE) !== "" && "PutObjectRetention",
+        sent(LOCK.HOLD) !== "" && "PutObjectLegalHold",
+        comparesEtag() && "GetObject",
+      );
+    case "CreateBucket":
+      return only(
+        sent("x-amz-acl") === PUBLIC_READ && "PutBucketAcl",
+        sent("x-amz-object-ownership") !== "" && "PutBucketOwnershipControls",
+        isOn("x-amz-bucket-object-lock-enabled") && "PutBucketObjectLockConfiguration",
+        isOn("x-amz-bucket-object-lock-enabled") && "PutBucketVersioning",
+      );
+    default:
+      return only(bypass());
+  }
+}
+
+/** Response headers that are sent only to callers with an additional permission, listed by that permission. */
+export const GUARDED_HEADERS: readonly (readonly [Action, readonly string[]])[] = [
+  ["GetObjectTagging", ["x-amz-tagging-count"]],
+  ["GetObjectRetention", [LOCK.MODE, LOCK.UNTIL]],
+  ["GetObjectLegalHold", [LOCK.HOLD]],
+];

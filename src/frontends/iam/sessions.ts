@@ -1,0 +1,195 @@
+/**
+ * Temporary credentials from STS `AssumeRole`. Nothing is stored: the token holds the parent key, the expiry and the session
+ * policy. The session's access key and secret are derived from the token and the parent key's secret. So every gateway can verify
+ * them, a modified token yields different credentials, and revoking the parent key revokes its sessions. The parent
+ * key can also be that of a user or a service account.
+ */
+
+import { createHmac } from "node:crypto";
+import * as v from "valibot";
+import { dayKeyOf } from "../../core/access/s3-keys.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { isSameSecret } from "../../core/base/same-secret.ts";
+import type { Clock, Random } from "../../core/ports.ts";
+import { invalidValue, refused, S3Error } from "../s3-protocol/s3-error.ts";
+import type { Secret, Signed } from "../s3-protocol/secrets.ts";
+import type { XmlElements } from "../s3-protocol/xml.ts";
+import { type AccessKeys, hasExpired, type KnownKey } from "./access-keys.ts";
+import { ACCOUNT, userArn } from "./policy/arn.ts";
+import { needsExistingTags, type Policy, parsePolicy } from "./policy/parse.ts";
+import { parseUserPolicy } from "./policy/user-dialect.ts";
+import type { UserRights } from "./policy/user-rights.ts";
+import type { KnownUser, UserDirectory } from "./user-directory.ts";
+
+export const SESSION_SEC = { min: 900, usual: 3_600, max: 7 * 24 * 3_600 } as const;
+/** Size limit of a minified session policy. It is part of the token, which must fit into the 16 KiB of request headers. */
+export const SESSION_POLICY_BYTES_MAX = 4_096;
+/** The same limit as in AWS STS. A longer name is truncated, because it is part of the token. */
+const SESSION_NAME_LENGTH_MAX = 64;
+const KNOWN_MAX = 2_000;
+/** AssumeRole parameters that are accepted but grant nothing: there are no roles, and policies cannot refer to session tags. */
+const WITHOUT_EFFECT =
+  /^(?:Action|Version|RoleArn|RoleSessionName|ExternalId|SourceIdentity|(?:Tags|TransitiveTagKeys)(?:\..*)?)$/;
+
+const Token = v.object({
+  key: v.string(),
+  /** For a user or a service account, its `sessionBinding` when the session began. */
+  user: v.optional(v.string()),
+  day: v.string(),
+  untilMs: v.number(),
+  nonce: v.string(),
+  name: v.optional(v.string()),
+  policy: v.optional(v.string()),
+});
+
+export interface Session {
+  readonly name: string;
+  readonly untilMs: number;
+  /** The session policy. Undefined: the session has all permissions of its parent key. */
+  readonly policy: Policy | undefined;
+  readonly needsTags: boolean;
+}
+
+/** The key, user or session that a request's credentials belong to. */
+export interface Identity {
+  /** For a session, the key or user that began it. */
+  readonly caller: KnownKey | KnownUser;
+  readonly secret: Secret;
+  readonly session?: Session;
+}
+
+/** Who has signed a request, and how. A caller that has proved itself without an S3 signature has only its identity. */
+export type Signer = Identity & Partial<Pick<Signed, "algorithm" | "authType" | "signedAtMs">>;
+
+export class Sessions {
+  readonly #keys: AccessKeys;
+  readonly #clock: Clock;
+  /** Cache of verified sessions, keyed by token. */
+  readonly #known = new BoundedCache<string, Session>(KNOWN_MAX);
+
+  constructor(keys: AccessKeys, clock: Clock) {
+    this.#clock = clock;
+    this.#keys = keys;
+  }
+
+  /** Undefined: there is no such access key. @throws S3Error InvalidToken, ExpiredToken */
+  identify(accessKey: string, token: string | undefined, nowMs: number, users: UserDirectory): Identity | undefined {
+    const own = this.#keys.get(accessKey) ?? this.#userWith(accessKey, users);
+    if (own !== undefined || token === undefined) return own && { caller: own, secret: own.secret };
+    const said = parseToken(token);
+    if (said === undefined) return undefined;
+    if (nowMs > said.untilMs) throw new S3Error("ExpiredToken", "The provided token has expired.");
+    const user = said.user === undefined ? undefined : this.#userWith(said.key, users);
+    const key = said.user === undefined ? this.#keys.get(said.key) : user?.sessionBinding === said.user ? user : undefined;
+    const derived = key && credentialsOf(key, said.day, token);
+    if (key === undefined || derived === undefined || !isSameSecret(accessKey, derived.accessKey))
+      throw new S3Error("InvalidToken", "The token is not that of this access key, or the key that began the session has ended.");
+    let session = this.#known.get(token);
+    if (session === undefined) {
+      const policy = said.policy === undefined ? undefined : parseSessionPolicy(said.policy, key);
+      const needsTags = policy !== undefined && needsExistingTags(policy);
+      session = { name: said.name ?? said.nonce, untilMs: said.untilMs, policy, needsTags };
+      this.#known.set(token, session);
+    }
+    return { caller: key, secret: derived.secretKey, session };
+  }
+
+  /** A user that shares a name with an S3 key is refused, because it would get what bucket policies grant to that key. */
+  #userWith(accessKey: string, users: UserDirectory): KnownUser | undefined {
+    // A service account expires by the cluster time, which does not follow a clock that is set back.
+    const user = users.get(accessKey, this.#clock.wallMs());
+    return user === undefined || this.#keys.hasKeyNamed(user.name) || this.#keys.get(accessKey) ? undefined : user;
+  }
+}
+
+/** All policies that apply to a user or to one of its sessions. */
+export function userRightsOf({ policies }: KnownUser, session: Session | undefined): UserRights {
+  if (session?.policy === undefined) return policies;
+  const own = { title: "The policy of the session", statements: session.policy.statements };
+  return { granting: policies.granting, limiting: [...policies.limiting, own] };
+}
+
+function parseSessionPolicy(text: string, { kind }: Identity["caller"]): Policy {
+  return kind === "user" ? parseUserPolicy(text) : parsePolicy(text, undefined);
+}
+
+/**
+ * Carries out a request to STS, and returns the name of its action and its result.
+ * @throws S3Error AccessDenied, InvalidArgument, NotImplemented; BucketError MalformedPolicy
+ */
+export function stsResult(
+  identity: Identity,
+  asked: ReadonlyMap<string, string>,
+  nowMs: number,
+  random: Random,
+): { readonly action: string; readonly result: XmlElements } {
+  const { caller: key, session } = identity;
+  const action = asked.get("Action");
+  if (action !== "AssumeRole" && action !== "GetCallerIdentity")
+    throw refused(`the action ${action} of STS`, " It has only AssumeRole and GetCallerIdentity.");
+  if (key.kind !== "user" && hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
+  if (action === "AssumeRole") return { action, result: assumeRole(identity, asked, nowMs, random) };
+  const { Arn, id } = session === undefined ? { Arn: userArn(key.name), id: key.name } : assumedRole(key, session.name);
+  return { action, result: { Arn, UserId: id, Account: ACCOUNT } };
+}
+
+function assumedRole(key: Identity["caller"], sessionName: string): Record<"Arn" | "id", string> {
+  return { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${key.name}/${sessionName}`, id: `${key.name}:${sessionName}` };
+}
+
+function assumeRole(identity: Identity, asked: ReadonlyMap<string, string>, nowMs: number, random: Random): XmlElements {
+  const { caller: key, session } = identity;
+  if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
+  const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(asked);
+  const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
+  if (unknown !== undefined) throw refused(`${unknown[0]} in AssumeRole`);
+  if (!/^\d+$/.test(duration)) throw invalidValue("DurationSeconds", duration);
+  if (Number(duration) < SESSION_SEC.min || Number(duration) > SESSION_SEC.max)
+    throw new S3Error("InvalidArgument", `DurationSeconds is from ${SESSION_SEC.min} to ${SESSION_SEC.max}.`);
+  if (sent !== "") parseSessionPolicy(sent, key);
+  const policy = sent === "" ? undefined : JSON.stringify(JSON.parse(sent.replace(/^\ufeff/, "")));
+  if (Buffer.byteLength(policy ?? "") > SESSION_POLICY_BYTES_MAX)
+    throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
+  const untilMs = Math.floor(nowMs / 1_000 + Number(duration)) * 1_000;
+  const day = new Date(nowMs).toISOString().slice(0, 10).replaceAll("-", "");
+  const name = asked.get("RoleSessionName")?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;
+  const parent =
+    key.kind === "user" ? { key: key.serviceAccount?.accessKey ?? key.name, user: key.sessionBinding } : { key: key.accessKey };
+  const said: v.InferOutput<typeof Token> = { ...parent, day, untilMs, nonce: random.hex(16), name, policy };
+  const token = Buffer.from(JSON.stringify(said)).toString("base64url");
+  const derived = credentialsOf(key, day, token);
+  if (derived === undefined) throw new S3Error("ServiceUnavailable", "This gateway has no signing key for today.");
+  const { Arn, id } = assumedRole(key, name ?? said.nonce);
+  return {
+    Credentials: {
+      AccessKeyId: derived.accessKey,
+      SecretAccessKey: derived.secretKey,
+      SessionToken: token,
+      Expiration: new Date(untilMs).toISOString().replace(".000", ""),
+    },
+    AssumedRoleUser: { Arn, AssumedRoleId: id },
+  };
+}
+
+function parseToken(token: string): v.InferOutput<typeof Token> | undefined {
+  try {
+    return v.parse(Token, JSON.parse(Buffer.from(token, "base64url").toString()));
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Derives a session's credentials; undefined if the gateway has no signing key for that day. The HMAC input contains a line
+ * break, which no region name does, so the result cannot collide with a signing key.
+ */
+function credentialsOf(
+  { secret }: Identity["caller"],
+  day: string,
+  token: string,
+): Record<"accessKey" | "secretKey", string> | undefined {
+  const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
+  if (dayKey === undefined) return undefined;
+  const digits = createHmac("sha512", dayKey).update(`qdfs session\n${token}`).digest("hex");
+  return { accessKey: `QDFT${digits.slice(0, 16).toUpperCase()}`, secretKey: digits.slice(64, 104) };
+}

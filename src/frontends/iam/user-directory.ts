@@ -1,0 +1,131 @@
+/** One state of the stored users, indexed for requests. Parsing is slow, so a policy is parsed when it is first needed. */
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
+import type { Caller } from "./policy/decide.ts";
+import { needsExistingTags, type Statement } from "./policy/parse.ts";
+import { parseUserPolicy } from "./policy/user-dialect.ts";
+import type { AttachedPolicy, UserRights } from "./policy/user-rights.ts";
+import { type Group, isFromMinio, type ServiceAccount, type User, type Users } from "./users/model.ts";
+import { policyNamed } from "./users/named-policies.ts";
+
+/**
+ * A user, or one of its service accounts. `name` and `accessKey` are both the name of the user, because bucket policies count a
+ * service account as its user. Unlike a KnownKey, a user has no rights of its own in the cluster, and no function that acts with
+ * a caller's own rights accepts this type.
+ */
+export interface KnownUser extends Caller {
+  readonly kind: "user";
+  readonly secret: string;
+  readonly user: User;
+  /** Undefined: the user signs with its own secret. */
+  readonly serviceAccount: ServiceAccount | undefined;
+  readonly policies: UserRights;
+  /** Whether a decision needs the tags of the stored object. */
+  readonly needsTags: boolean;
+  /** Sessions carry this text, and end when it changes. */
+  readonly sessionBinding: string;
+}
+
+/** Parsed policies that are kept. Each has up to 20 KiB of text. */
+const PARSED_MAX = 2_000;
+const DENY_EVERYTHING = parseUserPolicy('{"Statement": {"Effect": "Deny", "Action": "*", "Resource": "*"}}').statements;
+
+/** By text, so that a change of the users does not make the gateway parse their policies again. */
+const parsed = new BoundedCache<string, readonly Statement[]>(PARSED_MAX);
+
+export class UserDirectory {
+  readonly users: Users;
+  readonly #known = new Map<string, KnownUser>();
+  readonly #named = new Map<string, Attached>();
+  #groupsByMember: Map<string, Group[]> | undefined;
+
+  constructor(users: Users) {
+    this.users = users;
+  }
+
+  /** Undefined: no user or service account has this access key, or it is disabled or has expired. */
+  get(accessKey: string, nowMs: number): KnownUser | undefined {
+    const known = this.#known.get(accessKey) ?? this.#load(accessKey);
+    const expiresAtMs = known?.serviceAccount?.expiresAtMs ?? 0;
+    return expiresAtMs !== 0 && nowMs >= expiresAtMs ? undefined : known;
+  }
+
+  #load(accessKey: string): KnownUser | undefined {
+    const serviceAccount = this.users.serviceAccounts.get(accessKey);
+    const user = this.users.users.get(serviceAccount?.user ?? accessKey);
+    if (user === undefined || !user.isEnabled) return undefined;
+    if (serviceAccount !== undefined && (!serviceAccount.isEnabled || serviceAccount.userId !== user.id)) return undefined;
+    const isMoved = isFromMinio(user);
+    const granting = [
+      ...user.policies.map((name) => this.#policy(name, `the user ${user.name}`, isMoved)),
+      ...this.#groupsOf(user).flatMap((group) => this.#policiesOf(group, isMoved)),
+    ];
+    const text = serviceAccount?.policy;
+    const limiting =
+      text === undefined ? [] : [titled(statementsOf(text, isMoved), `The policy of the service account ${accessKey}`)];
+    const known: KnownUser = {
+      kind: "user",
+      name: user.name,
+      accessKey: user.name,
+      secret: (serviceAccount ?? user).secretKey,
+      user,
+      serviceAccount,
+      policies: { granting, limiting },
+      needsTags: [...granting, ...limiting].some(needsExistingTags),
+      sessionBinding: [user.id, user.sessionEpoch, serviceAccount?.updatedAtMs].join(":"),
+    };
+    this.#known.set(accessKey, known);
+    return known;
+  }
+
+  /** As in MinIO, a disabled group locks its members out, whatever their other policies allow. */
+  #policiesOf({ name, isEnabled, policies }: Group, isMoved: boolean): readonly AttachedPolicy[] {
+    if (!isEnabled) return [denyingEverything(`The group ${name}, which is disabled,`)];
+    return policies.map((policy) => this.#policy(policy, `the group ${name}`, isMoved));
+  }
+
+  #policy(name: string, holder: string, isMoved: boolean): AttachedPolicy {
+    const key = `${isMoved} ${name}`;
+    if (!this.#named.has(key)) this.#named.set(key, statementsOf(policyNamed(this.users, name)?.text, isMoved));
+    return titled(this.#named.get(key), `The policy ${name} of ${holder}`);
+  }
+
+  #groupsOf({ name }: User): readonly Group[] {
+    if (this.#groupsByMember === undefined) {
+      this.#groupsByMember = new Map();
+      for (const group of this.users.groups.values()) {
+        for (const member of group.members) {
+          if (!this.#groupsByMember.has(member)) this.#groupsByMember.set(member, []);
+          this.#groupsByMember.get(member)?.push(group);
+        }
+      }
+    }
+    return this.#groupsByMember.get(name) ?? [];
+  }
+}
+
+/** The statements of a policy. Undefined: the policy is missing, or this version cannot parse it. */
+type Attached = readonly Statement[] | undefined;
+
+function statementsOf(text: string | undefined, isMoved: boolean): Attached {
+  if (text === undefined) return undefined;
+  try {
+    const key = `${isMoved} ${text}`;
+    const statements = parsed.get(key) ?? parseUserPolicy(text, isMoved).statements;
+    parsed.set(key, statements);
+    return statements;
+  } catch (error) {
+    if (error instanceof BucketError) return undefined;
+    throw error;
+  }
+}
+
+/** A policy that cannot be read may contain a Deny, so it denies everything. */
+function titled(statements: Attached, title: string): AttachedPolicy {
+  if (statements !== undefined) return { title, statements };
+  return denyingEverything(`${title}, which this version of qdfs cannot enforce,`);
+}
+
+function denyingEverything(title: string): AttachedPolicy {
+  return { title, statements: DENY_EVERYTHING };
+}

@@ -1,0 +1,64 @@
+/** The bucket settings that a mount must respect. Every top-level directory of the cluster is a bucket. */
+
+import type { Client } from "../../client/client.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
+import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { bucketOf } from "../buckets/bucket-name.ts";
+import { Buckets } from "../buckets/buckets.ts";
+import { bindingSettings, skipUnreadable, WRITE_RULES } from "../buckets/object-writes.ts";
+import { Recent } from "../buckets/recent.ts";
+import { BestEffortRequests } from "./best-effort.ts";
+
+const BUCKETS_MAX = 10_000;
+/** How long a write waits for the bucket's settings before it uses the last known ones. */
+const TIMEOUT_MS = 1_000;
+
+export class BucketRules {
+  readonly #buckets: Buckets;
+  readonly #log: Runtime["log"];
+  readonly #bestEffort: BestEffortRequests;
+  readonly #recent: Recent<BucketSettings | undefined>;
+  /** The result of the last successful read of each bucket's settings. */
+  readonly #last = new BoundedCache<string, { readonly settings?: BucketSettings | undefined; readonly isDenied?: true }>(
+    BUCKETS_MAX,
+  );
+
+  constructor(client: Client, runtime: Runtime) {
+    this.#buckets = new Buckets(client, runtime);
+    this.#log = runtime.log;
+    this.#bestEffort = new BestEffortRequests(runtime.timers, TIMEOUT_MS);
+    this.#recent = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+  }
+
+  /** The settings for a file or marker, at most a second old. Undefined: there are none. @throws QdfsError as a read */
+  async of(path: Path): Promise<BucketSettings | undefined> {
+    const bucket = bucketOf(path);
+    return bucket === undefined ? undefined : await this.#recent.get(bucket, () => this.#read(bucket));
+  }
+
+  /** Like `of`, but while the cluster does not answer, it returns the last known settings. Writes to the spool go on then. */
+  async lastKnown(path: Path): Promise<BucketSettings | undefined> {
+    await this.#bestEffort.ask(() => this.of(path));
+    return this.#last.get(bucketOf(path) ?? "")?.settings;
+  }
+
+  async #read(bucket: string): Promise<BucketSettings | undefined> {
+    try {
+      const stored = await this.#buckets.readSettings(bucket);
+      const settings = stored && bindingSettings(WRITE_RULES.mount, stored);
+      this.#last.set(bucket, { settings });
+      return settings;
+    } catch (error) {
+      skipUnreadable(WRITE_RULES.mount, error);
+      if (!this.#last.get(bucket)?.isDenied)
+        this.#log.warn("the token does not cover the whole bucket, so its quota and default retention are not applied", {
+          bucket,
+        });
+      this.#last.set(bucket, { isDenied: true });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * Exposes old versions as files. `DIR/.versions` has a directory for each file of DIR, deleted or not, with one file per version.
+ */
+
+import type { Client } from "../../client/client.ts";
+import type { VersionsOptions } from "../../client/types.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { joinPath } from "../../core/base/path.ts";
+import { Kind, type Version } from "../../core/wire/messages.ts";
+import type { Catalogue } from "./catalogue.ts";
+import { type FindOptions, type Found, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
+
+/** The hidden directory of versions. It is never listed, so tree walks skip it. A real entry with this name hides it. */
+export const VERSIONS_NAME = ".versions";
+
+/** How many recent versions to check for a readable one. Consecutive delete markers are rare, so a few suffice. */
+const NEWEST_VERSIONS = 8;
+
+/** The entries of a `.versions`. They have the mode and owner of the directory that it is in. */
+export class VersionsView implements View {
+  readonly isWritable = false;
+  readonly #client: Client;
+  readonly #catalogue: Catalogue;
+
+  constructor(client: Client, catalogue: Catalogue) {
+    this.#client = client;
+    this.#catalogue = catalogue;
+  }
+
+  async find(place: Place, name: string): Promise<Found | undefined> {
+    const file = joinPath(directoryOf(place), name);
+    if (!(await versionsOf(this.#client, file, { limit: NEWEST_VERSIONS })).some(isReadable)) return undefined;
+    return { type: "directory", version: place.stored, view: new FileVersionsView(this.#client) };
+  }
+
+  async list(place: Place, after: string, limit: number): Promise<NamesPage> {
+    const { names, next } = await this.#catalogue.list(directoryOf(place), after, limit, true);
+    return { names: names.filter(({ listedAs }) => listedAs === "file"), next };
+  }
+}
+
+/** The entries of a `.versions/NAME`. */
+class FileVersionsView implements View {
+  readonly isWritable = false;
+  readonly #client: Client;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  async find(place: Place, name: string, { withContent }: FindOptions): Promise<Found | undefined> {
+    const register = fileOf(place);
+    const version = /^[1-9]\d{0,14}$/.test(name) ? await this.#client.head(register, { version: Number(name) }) : undefined;
+    if (version === undefined) return undefined;
+    const inline = withContent ? await inlineOf(this.#client, register, version) : undefined;
+    return { type: typeOf(version), version, inline, register, view: this };
+  }
+
+  async list(place: Place, after: string, limit: number): Promise<NamesPage> {
+    const versions = await versionsOf(this.#client, fileOf(place), { limit, ...(after !== "" && { below: Number(after) }) });
+    return {
+      names: versions.filter(isReadable).map(({ version }) => ({ name: String(version), listedAs: "file" })),
+      next: versions.length < limit ? undefined : String(versions.at(-1)?.version),
+    };
+  }
+}
+
+/** `/a/.versions` → `/a/` */
+function directoryOf({ path }: Place): Path {
+  return path.slice(0, -VERSIONS_NAME.length);
+}
+
+/** `/a/.versions/b` → `/a/b` */
+function fileOf({ path }: Place): Path {
+  const slash = path.lastIndexOf("/");
+  return path.slice(0, slash - VERSIONS_NAME.length) + path.slice(slash + 1);
+}
+
+function isReadable({ tombstone, kind }: Version): boolean {
+  return !tombstone && kind !== Kind.DELETED;
+}
+
+async function versionsOf(client: Client, path: Path, options: VersionsOptions): Promise<readonly Version[]> {
+  try {
+    return await client.versions(path, options);
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") return [];
+    throw error;
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * Hashes bodies. MD5 and SHA-256 are slower than the rest of an upload. So large bodies are hashed in a thread of their own,
+ * while the main thread receives and sends.
+ */
+import { createHash } from "node:crypto";
+import { Semaphore } from "../../core/base/concurrency/semaphore.ts";
+import { assert } from "../../core/base/errors.ts";
+import { KIB } from "../../core/limits.ts";
+import type { Message, Reply } from "./hash-worker.ts";
+
+/** Bodies larger than this are hashed in the worker thread. */
+const INLINE_HASH_BYTES_MAX = 256 * KIB;
+/** The block size of the memory shared with the worker. A block holds the largest piece that a socket delivers. */
+const HASH_BLOCK_BYTES = 512 * KIB;
+const HASH_BLOCKS = 16;
+
+export interface BodyHash {
+  /** The piece may be overwritten as soon as this resolves. Calls must not overlap. */
+  update(piece: Uint8Array): Promise<void>;
+  /** The digests, in the order of the algorithms. Must be called at the end, even if the body was truncated. */
+  digests(): Promise<readonly Buffer[]>;
+}
+
+let thread: HashThread | undefined;
+
+/** `sizeBytes`: undefined if it is not known in advance. */
+export function bodyHash(algorithms: readonly string[], sizeBytes: number | undefined): BodyHash {
+  if (sizeBytes === undefined || sizeBytes > INLINE_HASH_BYTES_MAX) {
+    thread ??= new HashThread();
+    return thread.begin(algorithms);
+  }
+  const hashes = algorithms.map((algorithm) => createHash(algorithm));
+  return {
+    update: async (piece) => {
+      for (const hash of hashes) hash.update(piece);
+    },
+    digests: async () => hashes.map((hash) => hash.digest()),
+  };
+}
+
+/** In the executable, only entry points keep their folders. This file is at the root there. */
+const WORKER = import.meta.url.endsWith("/s3-protocol/hash-thread.ts")
+  ? "./hash-worker.ts"
+  : "./frontends/s3-protocol/hash-worker.ts";
+
+class HashThread {
+  readonly #worker = new Worker(new URL(WORKER, import.meta.url), { smol: true });
+  /** Memory that both threads see. Bodies wait while none is free. */
+  readonly #memory = new Uint8Array(new SharedArrayBuffer(HASH_BLOCKS * HASH_BLOCK_BYTES));
+  /** Where the free blocks begin. */
+  readonly #blocks = Array.from({ length: HASH_BLOCKS }, (_, index) => index * HASH_BLOCK_BYTES);
+  readonly #free = new Semaphore(HASH_BLOCKS);
+  readonly #ended = new Map<number, (digests: readonly Uint8Array[]) => void>();
+  /** For each partly filled block, the function that sends it to the worker. */
+  readonly #unsent = new Set<() => void>();
+  /** The number of blocks that the worker has not returned yet. */
+  #sentBlocks = 0;
+  #bodies = 0;
+  #open = 0;
+
+  constructor() {
+    this.#worker.unref();
+    this.#worker.postMessage(this.#memory.buffer satisfies Message);
+    this.#worker.onerror = ({ message }) => assert(false, `the thread that hashes does not fail: ${message}`);
+    this.#worker.onmessage = ({ data: reply }: MessageEvent<Reply>) => {
+      if (typeof reply === "number") {
+        this.#sentBlocks -= 1;
+        for (const flush of this.#unsent) flush();
+        this.#blocks.push(reply);
+        this.#free.give();
+      } else {
+        this.#ended.get(reply.body)?.(reply.digests);
+        this.#ended.delete(reply.body);
+        this.#open -= 1;
+        if (this.#open === 0) this.#worker.unref();
+      }
+    };
+  }
+
+  begin(algorithms: readonly string[]): BodyHash {
+    this.#bodies += 1;
+    const body = this.#bodies;
+    // The thread keeps the process alive only while it has work.
+    if (this.#open === 0) this.#worker.ref();
+    this.#open += 1;
+    const names = algorithms.join();
+    const post = (start: number, sizeBytes: number) =>
+      this.#worker.postMessage({ body, algorithms: names, start, sizeBytes } satisfies Message);
+    // Each message wakes the worker, so small pieces share a block while the worker is busy. A partly filled block is sent
+    // at the worker's next reply, so a stalled body does not keep it.
+    let block: number | undefined;
+    let filledBytes = 0;
+    const flush = (): void => {
+      if (block === undefined) return;
+      post(block, filledBytes);
+      this.#sentBlocks += 1;
+      this.#unsent.delete(flush);
+      block = undefined;
+      filledBytes = 0;
+    };
+    return {
+      update: async (piece) => {
+        for (let at = 0; at < piece.length; ) {
+          if (block === undefined) {
+            if (!this.#free.take()) await this.#free.wait();
+            block = this.#blocks.pop();
+            assert(block !== undefined, "each slot has a block");
+            this.#unsent.add(flush);
+          }
+          const part = piece.subarray(at, at + HASH_BLOCK_BYTES - filledBytes);
+          this.#memory.set(part, block + filledBytes);
+          filledBytes += part.length;
+          at += part.length;
+          if (filledBytes === HASH_BLOCK_BYTES || this.#sentBlocks === 0) flush();
+        }
+      },
+      digests: async () => {
+        flush();
+        const digests = await new Promise<readonly Uint8Array[]>((resolve) => {
+          this.#ended.set(body, resolve);
+          post(0, 0);
+        });
+        return digests.map((digest) => Buffer.from(digest));
+      },
+    };
+  }
+}

@@ -1,0 +1,42 @@
+/** The object that a request names. It is needed before the request is authorized, and so before there is a Call. */
+import type { Path } from "../../core/base/ids.ts";
+import { PATH_BYTES_MAX } from "../../core/limits.ts";
+import type { S3Request } from "./request.ts";
+import { invalidValue, S3Error } from "./s3-error.ts";
+
+/** What a request is about: an object, or one of its versions. */
+export interface Target {
+  readonly bucket: string;
+  readonly key: string;
+  /** Undefined: the current version. */
+  readonly versionId?: string | undefined;
+}
+
+export function targetOf({ request: { bucket, key, query } }: { readonly request: S3Request }): Target {
+  return { bucket, key, versionId: query.get("versionId") };
+}
+
+/** The name under which the store keeps an object. @throws S3Error KeyTooLongError */
+export function nameOf({ bucket, key }: Target): Path {
+  const name = `/${bucket}/${key}`;
+  if (Buffer.byteLength(name) <= PATH_BYTES_MAX) return name;
+  throw new S3Error("KeyTooLongError", "Your key is too long", { MaxSizeAllowed: 1_024 });
+}
+
+export function header({ request }: { readonly request: S3Request }, name: string): string | undefined {
+  return request.headers.get(name);
+}
+
+/** @throws S3Error InvalidArgument */
+export function copySource(call: { readonly request: S3Request }): Target {
+  const text = header(call, "x-amz-copy-source") ?? "";
+  const [name = "", query = ""] = text.split(/\?(.*)/s);
+  const [, versionId] = /^versionId=(.*)$/.exec(query) ?? [];
+  try {
+    const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodeURIComponent(name)) ?? [];
+    if (bucket !== "" && (query === "") === (versionId === undefined)) return { bucket, key, versionId };
+  } catch {
+    // Invalid percent-encoding gets the same error as a source without a bucket.
+  }
+  throw invalidValue("x-amz-copy-source", text);
+}

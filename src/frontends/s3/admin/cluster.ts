@@ -1,0 +1,109 @@
+/** The calls of `mc quota` and `mc admin info`, and the sizes that `mc stat` shows for a bucket. */
+import * as v from "valibot";
+import { several } from "../../../core/base/concurrency/parallel.ts";
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { nodeName } from "../../../core/base/ids.ts";
+import { arnOf } from "../../../core/bucket-settings/notification-rules.ts";
+import { NodeState, type NodeStatus } from "../../../core/wire/messages.ts";
+import { asS3Error, refused, S3Error } from "../../s3-protocol/s3-error.ts";
+import { type AdminCall, bodyOf, parameter, type Routes, timeOf } from "./admin-call.ts";
+import { AdminError } from "./admin-error.ts";
+
+const Amount = v.nullish(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
+const Quota = v.object({ quota: Amount, size: Amount, rate: Amount, requests: Amount, quotatype: v.nullish(v.string(), "") });
+
+const COUNTED_AT_ONCE = 4;
+const NOT_COUNTED = { count: 0, error: "qdfs does not count these" };
+
+export const CLUSTER_ROUTES: Routes = {
+  "PUT set-bucket-quota": { handler: setQuota },
+  "GET get-bucket-quota": { handler: getQuota },
+  "GET info": { handler: info },
+  "GET datausageinfo": { handler: dataUsage },
+};
+
+/** Older clients send the size as `quota`, and newer ones as `size`. 0 removes the quota. */
+async function setQuota(call: AdminCall): Promise<void> {
+  const { quota, size, rate, requests, quotatype } = bodyOf(call, Quota);
+  if (rate > 0 || requests > 0 || !["", "hard"].includes(quotatype)) throw refused("quotas other than a hard limit of the size");
+  await call.setQuota(parameter(call, "bucket"), size || quota || undefined);
+}
+
+async function getQuota(call: AdminCall): Promise<object> {
+  const { quotaBytes } = await call.cluster().buckets.requireCurrent(parameter(call, "bucket"));
+  const size = quotaBytes ?? 0;
+  return { quota: size, size, rate: 0, requests: 0, quotatype: quotaBytes === undefined ? undefined : "hard" };
+}
+
+/** Each DataNode appears as a server with one drive. A figure that is not available comes with an error instead. */
+async function info(call: AdminCall): Promise<object> {
+  const { client, buckets } = call.cluster();
+  const failed = (error: unknown): { readonly error: string } => {
+    if (asS3Error(error).cause !== undefined) throw error;
+    return { error: messageOf(error) };
+  };
+  const [status, metrics, usage, bucketCount] = await Promise.all([
+    client.status(),
+    client.serverMetrics(),
+    client.usage("/").catch(failed),
+    buckets.list().then(({ length }) => ({ count: length }), failed),
+  ]).catch((error: unknown) => {
+    throw codeOf(error) === "CLUSTER_UNREACHABLE" ? new AdminError("ClusterUnreachable", messageOf(error)) : error;
+  });
+  const network = Object.fromEntries(status.nodes.map((each) => [each.node.grpc, stateOf(each)]));
+  const onlineDisks = status.nodes.filter((each) => stateOf(each) === "online").length;
+  const { files = 0, sizeBytes = 0, incomplete } = "error" in usage ? { incomplete: usage.error } : usage;
+  return {
+    mode: status.state === "unavailable" ? "offline" : "online",
+    sqsARN: call.webhooks.size === 0 ? undefined : [...call.webhooks].map(arnOf),
+    deploymentID: status.clusterId,
+    buckets: bucketCount,
+    objects: { count: files, error: incomplete || undefined },
+    usage: { size: sizeBytes, error: incomplete || undefined },
+    versions: NOT_COUNTED,
+    deletemarkers: NOT_COUNTED,
+    backend: { backendType: "qdfs", onlineDisks, offlineDisks: status.nodes.length - onlineDisks },
+    servers: status.nodes.map((each, index) => {
+      const startedSec = /^process_start_time_seconds (\S+)$/m.exec(metrics.get(nodeName(each.node.number)) ?? "")?.[1];
+      const uptime = startedSec === undefined ? undefined : Math.max(1, Math.round(call.nowMs / 1_000 - Number(startedSec)));
+      const version = `qdfs ${each.version}`.trim();
+      return { state: stateOf(each), endpoint: each.node.grpc, uptime, version, network, drives: [driveOf(each, index)] };
+    }),
+  };
+}
+
+async function dataUsage(call: AdminCall): Promise<object> {
+  const { client, buckets } = call.cluster();
+  const usages = new Map<string, { readonly size: number; readonly objectsCount: number }>();
+  await several(await buckets.list(), COUNTED_AT_ONCE, async ({ name }) => {
+    const { files, sizeBytes, incomplete } = await client.usage(`/${name}`);
+    if (incomplete !== "") throw new S3Error("ServiceUnavailable", `The bucket ${name} cannot be counted: ${incomplete}`);
+    usages.set(name, { size: sizeBytes, objectsCount: files });
+  });
+  return {
+    lastUpdate: timeOf(call.nowMs),
+    bucketsCount: usages.size,
+    objectsCount: usages.values().reduce((sum, { objectsCount }) => sum + objectsCount, 0),
+    objectsTotalSize: usages.values().reduce((sum, { size }) => sum + size, 0),
+    bucketsUsageInfo: Object.fromEntries(usages),
+  };
+}
+
+function stateOf({ node }: NodeStatus): "online" | "offline" {
+  return node.state === NodeState.UP ? "online" : "offline";
+}
+
+function driveOf(status: NodeStatus, index: number): object {
+  const { node, capacityBytes, usedBytes, freeBytes } = status;
+  return {
+    endpoint: nodeName(node.number),
+    uuid: node.diskId,
+    state: stateOf(status) === "online" ? "ok" : "offline",
+    totalspace: capacityBytes,
+    usedspace: usedBytes,
+    availspace: freeBytes,
+    pool_index: -1,
+    set_index: -1,
+    disk_index: index,
+  };
+}

@@ -1,0 +1,135 @@
+/**
+ * The metrics of all servers at MinIO's URLs, so that Prometheus can scrape a container or a whole cluster through one port.
+ * docs/operations/monitoring.md says who may read them.
+ */
+import { createHmac } from "node:crypto";
+import * as v from "valibot";
+import type { Client } from "../../client/client.ts";
+import { mergeExpositions, metric } from "../../core/base/metrics/exposition.ts";
+import { isSameSecret } from "../../core/base/same-secret.ts";
+import type { Clock } from "../../core/ports.ts";
+import { hasExpired } from "../iam/access-keys.ts";
+import type { Callers } from "../iam/callers.ts";
+import type { Arrival } from "../iam/condition-values.ts";
+import { isManager } from "../iam/managing.ts";
+import { S3Error } from "../s3-protocol/s3-error.ts";
+
+/** With public metrics anybody may ask, so the servers are asked at most once in this time. */
+const CACHED_MS = 1_000;
+
+const OF_CLUSTER: readonly string[] = ["/minio/v2/metrics/cluster", "/minio/prometheus/metrics"];
+const OF_GATEWAY = "/minio/v2/metrics/node";
+/** MinIO's other groups of metrics, for which `mc admin prometheus generate` also writes jobs. */
+const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3(?:\/|$))/;
+
+export interface MetricsAccess {
+  /** Everybody may read the metrics. */
+  readonly isPublic?: boolean | undefined;
+  /** The bearer token that Prometheus sends. */
+  readonly token?: string | undefined;
+}
+
+interface Parts extends MetricsAccess {
+  readonly client: Pick<Client, "serverMetrics">;
+  readonly callers: Callers;
+  readonly clock: Clock;
+  /** The metrics of the gateways on this port. Undefined: they cannot be collected now. */
+  readonly own: () => Promise<string | undefined>;
+}
+
+interface TextAnswer {
+  readonly status: number;
+  readonly text: string;
+}
+
+const REFUSED: TextAnswer = {
+  status: 403,
+  text:
+    "The metrics need a bearer token: the gateway's QDFS_METRICS_TOKEN, or one from `mc admin prometheus generate`. " +
+    "In a secure cluster, mc needs a manager of users, or a key from `qdfs key create --signature-v2`, for that.",
+};
+
+const NOT_SERVED: TextAnswer = { status: 404, text: "qdfs serves all its metrics at /minio/v2/metrics/cluster." };
+
+const UNAVAILABLE: TextAnswer = { status: 503, text: "The first gateway of this port does not answer." };
+
+const Claims = v.object({ sub: v.string(), iss: v.literal("prometheus"), exp: v.number() });
+
+export class ClusterMetrics {
+  readonly #parts: Parts;
+  #cached: { readonly text: Promise<string>; untilMs: number } | undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Undefined: the request is not for metrics. A signed request never is, so S3 clients can use a bucket called minio. */
+  answer(method: string, target: string, arrival: () => Arrival, authorization = ""): Promise<TextAnswer> | undefined {
+    if (!target.startsWith("/minio/") || !["GET", "HEAD"].includes(method) || authorization.startsWith("AWS")) return undefined;
+    const [typed = "", query = ""] = target.split("?", 2);
+    const path = typed.replace(/\/$/, "");
+    if (query.includes("Signature=")) return undefined;
+    const bearer = /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1];
+    if (path === OF_GATEWAY || OF_CLUSTER.includes(path)) return this.#answer(path, bearer, arrival);
+    // Without a bearer token, this may be a read from a public bucket called minio.
+    return bearer !== undefined && OTHERS.test(path) ? Promise.resolve(NOT_SERVED) : undefined;
+  }
+
+  async #answer(path: string, bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {
+    const { isPublic } = this.#parts;
+    if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer, arrival)))) return REFUSED;
+    return path === OF_GATEWAY ? await this.ofGateway() : { status: 200, text: (await this.#ofCluster()).trimEnd() };
+  }
+
+  /** The metrics of the gateways on this port. The caller has checked who asks. */
+  async ofGateway(): Promise<TextAnswer> {
+    const text = await this.#parts.own();
+    return text === undefined ? UNAVAILABLE : { status: 200, text: text.trimEnd() };
+  }
+
+  async #accepts(bearer: string, arrival: () => Arrival): Promise<boolean> {
+    const { token, callers, clock } = this.#parts;
+    if (token !== undefined && isSameSecret(bearer, token)) return true;
+    // MinIO's client makes a JSON Web Token, and signs it with the secret key (HS512).
+    const [header, claims = "", signature = "", ...more] = bearer.split(".");
+    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Claims), Buffer.from(claims, "base64url").toString());
+    if (!parsed.success || more.length > 0 || parsed.output.exp * 1_000 < clock.wallMs()) return false;
+    try {
+      const signer = await callers.identify(parsed.output.sub);
+      const { caller, secret } = signer;
+      if (typeof secret !== "string") return false;
+      if (!isSameSecret(signature, createHmac("sha512", secret).update(`${header}.${claims}`).digest("base64url"))) return false;
+      // The metrics describe the whole cluster, so neither an ordinary user nor a key for some directories opens them.
+      if (caller.kind === "user") return isManager({ ...arrival(), signer, nowMs: clock.wallMs() });
+      return (
+        !hasExpired(caller, clock.wallMs()) && (caller.owner === undefined || caller.rights?.prefixes.includes("/") === true)
+      );
+    } catch (error) {
+      if (error instanceof S3Error) return false;
+      throw error;
+    }
+  }
+
+  async #ofCluster(): Promise<string> {
+    const { clock } = this.#parts;
+    if (this.#cached !== undefined && clock.monotonicMs() < this.#cached.untilMs) return await this.#cached.text;
+    const cached = { text: this.#collect(), untilMs: Number.POSITIVE_INFINITY };
+    this.#cached = cached;
+    return await cached.text.finally(() => {
+      cached.untilMs = clock.monotonicMs() + CACHED_MS;
+    });
+  }
+
+  async #collect(): Promise<string> {
+    const [servers, own = ""] = await Promise.all([this.#parts.client.serverMetrics(), this.#parts.own()]);
+    const answered = [...servers].flatMap(([name, text]) => (text === undefined ? [] : [[name, text] as const]));
+    const all = [...answered, ["gateway", own] as const];
+    return (
+      metric(
+        "qdfs_server_scraped",
+        "In the metrics of the whole cluster: 1 if the server gave the gateway its metrics, 0 if it did not answer.",
+        [...servers].map(([name, text]) => [`{server="${name}"}`, text === undefined ? 0 : 1]),
+      ) + mergeExpositions(all.map(([name, text]) => [`server="${name}"`, text]))
+    );
+  }
+}

@@ -1,0 +1,82 @@
+/** The operations on access control lists (canned-acl.ts). */
+
+import { aclsInForce, type BucketSettings, withGrants } from "../../../core/bucket-settings/settings.ts";
+import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
+import { PUBLIC_ACL } from "../../s3-protocol/attributes.ts";
+import { aclXml, cannedAclIn, isPublicAcl, isPublicObject, PUBLIC_READ } from "../../s3-protocol/canned-acl.ts";
+import { XmlNode } from "../../s3-protocol/parse-xml.ts";
+import { S3Error } from "../../s3-protocol/s3-error.ts";
+import { header, targetOf } from "../../s3-protocol/target.ts";
+import type { Call, S3Response } from "./call.ts";
+import { amendObject, requiredVersion } from "./versions.ts";
+
+/** Placeholder for the empty body of a request whose ACL is in the `x-amz-acl` header. */
+export const NO_DOCUMENT = new XmlNode("");
+/** MinIO ignores these public ACLs, too. They are refused where they would have to take effect. */
+const UNSUPPORTED_ACLS: readonly unknown[] = ["public-read-write", "authenticated-read"];
+
+/** Whether the ACL is public, and is to be stored as such. @throws S3Error as isPublicAcl */
+export function publishes({ authorizer }: Call, acl: string | undefined, settings: Partial<BucketSettings>): boolean {
+  const isDiscarded = authorizer.discardsPublicAcl(settings);
+  return isPublicAcl(isDiscarded && UNSUPPORTED_ACLS.includes(acl) ? PUBLIC_READ : acl, settings) && !isDiscarded;
+}
+
+/**
+ * The header to store with a new object if its ACL is public. The first public object in a bucket takes a second longer, because
+ * all gateways must learn of the changed bucket settings.
+ */
+export async function aclHeaders(
+  call: Call,
+  settings: BucketSettings,
+  acl = header(call, "x-amz-acl"),
+): Promise<Record<string, string>> {
+  if (!publishes(call, acl, settings)) return {};
+  const { buckets, request, by, random } = call;
+  const { publicGrants } = settings.publicGrants?.byObjects
+    ? settings
+    : await buckets.changeEverywhere(request.bucket, (old) => withGrants(old, { byObjects: true }, random.hex(16)), by);
+  return { [PUBLIC_ACL]: publicGrants?.id ?? "" };
+}
+
+/** @throws S3Error MalformedXML, InvalidRequest, NotImplemented */
+async function wantedAcl(call: Call): Promise<string> {
+  const [sent, named] = [await call.document(NO_DOCUMENT), header(call, "x-amz-acl")];
+  if (sent === NO_DOCUMENT && named !== undefined) return named;
+  if (sent === NO_DOCUMENT)
+    throw new S3Error("MalformedXML", "The request needs an access control list, or the header x-amz-acl.");
+  if (named !== undefined)
+    throw new S3Error("InvalidRequest", "A request has an access control list or the header x-amz-acl, not both.");
+  return cannedAclIn(sent);
+}
+
+export async function getBucketAcl({ buckets, request }: Call): Promise<S3Response> {
+  return { body: aclXml(aclsInForce(await buckets.require(request.bucket))?.isListed === true) };
+}
+
+export async function putBucketAcl(call: Call): Promise<S3Response> {
+  const { buckets, request, by, random } = call;
+  const settings = await buckets.require(request.bucket);
+  const acl = await wantedAcl(call);
+  if (publishes(call, acl, settings))
+    await call.authorizer.requireMayPublish(LISTINGS.map((action) => ({ action, bucket: request.bucket })));
+  const changed = (old: BucketSettings) => withGrants(old, { isListed: publishes(call, acl, old) }, random.hex(16));
+  const isSame = !publishes(call, acl, settings) && !(await buckets.readSettings(request.bucket))?.publicGrants?.isListed;
+  if (!isSame) await buckets.changeEverywhere(request.bucket, changed, by);
+  return {};
+}
+
+export async function getObjectAcl(call: Call): Promise<S3Response> {
+  const version = await requiredVersion(call, targetOf(call));
+  return { body: aclXml(isPublicObject(await call.buckets.require(call.request.bucket), version)) };
+}
+
+export async function putObjectAcl(call: Call): Promise<S3Response> {
+  const acl = await wantedAcl(call);
+  await requiredVersion(call, targetOf(call));
+  const { bucket, key } = call.request;
+  const settings = await call.buckets.require(bucket);
+  if (publishes(call, acl, settings))
+    await call.authorizer.requireMayPublish(OBJECT_READS.map((action) => ({ action, bucket, key })));
+  const headers = await aclHeaders(call, settings, acl);
+  return { headers: await amendObject(call, { [PUBLIC_ACL]: "", ...headers }) };
+}

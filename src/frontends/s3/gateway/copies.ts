@@ -1,0 +1,138 @@
+/** Copies objects within the cluster, without moving their bytes. */
+
+import type { FoundFile } from "../../../client/files/get.ts";
+import type { FileVersion } from "../../../client/types.ts";
+import { unlocked } from "../../../core/cluster/retention/locks.ts";
+import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
+import { unchanged } from "../../buckets/unchanged.ts";
+import { idOf, NULL } from "../../buckets/versions.ts";
+import {
+  attributesIn,
+  CHECKSUM_TYPE,
+  checksumElements,
+  checksumHeaders,
+  EARLIER_ORIGINS,
+  etagOf,
+  MADE_BY,
+  modifiedBefore,
+  PARTS,
+  PUBLIC_ACL,
+  REDIRECT,
+  STORAGE_CLASS,
+  TAGGING,
+  UPLOAD,
+} from "../../s3-protocol/attributes.ts";
+import { checksumStream, headerOf, parseAlgorithm } from "../../s3-protocol/checksums.ts";
+import { withinLimit } from "../../s3-protocol/part-checksums.ts";
+import { S3Error } from "../../s3-protocol/s3-error.ts";
+import { copySource, header, nameOf, type Target } from "../../s3-protocol/target.ts";
+import { oneOf } from "../../s3-protocol/values.ts";
+import { xml } from "../../s3-protocol/xml.ts";
+import { aclHeaders } from "./acl.ts";
+import type { Call, S3Response } from "./call.ts";
+import { checkConditions, conditionally, untilVersionStays } from "./conditions.ts";
+import { ENCRYPTION } from "./encryption.ts";
+import { expirationHeaders } from "./expiration.ts";
+import { lockOf } from "./locks.ts";
+import { doneHeaders } from "./objects.ts";
+import { checkAttributeSizes } from "./size-limits.ts";
+import { openVersion } from "./versions.ts";
+
+interface Source {
+  readonly found: FoundFile;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** The version to copy, and headers that name it. @throws S3Error as requiredVersion; PreconditionFailed, InvalidRequest */
+export async function sourceVersion(call: Call, source: Target): Promise<Source> {
+  const found = await openVersion(call, source).catch((error: unknown) => {
+    if (!(error instanceof S3Error) || error.code !== "MethodNotAllowed") throw error;
+    throw new S3Error("InvalidRequest", "The source of a copy may not be a delete marker.");
+  });
+  checkConditions(call, found.version, "x-amz-copy-source-");
+  const id = idOf(await call.buckets.versioned(source.bucket), found.version);
+  return { found, headers: id === NULL && source.versionId === undefined ? {} : { "x-amz-copy-source-version-id": id } };
+}
+
+export async function copyObject(call: Call): Promise<S3Response> {
+  return await untilVersionStays(call, () => copyOnce(call));
+}
+
+async function copyOnce(call: Call): Promise<S3Response> {
+  const { request, client, by } = call;
+  const write = await ObjectWrite.begin(call, WRITE_RULES.s3, nameOf(request));
+  const { settings } = write;
+  const source = copySource(call);
+  const [from, to] = [nameOf(source), nameOf(request)];
+  const { found, headers: ofSource } = await sourceVersion(call, source);
+  const { version } = found;
+  const replaces = (name: string) => oneOf(name, header(call, name), ["COPY", "REPLACE"]) === "REPLACE";
+  const [newAttributes, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
+  // Copying an earlier version to the object itself restores it.
+  const isSame = from === to && source.versionId === undefined;
+  const changesMore = [STORAGE_CLASS, REDIRECT, ENCRYPTION, "x-amz-acl", "x-amz-checksum-algorithm"].some(
+    (name) => header(call, name) !== undefined,
+  );
+  if (isSame && !newAttributes && !newTags && !changesMore)
+    throw new S3Error("InvalidRequest", "A copy of an object to itself must change its metadata or tags.", {
+      Reason: "a copy of an object to itself must change its metadata or tags",
+    });
+  const attributes = attributesIn(call);
+  const tagging = newTags ? attributes.headers?.[TAGGING] : version.headers[TAGGING];
+  // As in S3, the storage class and the redirect are always those of the request.
+  const comesFromRequest = ([name]: readonly [string, string]) => newAttributes || name === STORAGE_CLASS || name === REDIRECT;
+  const others = Object.fromEntries(
+    [
+      ...Object.entries(unlocked(version.headers)).filter((entry) => !comesFromRequest(entry) && !isOfContent(entry[0])),
+      ...Object.entries(attributes.headers ?? {}).filter(comesFromRequest),
+      ...Object.entries(await contentHeaders(call, found)),
+    ].filter(([name]) => ![TAGGING, PUBLIC_ACL, UPLOAD, EARLIER_ORIGINS].includes(name)),
+  );
+  const { contentType, metadata, modifiedAtMs } = newAttributes
+    ? attributes
+    : { ...version, modifiedAtMs: modifiedBefore(version) };
+  const tags = tagging !== undefined && { [TAGGING]: tagging };
+  if (!newTags) await call.authorizer.requireInheritedTags(source, tagging ?? "");
+  const headers = { ...others, ...tags, [MADE_BY]: "Copy", ...lockOf(call, settings), ...(await aclHeaders(call, settings)) };
+  checkAttributeSizes({ metadata: newAttributes ? metadata : {}, headers: withinLimit(headers) });
+  if (!isSame) await write.requireRoom(version.sizeBytes);
+  // Clients copy an object to itself to change its metadata. This must not undo a concurrent write.
+  const done = await conditionally(call, to, (condition = isSame ? unchanged(version) : undefined) =>
+    client.copy(from, to, {
+      ...condition,
+      by,
+      version: version.version,
+      attributes: { contentType, metadata, modifiedAtMs, headers: withinLimit(headers) },
+    }),
+  );
+  call.sources?.add(done.random, call.authorizer.context.address);
+  await write.confirm(done);
+  // The ETag of a file that was not written through S3 contains the version.
+  const etag = etagOf({ ...version, version: done.version });
+  const result = {
+    LastModified: new Date(call.runtime.clock.wallMs()).toISOString(),
+    ETag: `"${etag}"`,
+    ...checksumElements(checksumHeaders(headers)),
+  };
+  const expiration = await expirationHeaders(call, { sizeBytes: version.sizeBytes, headers });
+  return {
+    headers: { ...ofSource, ...expiration, ...doneHeaders(settings.versioned, done) },
+    body: xml("CopyObjectResult", result),
+  };
+}
+
+function isOfContent(name: string): boolean {
+  return name === "etag" || name === PARTS || name.startsWith("x-amz-checksum-");
+}
+
+/** The content headers (ETag, parts, checksums) for the copy. The data is read only if another checksum is requested. */
+async function contentHeaders(call: Call, { version: { headers }, passingBody }: FoundFile): Promise<FileVersion["headers"]> {
+  const kept = Object.entries(headers).filter(([name]) => isOfContent(name));
+  const algorithm = parseAlgorithm(header(call, "x-amz-checksum-algorithm"));
+  if (algorithm === undefined || (headers[headerOf(algorithm)] !== undefined && headers[CHECKSUM_TYPE] !== "COMPOSITE"))
+    return Object.fromEntries(kept);
+  const checksum = await checksumStream(algorithm);
+  for await (const piece of passingBody) checksum.update(piece);
+  const others = kept.filter(([name]) => !name.startsWith("x-amz-checksum-"));
+  return { ...Object.fromEntries(others), [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64") };
+}

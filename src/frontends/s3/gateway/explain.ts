@@ -1,0 +1,73 @@
+/** Explains what a gateway decides about a user, for `qdfs user can`. It asks the gateway's own authorizer. */
+
+import { isIP } from "node:net";
+import type { Client } from "../../../client/client.ts";
+import type { AccessDecision, AccessQuestion } from "../../../client/user-types.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { Authorizer } from "../../iam/authorize.ts";
+import { contextFor } from "../../iam/condition-values.ts";
+import { allowsEarlierUser } from "../../iam/ended-allows.ts";
+import { listedKeys } from "../../iam/listed-keys.ts";
+import type { RequiredPermission } from "../../iam/needs.ts";
+import { Owners } from "../../iam/owners.ts";
+import { ACTIONS, isOfObjects } from "../../iam/policy/actions.ts";
+import { UserDirectory } from "../../iam/user-directory.ts";
+import { readUsers } from "../../iam/users/administration.ts";
+
+const EARLIER_USER = " The policy of the bucket names an earlier user with this name. Store it again to apply it to this one.";
+
+/** One field of the question is not valid. */
+export class QuestionError extends QdfsError {
+  readonly field: keyof AccessQuestion;
+
+  constructor(field: keyof AccessQuestion, message: string, code: "BAD_USAGE" | "NOT_FOUND" = "BAD_USAGE") {
+    super(code, message);
+    this.field = field;
+  }
+}
+
+/** @throws QdfsError BAD_USAGE, NOT_FOUND; ACCESS_DENIED: the client is not an admin */
+export async function explainAccess(client: Client, runtime: Runtime, question: AccessQuestion): Promise<AccessDecision> {
+  const { accessKey, sourceIp = "0.0.0.0", tls = false, delimiter } = question;
+  if (isIP(sourceIp) === 0) throw new QuestionError("sourceIp", `${JSON.stringify(sourceIp)} is not an IP address`);
+  const { need, prefix } = permissionOf(question);
+  if (delimiter && !need.action.startsWith("ListBucket"))
+    throw new QuestionError("delimiter", `${need.action} is not a listing, so it has no delimiter`);
+  const users = await readUsers(client, runtime);
+  if (!users.users.has(accessKey) && !users.serviceAccounts.has(accessKey))
+    throw new QuestionError("accessKey", `there is no user or service account called ${JSON.stringify(accessKey)}`, "NOT_FOUND");
+  const nowMs = runtime.clock.wallMs();
+  const caller = new UserDirectory(users).get(accessKey, nowMs);
+  if (caller === undefined) return { isAllowed: false, reason: `${accessKey} or its user is disabled, or it has expired.` };
+  const { keys } = await listedKeys(client, runtime);
+  if (keys.hasKeyNamed(caller.name) || keys.get(accessKey) !== undefined)
+    return { isAllowed: false, reason: `Gateways refuse ${accessKey}, because an S3 key has the same name.` };
+
+  const signer = { caller, secret: caller.secret, algorithm: "AWS4-HMAC-SHA256", authType: "REST-HEADER" } as const;
+  const arrival = { address: sourceIp, isSecure: tls, tlsVersion: tls ? "1.3" : undefined, httpHeaders: new Map() };
+  const owners = new Owners(client, runtime, keys);
+  const authorizer = new Authorizer(owners, contextFor({ ...arrival, signer, nowMs }, need, prefix, delimiter));
+  const { grantor, title, statement } = await authorizer.decideForUser(caller, need);
+  const verb = grantor !== undefined ? "allows" : statement === undefined ? "does not allow" : "denies";
+  const policy = verb === "does not allow" && need.bucket !== "" ? await owners.gateway.policies.of(need.bucket) : undefined;
+  const remark = policy && allowsEarlierUser(policy, caller.user) ? EARLIER_USER : "";
+  const reason = `${title} ${verb} s3:${need.action}.${remark}`;
+  return { isAllowed: grantor !== undefined, reason, ...(statement && { statement: statement.source }) };
+}
+
+/** For a listing, what follows the bucket is the prefix. */
+function permissionOf({ action: spelled, resource = "" }: AccessQuestion): { need: RequiredPermission; prefix: string } {
+  const action = ACTIONS.find((one) => one.toLowerCase() === spelled.toLowerCase().replace(/^s3:/, ""));
+  if (action === undefined)
+    throw new QuestionError("action", `${JSON.stringify(spelled)} is not an S3 action such as GetObject or ListBucket`);
+  const [, bucket = "", rest = ""] = /^\/?([^/]*)\/?(.*)$/s.exec(resource) ?? [];
+  if (action === "ListAllMyBuckets") {
+    if (resource !== "") throw new QuestionError("resource", `${action} applies to no bucket`);
+  } else if (bucket === "" || (isOfObjects(action) && rest === ""))
+    throw new QuestionError("resource", `${action} needs ${isOfObjects(action) ? "BUCKET/KEY" : "a BUCKET"}`);
+  if (isOfObjects(action)) return { need: { action, bucket, key: rest }, prefix: "" };
+  if (rest !== "" && !action.startsWith("ListBucket"))
+    throw new QuestionError("resource", `${action} applies to a bucket, not to an object`);
+  return { need: { action, bucket, key: "" }, prefix: rest };
+}

@@ -1,0 +1,468 @@
+/** Authenticates S3 requests, carries them out, and turns failures into S3 errors. The HTTP server is in serve.ts. */
+
+import type { Client } from "../../../client/client.ts";
+import { detailsOf } from "../../../core/base/error-details.ts";
+import { LineLimit } from "../../../core/base/line-limit.ts";
+import { parseTraceContext } from "../../../core/base/trace-context.ts";
+import { signingTimeMs, withClusterTime } from "../../../core/cluster/time/running-time.ts";
+import { userAuthor } from "../../../core/cluster/user-authors.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { refuseIfCopy, WRITE_RULES } from "../../buckets/object-writes.ts";
+import type { AccessKeys } from "../../iam/access-keys.ts";
+import { Authorizer, notSigned } from "../../iam/authorize.ts";
+import { Callers } from "../../iam/callers.ts";
+import type { Arrival } from "../../iam/condition-values.ts";
+import { USER_RECHECK_MS } from "../../iam/known-users.ts";
+import { mayAssumeRole } from "../../iam/managing.ts";
+import { type ClusterAccess, Owners } from "../../iam/owners.ts";
+import { type Signer, stsResult } from "../../iam/sessions.ts";
+import type { Algorithm } from "../../s3-protocol/checksums.ts";
+import { readXml, type XmlNode } from "../../s3-protocol/parse-xml.ts";
+import { payloadOf } from "../../s3-protocol/payload.ts";
+import { gathered } from "../../s3-protocol/piece-reader.ts";
+import { formAnswer, parsePostForm } from "../../s3-protocol/post-form.ts";
+import { parseRequest, type S3Request, withHeadersOfUrl } from "../../s3-protocol/request.ts";
+import { asS3Error, errorXml, S3Error } from "../../s3-protocol/s3-error.ts";
+import { verifySignatureNow } from "../../s3-protocol/signature.ts";
+import { type Origin, originOf } from "../../s3-protocol/source.ts";
+import { stsXml } from "../../s3-protocol/xml.ts";
+import { requireXmlText, validateXml } from "../../s3-protocol/xml-shape.ts";
+import type { RequestLog } from "../log/request-log.ts";
+import { type RequestRecord, recordFailure, recordingKey, recordSigner } from "../log/request-record.ts";
+import type { Reservation } from "../request-memory.ts";
+import { currentTraceparent } from "../tracing.ts";
+import type { ReadNotifier } from "../webhooks/read-notifier.ts";
+import type { SourceAddresses } from "../webhooks/source-addresses.ts";
+import { NO_DOCUMENT } from "./acl.ts";
+import type { Call, S3Response } from "./call.ts";
+import { corsHeaders, preflight } from "./cors.ts";
+import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
+import { type ListenerNews, Listeners } from "./listeners.ts";
+import { memoryNeedOf, reserving } from "./memory-needs.ts";
+import { operationOf } from "./operations.ts";
+import { isPageRead, servePage } from "./pages.ts";
+import { recordExchange } from "./record-exchange.ts";
+import type { Siblings } from "./siblings.ts";
+
+export interface GatewayParts {
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly keys: AccessKeys;
+  readonly region: string;
+  /** Clients must sign their requests for this region. Undefined: any region. */
+  readonly requiredRegion?: string | undefined;
+  /** The names of the webhooks that buckets may notify. */
+  readonly webhooks: ReadonlySet<string>;
+  readonly readNotifier?: ReadNotifier | undefined;
+  readonly sources?: SourceAddresses | undefined;
+  /** The domain for virtual-hosted-style requests, whose host names the bucket, as in `photos.DOMAIN`. */
+  readonly domain?: string | undefined;
+  /** Web pages from these origins may use buckets that have no CORS rules. */
+  readonly corsOrigins?: readonly string[] | undefined;
+  /** The gateway speaks HTTPS. */
+  readonly isSecure?: boolean;
+  /** Whether a reverse proxy at this address is trusted to report the client's address and protocol. */
+  readonly isTrustedProxy?: ((address: string) => boolean) | undefined;
+  /** The other gateways on the same port. */
+  readonly siblings?: Siblings | undefined;
+  readonly requestLog?: RequestLog | undefined;
+  /** Creates the admin API that shares the gateway's port, callers and clients. */
+  readonly adminFor?: (callers: Callers, owners: Owners, runtime: Runtime) => AdminEndpoint;
+}
+
+/** MinIO's admin API, as the gateway uses it. */
+export interface AdminEndpoint {
+  /** Whether a request whose path begins with /minio/admin/ is for this API, and not for an object. */
+  claims(request: S3Request): Promise<boolean>;
+  answer(
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    arrival: Arrival,
+    record?: RequestRecord,
+    onAccepted?: () => void,
+  ): Promise<S3Response>;
+  /** The response for what `answer` has thrown. `report` logs a failure of the cluster, and returns the ID of the request. */
+  refusal(
+    thrown: unknown,
+    path: string,
+    requestId: string,
+    record: RequestRecord | undefined,
+    report: () => string | undefined,
+  ): S3Response;
+}
+
+/** What the web console needs in order to identify and authorize users exactly as the gateway does. */
+export interface GatewayAuthority {
+  readonly callers: Callers;
+  readonly owners: Owners;
+  readonly requestLog?: RequestLog | undefined;
+  /** The name of an S3 key. It needs no answer from the cluster. */
+  readonly nameOfKey: (accessKey: string) => string;
+  readonly arrivalOf: Gateway["arrivalOf"];
+  /** Shows the cluster time (P59). */
+  readonly clock: Runtime["clock"];
+  /** Makes all gateways on the port forget the settings and policies of buckets that they have cached. */
+  readonly settingsChanged: () => Promise<void>;
+}
+
+/** A request as the HTTP server received it. */
+export interface Incoming {
+  readonly method: string;
+  readonly target: string;
+  /** The IP address at the other end of the connection. */
+  readonly address: string;
+  /** The TLS version, such as "1.3". Undefined for an unencrypted connection. */
+  readonly tlsVersion?: string | undefined;
+  /** Alternating names and values. */
+  readonly rawHeaders: readonly string[];
+  /** A client may hold back the body until the gateway requests the first piece. */
+  readonly body: AsyncIterable<Uint8Array>;
+  /** The memory of this request. The server releases it when the response has ended. */
+  readonly memory?: Reservation | undefined;
+  /** The gateway fills in what it finds out about the request. Undefined: nothing is logged. */
+  readonly record?: RequestRecord | undefined;
+  /** Called when the signature has been verified, or an unsigned request has been authorized. The body may still be unread. */
+  readonly onAccepted?: (() => void) | undefined;
+}
+
+export type Answer = S3Response & Required<Pick<S3Response, "status" | "headers">>;
+
+const REQUEST_ID_DIGITS = 16;
+/** Size limit of an STS request: enough for a fully percent-encoded session policy and the other parameters. */
+const STS_BODY_BYTES_MAX = 64 * 1024;
+/** From this status up, the fault lies with the gateway or the cluster, not the client. */
+const FAULT_STATUS = 500;
+/** The one 5xx status that is not a server fault: the client asked for a feature that qdfs does not support. */
+const NOT_IMPLEMENTED = 501;
+
+export class Gateway {
+  readonly callers: Callers;
+  readonly requestLog: RequestLog | undefined;
+  readonly #parts: GatewayParts;
+  readonly #owners: Owners;
+  readonly #listeners: Listeners;
+  readonly #admin: AdminEndpoint | undefined;
+  readonly #limit = new LineLimit(10, 1_000);
+
+  constructor(given: GatewayParts) {
+    const parts = {
+      ...given,
+      runtime: withClusterTime(
+        given.runtime,
+        () => given.client.timeMs(),
+        () => given.client.signingTimeMs(),
+      ),
+    };
+    this.#parts = parts;
+    this.requestLog = parts.requestLog;
+    this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
+    this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
+    this.#admin = parts.adminFor?.(this.callers, this.#owners, parts.runtime);
+    this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
+  }
+
+  authority(): GatewayAuthority {
+    return {
+      callers: this.callers,
+      owners: this.#owners,
+      requestLog: this.requestLog,
+      nameOfKey: (accessKey) => this.#parts.keys.get(accessKey)?.name ?? accessKey,
+      clock: this.#parts.runtime.clock,
+      arrivalOf: (request, peer) => this.arrivalOf(request, peer),
+      settingsChanged: async () => {
+        this.#owners.forgetSettings();
+        await this.#parts.siblings?.tell({ kind: "settings" });
+      },
+    };
+  }
+
+  /** Takes the news of another gateway on the same port. */
+  hear(news: ListenerNews | { readonly kind: "settings" }): void {
+    if (news.kind === "settings") this.#owners.forgetSettings();
+    else this.#listeners.hear(news);
+  }
+
+  /** Ends the streaming responses of event listeners, which would otherwise block a shutdown. */
+  drain(): void {
+    this.#listeners.close();
+  }
+
+  /** Handles one request. Never rejects: failures become error responses. */
+  async answer({ method, target, rawHeaders, body, memory, record, onAccepted, ...peer }: Incoming): Promise<Answer> {
+    const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
+    const refuse = async (error: unknown): Promise<S3Response> => {
+      const thrown = await this.#owners.errorFor(error);
+      recordFailure(record, thrown);
+      return this.#refusal(thrown, method, target, requestId);
+    };
+    let answer: S3Response;
+    let cors: S3Response["headers"] = {};
+    let request: S3Request | undefined;
+    const recorded = (sent: Answer): Answer => {
+      if (record === undefined) return sent;
+      record.client = this.arrivalOf(request ?? parseRequest(method, "/", rawHeaders), peer).address;
+      recordExchange(record, request, sent);
+      return sent;
+    };
+    try {
+      request = parseRequest(method, target, rawHeaders, this.#parts.domain);
+      await this.#parts.client.freshTimeMs();
+      if (request.path.startsWith("/minio/admin/") && this.#admin !== undefined && (await this.#admin.claims(request)))
+        return recorded(await this.#answerAdmin(this.#admin, request, body, peer, requestId, record, onAccepted));
+      // Error responses need CORS headers too, or a web page cannot read them. Look them up first: the request may delete the
+      // bucket.
+      if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.gateway.buckets, request, this.#parts.corsOrigins);
+      const isSts = method === "POST" && request.bucket === "";
+      answer = await (isSts
+        ? this.#answerSts(request, body, peer, requestId, record)
+        : this.#carryOut(request, body, peer, { memory, record, onAccepted })
+      ).catch(refuse);
+      // The client's next request may reach another gateway, which must not answer it from its cache.
+      if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
+    } catch (error) {
+      answer = await refuse(error);
+    }
+    const { status = 200, headers, body: content } = answer;
+    const type = typeof content === "string" ? { "content-type": "application/xml" } : undefined;
+    // A cache must not give an answer without CORS headers to a web page that needs them.
+    return recorded({
+      ...answer,
+      status,
+      headers: { "x-amz-request-id": requestId, vary: "Origin", ...type, ...cors, ...headers },
+    });
+  }
+
+  #refusal(thrown: unknown, method: string, target: string, requestId: string): S3Response {
+    const error = asS3Error(thrown);
+    const { status } = error;
+    const path = target.split("?", 1)[0] ?? "";
+    // The DataNodes log the id of the trace, or that of a failed change. So one id is enough to find the request in all logs.
+    const { operation, trace } = detailsOf(thrown);
+    const id = trace === undefined && operation !== undefined ? operation : requestId;
+    const headers = { ...error.headers, "x-amz-request-id": id };
+    if (status >= FAULT_STATUS && status !== NOT_IMPLEMENTED) this.#log(error, { method, path, status, request: id });
+    if (method === "HEAD" || status === 304) return { status, headers };
+    return { status, headers, body: errorXml(error, path, id) };
+  }
+
+  #log({ message, cause }: S3Error, request: Readonly<Record<string, unknown>>): void {
+    const { clock, log } = this.#parts.runtime;
+    if (cause !== undefined) {
+      log.warn("a request failed because of a bug", { ...request, error: cause });
+      return;
+    }
+    const more = this.#limit.next(clock.monotonicMs());
+    if (more !== undefined) log.warn("a request failed", { ...request, why: message, ...more });
+  }
+
+  async #carryOut(
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    peer: Omit<Origin, "isSecure">,
+    { memory, record, onAccepted }: Pick<Incoming, "memory" | "record" | "onAccepted">,
+  ): Promise<S3Response> {
+    const { runtime, region, requiredRegion, webhooks, isSecure = false } = this.#parts;
+    const { callers } = this;
+    const owners = this.#owners;
+    if (request.method === "OPTIONS") return await preflight(owners.gateway.buckets, request, this.#parts.corsOrigins);
+    const nowMs = signingTimeMs(runtime.clock);
+    const { signed, signer } = await callers.authenticate(nowMs, (secrets) =>
+      verifySignatureNow(request, recordingKey(record, secrets, callers), runtime.clock, requiredRegion),
+    );
+    recordSigner(record, signer);
+    const arrival = this.arrivalOf(request, peer);
+    const identifyAgain = async (): Promise<Identified> => {
+      const again = await callers.signerOf(signed, USER_RECHECK_MS);
+      return { nowMs: signingTimeMs(runtime.clock), signer: again };
+    };
+    const common = {
+      nowMs,
+      region,
+      webhooks,
+      readNotifier: this.#parts.readNotifier,
+      sources: this.#parts.sources,
+      owners,
+      callers,
+      listeners: this.#listeners,
+      identifyAgain,
+      memory,
+      onAccepted,
+      record,
+      runtime,
+      random: runtime.random,
+      origin: endpointOf(request, isSecure),
+    };
+    if (signed !== undefined || !isForm(request)) {
+      const whole = withHeadersOfUrl(request);
+      const payload = (wanted?: Algorithm) => payloadOf(whole, signed, source, wanted);
+      const run = (asked: S3Request) => carryOut({ ...common, signer, request: asked, payload }, arrival);
+      if (signed !== undefined || !isPageRead(whole)) return await run(whole);
+      const settings = await owners.gateway.buckets.settings(request.bucket).catch(async (error: unknown) => {
+        // A generic error hides the gateway's name and readable buckets from anonymous callers.
+        throw await owners.errorFor(error, notSigned());
+      });
+      return await servePage(whole, settings ?? {}, common.origin, run);
+    }
+    if (record !== undefined) record.operation = "PostObject";
+    const form = await parsePostForm(
+      request,
+      source,
+      recordingKey(record, await callers.secrets(nowMs), callers),
+      nowMs,
+      requiredRegion,
+    );
+    const put = { signer: await callers.signerOf(form.signed), request: form.request, payload: () => form.payload, isForm: true };
+    recordSigner(record, put.signer);
+    if (record !== undefined) record.key = form.request.key;
+    const { headers } = await carryOut({ ...common, ...put }, arrival);
+    const { status, location, body } = formAnswer(form, headers?.etag ?? "", common.origin);
+    return { status, headers: { ...headers, location }, body };
+  }
+
+  /** Where a request comes from, as policy conditions see it. */
+  arrivalOf(request: S3Request, peer: Omit<Origin, "isSecure">): Arrival {
+    const { isSecure = false, isTrustedProxy = () => false } = this.#parts;
+    return { ...originOf(request, { ...peer, isSecure }, isTrustedProxy), httpHeaders: request.headers };
+  }
+
+  /** Handles a request to MinIO's admin API, whose errors are in JSON. */
+  async #answerAdmin(
+    admin: AdminEndpoint,
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    peer: Omit<Origin, "isSecure">,
+    requestId: string,
+    record: RequestRecord | undefined,
+    onAccepted: Incoming["onAccepted"],
+  ): Promise<Answer> {
+    if (record !== undefined) record.api = "admin";
+    const { method, path } = request;
+    const answer = await admin
+      .answer(request, source, this.arrivalOf(request, peer), record, onAccepted)
+      .catch(async (error: unknown) => {
+        const thrown = await this.#owners.errorFor(error);
+        const report = () => this.#refusal(thrown, method, path, requestId).headers?.["x-amz-request-id"];
+        return admin.refusal(thrown, path, requestId, record, report);
+      });
+    return { status: 200, ...answer, headers: { "x-amz-request-id": requestId, "cache-control": "no-store", ...answer.headers } };
+  }
+
+  /** Handles an STS request. As in MinIO, STS shares the S3 endpoint, but its errors have their own XML format. */
+  async #answerSts(
+    request: S3Request,
+    source: AsyncIterable<Uint8Array>,
+    peer: Omit<Origin, "isSecure">,
+    RequestId: string,
+    record: RequestRecord | undefined,
+  ): Promise<S3Response> {
+    if (record !== undefined) record.api = "sts";
+    const { runtime, requiredRegion } = this.#parts;
+    const nowMs = signingTimeMs(runtime.clock);
+    try {
+      const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
+      const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
+        verifySignatureNow(request, recordingKey(record, secrets, this.callers), runtime.clock, requiredRegion, body),
+      );
+      recordSigner(record, signer);
+      if (signer === undefined) throw notSigned();
+      const asked = new Map([...request.query, ...new URLSearchParams(body)]);
+      if (record !== undefined) record.operation = asked.get("Action") ?? "";
+      if (asked.get("Action") === "AssumeRole" && !mayAssumeRole({ ...this.arrivalOf(request, peer), signer, nowMs }))
+        throw new S3Error("AccessDenied", `A policy of ${signer.caller.name} denies sts:AssumeRole.`);
+      const { action, result } = stsResult(signer, asked, nowMs, runtime.random);
+      return { body: stsXml(`${action}Response`, { [`${action}Result`]: result, ResponseMetadata: { RequestId } }) };
+    } catch (thrown) {
+      const { status, code, message: Message, cause } = asS3Error(thrown);
+      if (cause !== undefined) throw thrown;
+      recordFailure(record, thrown);
+      const Code = code === "MalformedPolicy" ? "MalformedPolicyDocument" : code;
+      return { status, body: stsXml("ErrorResponse", { Error: { Type: "Sender", Code, Message }, RequestId }) };
+    }
+  }
+}
+
+/** The base URL for addresses in responses. A reverse proxy in front of the gateway may terminate TLS. */
+function endpointOf({ headers }: S3Request, isSecure: boolean): string {
+  const isHttps = isSecure || headers.get("x-forwarded-proto") === "https";
+  return `${isHttps ? "https" : "http"}://${headers.get("host")}`;
+}
+
+/** Whether the request creates or deletes a bucket, or changes its settings. */
+function changesSettings({ method, key }: S3Request): boolean {
+  return key === "" && (method === "PUT" || method === "DELETE");
+}
+
+function changesObjects({ method, key }: S3Request, operation: string): boolean {
+  return key === "" ? ["DeleteObjects", "DeleteBucket"].includes(operation) : method !== "GET" && method !== "HEAD";
+}
+
+/** An upload from an HTML form. The form is signed, not the request. */
+function isForm({ method, key, headers }: S3Request): boolean {
+  return method === "POST" && key === "" && (headers.get("content-type") ?? "").startsWith("multipart/form-data");
+}
+
+type Identified = Pick<Call, "signer" | "nowMs">;
+type Received = Omit<Call, keyof ClusterAccess | "authorizer" | "currentAuthorizer" | "document" | "by"> & {
+  /** Looks the key or session of the request up again. */
+  identifyAgain(): Promise<Identified>;
+  readonly memory: Reservation | undefined;
+  readonly onAccepted: Incoming["onAccepted"];
+};
+
+/** Operations whose body is parsed before authorization, because policy conditions can refer to its content. */
+const JUDGED_BY_BODY = ["PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl", "PutBucketAcl"];
+
+/** Operations whose handlers ask the authorizer about each object or bucket separately. */
+const AUTHORIZED_BY_HANDLER = ["DeleteObjects", "ListBuckets"];
+
+/** How versions name the caller. */
+function authorOf(signer: Signer | undefined): string {
+  if (signer === undefined) return "anybody";
+  return signer.caller.kind === "user" ? userAuthor(signer.caller.name) : signer.caller.accessKey;
+}
+
+/** Carries out a request whose signer is known: finds its operation, has it authorized, and calls its handler. */
+async function carryOut(received: Received, arrival: Arrival): Promise<S3Response> {
+  const { request, signer, nowMs, owners } = received;
+  if (signer !== undefined) received.onAccepted?.();
+  const operation = operationOf(request);
+  const { name, handler, headers, xml, isCached, showsEncryption } = operation;
+  if (received.record !== undefined) received.record.operation ||= name;
+  let reading: Promise<XmlNode> | undefined;
+  const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
+    const sent = await readXml(reserving(received.payload(), received.memory), ifEmpty);
+    // A user may have been removed or disabled while it held back the body.
+    if (signer?.caller.kind === "user") await received.identifyAgain();
+    if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
+    if (request.method === "PUT") requireXmlText(sent); // only these documents are stored
+    return sent;
+  };
+  const document: Call["document"] = (ifEmpty) => {
+    reading ??= read(ifEmpty);
+    return reading;
+  };
+  const judged = JUDGED_BY_BODY.includes(name) ? await document(name.endsWith("Acl") ? NO_DOCUMENT : undefined) : undefined;
+  const authorizer = new Authorizer(owners, { ...arrival, request, operation, signer, nowMs, document: judged });
+  const caller = signer?.caller;
+  const own = (): ClusterAccess => (caller === undefined || caller.kind === "user" ? owners.gateway : owners.storeFor(caller));
+  const store = AUTHORIZED_BY_HANDLER.includes(name) ? own() : await authorizer.permit();
+  if (signer === undefined && !AUTHORIZED_BY_HANDLER.includes(name)) received.onAccepted?.();
+  // The caller of a batch may have its rights only from the bucket's policy, so that it cannot read the settings itself.
+  const reader = AUTHORIZED_BY_HANDLER.includes(name) ? owners.gateway : store;
+  if (changesObjects(request, name)) await refuseIfCopy(reader, WRITE_RULES.s3, request.bucket);
+  if (headers.has(ENCRYPTION)) await honourEncryption({ ...store, request });
+  const currentAuthorizer = async () =>
+    new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });
+  await received.memory?.add(memoryNeedOf(name, request));
+  const answer = await handler({
+    ...received,
+    ...store,
+    authorizer,
+    currentAuthorizer,
+    document,
+    by: authorOf(signer),
+  });
+  const visible = await authorizer.visibleHeaders(answer.headers);
+  const encryption = showsEncryption || headers.has(ENCRYPTION) ? encryptionHeaders(store) : undefined;
+  return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...encryption, ...visible } };
+}

@@ -1,0 +1,280 @@
+/** Multipart uploads, except their completion (complete-upload.ts). client/files/multipart.ts explains how they work. */
+
+import { createHash } from "node:crypto";
+import type { ByteRange } from "../../../client/chunks/download.ts";
+import type { MultipartUpload, OpenUpload } from "../../../client/files/multipart.ts";
+import { codeOf } from "../../../core/base/errors.ts";
+import { PARTS_MAX } from "../../../core/limits.ts";
+import { labelElements } from "../../../core/wire/object-labels.ts";
+import { requireComplete } from "../../buckets/buckets.ts";
+import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
+import {
+  attributesIn,
+  CHECKSUM_TYPE,
+  checksumElements,
+  etagOf,
+  OWNER,
+  STORAGE_CLASS,
+  UPLOAD,
+} from "../../s3-protocol/attributes.ts";
+import {
+  type Algorithm,
+  checksumStream,
+  checksumsOfNothing,
+  DEFAULT_ALGORITHM,
+  hashed,
+  headerOf,
+  isJoinable,
+  parseAlgorithm,
+} from "../../s3-protocol/checksums.ts";
+import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
+import { copySource, header, nameOf } from "../../s3-protocol/target.ts";
+import { oneOf } from "../../s3-protocol/values.ts";
+import { xml } from "../../s3-protocol/xml.ts";
+import { aclHeaders } from "./acl.ts";
+import { type Call, partNumber, type S3Response } from "./call.ts";
+import { writeConditions } from "./conditions.ts";
+import { sourceVersion } from "./copies.ts";
+import { abortHeaders } from "./expiration.ts";
+import { commonPrefixOf, encoder, limitIn, NAMES_MAX } from "./listing.ts";
+import { lockOf } from "./locks.ts";
+import { ANY_MD5, checkAttributeSizes, checkSize } from "./size-limits.ts";
+
+export const ALGORITHM = "x-amz-checksum-algorithm";
+/** Header prefix for storing the preconditions of CreateMultipartUpload, which are checked when the upload completes. */
+export const CONDITION = "x-qdfs-upload-";
+
+export function uploadId(call: Call): string {
+  const id = call.request.query.get("uploadId") ?? "";
+  if (!/^[0-9a-f]{16}$/.test(id)) throw noSuchUpload(id);
+  return id;
+}
+
+function noSuchUpload(id: string): S3Error {
+  return new S3Error("NoSuchUpload", "The specified upload does not exist. It may have been completed or aborted.", {
+    UploadId: id,
+  });
+}
+
+export async function inUpload<Result>(call: Call, work: (upload: MultipartUpload) => Promise<Result>): Promise<Result> {
+  const id = uploadId(call);
+  try {
+    return await work({ path: nameOf(call.request), id });
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") throw noSuchUpload(id);
+    throw error;
+  }
+}
+
+export async function createMultipartUpload(call: Call): Promise<S3Response> {
+  const { request, client, buckets, by } = call;
+  const settings = await buckets.require(request.bucket);
+  const attributes = attributesIn(call);
+  const lock = lockOf(call, settings);
+  const headers = checksumChoice(call);
+  const conditions = Object.fromEntries(
+    Object.entries(writeConditions(call)).map(([name, value]) => [`${CONDITION}${name}`, value]),
+  );
+  const acl = await aclHeaders(call, settings);
+  const begun = { ...attributes.headers, ...lock, ...acl, ...headers, ...conditions };
+  checkAttributeSizes({ ...attributes, headers: { ...begun, ...addedByCompletion(parseAlgorithm(headers[ALGORITHM])) } });
+  const { id } = await client.uploads.begin(nameOf(request), { ...attributes, headers: begun }, by);
+  const result = { Bucket: request.bucket, Key: request.key, UploadId: id };
+  return {
+    headers: { ...headers, ...(await abortHeaders(call, call.nowMs)) },
+    body: xml("InitiateMultipartUploadResult", result),
+  };
+}
+
+/** The longest headers that completing the upload can add. Room is reserved for them, or the upload could never be completed. */
+function addedByCompletion(algorithm: Algorithm = DEFAULT_ALGORITHM): Record<string, string> {
+  const checksums = Object.entries(checksumsOfNothing([algorithm])).map(([name, value]) => [name, `${value}-${PARTS_MAX}`]);
+  return {
+    ...Object.fromEntries(checksums),
+    [CHECKSUM_TYPE]: "FULL_OBJECT",
+    [UPLOAD]: "0".repeat(16),
+    etag: `${ANY_MD5}-${PARTS_MAX}`,
+  };
+}
+
+/** The headers with the algorithm and the type of the object's checksum. @throws S3Error InvalidRequest, InvalidArgument */
+function checksumChoice(call: Call): Record<string, string> {
+  const algorithm = parseAlgorithm(header(call, ALGORITHM));
+  const type = oneOf(CHECKSUM_TYPE, header(call, CHECKSUM_TYPE), ["COMPOSITE", "FULL_OBJECT"]);
+  if (algorithm === undefined && type === undefined) return {};
+  if (algorithm === undefined) throw new S3Error("InvalidRequest", `${CHECKSUM_TYPE} needs ${ALGORITHM}.`);
+  if (type === "FULL_OBJECT" ? !isJoinable(algorithm) : type === "COMPOSITE" && algorithm === "CRC64NVME")
+    throw new S3Error("InvalidRequest", `A checksum of the type ${type} cannot be made with ${algorithm}.`);
+  return { [ALGORITHM]: algorithm, [CHECKSUM_TYPE]: type ?? usualType(algorithm) };
+}
+
+export function usualType(algorithm: Algorithm): string {
+  return algorithm === "CRC64NVME" ? "FULL_OBJECT" : "COMPOSITE";
+}
+
+/** Every part gets a checksum of the upload's algorithm, whether its client sends one or not. */
+async function algorithmOfUpload({ client }: Call, upload: MultipartUpload): Promise<Algorithm> {
+  return parseAlgorithm((await client.uploads.attributes(upload)).headers[ALGORITHM]) ?? DEFAULT_ALGORITHM;
+}
+
+export async function uploadPart(call: Call): Promise<S3Response> {
+  const number = partNumber(call);
+  return await inUpload(call, async (upload) => {
+    const payload = call.payload(await algorithmOfUpload(call, upload));
+    checkSize(payload.sizeBytes);
+    const write = await ObjectWrite.begin(call, WRITE_RULES.s3, nameOf(call.request));
+    const body = await write.withinQuota(payload.body, payload.sizeBytes);
+    const written = () => ({ ...payload.summary().checksums, etag: payload.summary().md5 });
+    const options = { sizeHintBytes: payload.sizeBytes, hasEtag: true, headers: written };
+    const { version } = await call.client.uploads.put(upload, number, body, options);
+    return { headers: { ...payload.summary().checksums, etag: `"${etagOf(version)}"` } };
+  });
+}
+
+export async function uploadPartCopy(call: Call): Promise<S3Response> {
+  const { client } = call;
+  const number = partNumber(call);
+  const source = copySource(call);
+  const { found, headers } = await sourceVersion(call, source);
+  const { sizeBytes } = found.version;
+  const range = copiedRange(call, sizeBytes);
+  const sizeHintBytes = range === undefined ? sizeBytes : range.end - range.start + 1;
+  const write = await ObjectWrite.begin(call, WRITE_RULES.s3, nameOf(call.request));
+  await write.requireRoom(sizeHintBytes);
+  const { passingBody: body } = range === undefined ? found : found.withRange(range);
+  return await inUpload(call, async (upload) => {
+    const md5 = createHash("md5");
+    const algorithm = await algorithmOfUpload(call, upload);
+    const checksum = await checksumStream(algorithm);
+    const written = () => ({
+      etag: md5.digest("hex"),
+      [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64"),
+    });
+    const options = { sizeHintBytes, hasEtag: true, headers: written };
+    const { version: part } = await client.uploads.put(upload, number, hashed(body, md5, checksum), options);
+    const result = {
+      LastModified: new Date(call.nowMs).toISOString(),
+      ETag: `"${etagOf(part)}"`,
+      ...checksumElements(part.headers),
+    };
+    return { headers, body: xml("CopyPartResult", result) };
+  });
+}
+
+/** Undefined: the whole object. @throws S3Error InvalidArgument, InvalidRange */
+function copiedRange(call: Call, sizeBytes: number): ByteRange | undefined {
+  const name = "x-amz-copy-source-range";
+  const text = header(call, name);
+  if (text === undefined) return undefined;
+  const [start = Number.NaN, end = Number.NaN] = (/^bytes=(\d+)-(\d+)$/.exec(text) ?? []).slice(1).map(Number);
+  if (!(start <= end)) throw invalidValue(name, text);
+  if (end < sizeBytes) return { start, end };
+  throw new S3Error("InvalidRange", "The object has no such range.", { ActualObjectSize: sizeBytes });
+}
+
+export async function abortMultipartUpload(call: Call): Promise<S3Response> {
+  await inUpload(call, (upload) => call.client.uploads.abort(upload));
+  return { status: 204 };
+}
+
+export async function listParts(call: Call): Promise<S3Response> {
+  const { request, client } = call;
+  return await inUpload(call, async (upload) => {
+    const { headers, writtenAtMs } = await client.uploads.attributes(upload);
+    const limit = limitIn(call, "max-parts");
+    const after = request.query.get("part-number-marker") ? limitIn(call, "part-number-marker", PARTS_MAX) : 0;
+    const { numbers, more, incomplete } = await client.uploads.numbers(upload, after, limit);
+    requireComplete(incomplete);
+    const stored = (await client.uploads.parts(upload, numbers)).flatMap((part) => part ?? []);
+    return {
+      headers: await abortHeaders(call, writtenAtMs),
+      body: xml("ListPartsResult", {
+        Bucket: request.bucket,
+        Key: request.key,
+        UploadId: upload.id,
+        PartNumberMarker: after,
+        NextPartNumberMarker: numbers.at(-1) ?? 0,
+        MaxParts: limit,
+        IsTruncated: more,
+        Initiator: OWNER,
+        Owner: OWNER,
+        StorageClass: headers[STORAGE_CLASS] ?? "STANDARD",
+        ChecksumAlgorithm: headers[ALGORITHM],
+        ChecksumType: headers[CHECKSUM_TYPE],
+        Part: stored.map(({ number, version }) => ({
+          PartNumber: number,
+          LastModified: new Date(version.writtenAtMs).toISOString(),
+          ETag: `"${etagOf(version)}"`,
+          Size: version.sizeBytes,
+          ...checksumElements(version.headers),
+        })),
+      }),
+    };
+  });
+}
+
+/** An upload, or the common prefix of several. */
+interface Listed {
+  readonly key: string;
+  readonly upload?: OpenUpload;
+}
+
+/** The uploads after the markers, in order. Uploads that share a common prefix are grouped into one entry. */
+async function* uploadsAfter(call: Call, keyMarker: string, id: string): AsyncGenerator<Listed, undefined> {
+  const { client, request } = call;
+  const bucket = `/${request.bucket}/`;
+  const prefix = request.query.get("prefix") ?? "";
+  let shown = commonPrefixOf(call, keyMarker);
+  for (let after = { path: keyMarker === "" ? "" : `${bucket}${keyMarker}`, id }, more = true; more; ) {
+    const page = await client.uploads.open(`${bucket}${prefix}`, after, NAMES_MAX);
+    requireComplete(page.incomplete);
+    for (const upload of page.uploads) {
+      const key = upload.path.slice(bucket.length);
+      const common = commonPrefixOf(call, key);
+      if (common === undefined) yield { key, upload };
+      else if (common !== shown) yield { key: common };
+      shown = common ?? shown;
+      after = upload;
+    }
+    more = page.more;
+  }
+}
+
+export async function listMultipartUploads(call: Call): Promise<S3Response> {
+  const { query, bucket } = call.request;
+  await call.buckets.require(bucket);
+  const encoded = encoder(call);
+  const limit = limitIn(call, "max-uploads");
+  const [keyMarker, idMarker] = [query.get("key-marker") ?? "", query.get("upload-id-marker") ?? ""];
+  const delimiter = query.get("delimiter");
+  const found: Listed[] = [];
+  // One entry more than asked for shows that there is another page.
+  for await (const listed of uploadsAfter(call, keyMarker, idMarker)) if (found.push(listed) > limit) break;
+  const page = found.slice(0, limit);
+  const last = found.length > limit ? page.at(-1) : undefined;
+  return {
+    body: xml("ListMultipartUploadsResult", {
+      Bucket: bucket,
+      KeyMarker: encoded(keyMarker),
+      UploadIdMarker: idMarker,
+      ...(last && { NextKeyMarker: encoded(last.key), NextUploadIdMarker: last.upload?.id ?? "" }),
+      Prefix: encoded(query.get("prefix") ?? ""),
+      Delimiter: delimiter && encoded(delimiter),
+      MaxUploads: limit,
+      EncodingType: query.get("encoding-type"),
+      IsTruncated: last !== undefined,
+      Upload: page.map(
+        ({ key, upload }) =>
+          upload && {
+            Key: encoded(key),
+            UploadId: upload.id,
+            Initiator: OWNER,
+            Owner: OWNER,
+            ...labelElements(upload.labels),
+            Initiated: new Date(upload.beganAtMs).toISOString(),
+          },
+      ),
+      CommonPrefixes: page.filter(({ upload }) => upload === undefined).map(({ key }) => ({ Prefix: encoded(key) })),
+    }),
+  };
+}

@@ -1,0 +1,112 @@
+/** The rules in a bucket's settings that say which webhooks are notified. s3/webhooks notifies them. */
+
+import type { Client } from "../../../client/client.ts";
+import { assert } from "../../../core/base/errors.ts";
+import {
+  arnOf,
+  EVENTS,
+  EVENTS_ADVICE,
+  READ_EVENTS,
+  rulesFor,
+  webhookIn,
+} from "../../../core/bucket-settings/notification-rules.ts";
+import type { NotificationRule } from "../../../core/bucket-settings/settings.ts";
+import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
+import { invalidValue, refused, S3Error } from "../../s3-protocol/s3-error.ts";
+import { xml } from "../../s3-protocol/xml.ts";
+import type { Call, S3Response } from "./call.ts";
+
+const RULES_MAX = 100;
+
+export type NewRule = Omit<NotificationRule, "since">;
+
+export async function getNotification({ buckets, request }: Call): Promise<S3Response> {
+  const { notifications } = await buckets.require(request.bucket);
+  const rules = notifications.map(({ id, arn, events, prefix, suffix }) => {
+    const filters = Object.entries({ prefix, suffix }).filter(([, Value]) => Value !== "");
+    const Filter = { S3Key: { FilterRule: filters.map(([Name, Value]) => ({ Name, Value })) } };
+    return { Id: id, Queue: arn, Event: events, ...(filters.length > 0 && { Filter }) };
+  });
+  return { body: xml("NotificationConfiguration", { QueueConfiguration: rules }) };
+}
+
+/** Resolves when all gateways know the rules. So they apply to everything that is written from then on. */
+export async function putNotification({ client, buckets, request, by, document, webhooks }: Call): Promise<S3Response> {
+  const rules = rulesIn((await document()).children, webhooks);
+  await requireSupportFor(client, rules);
+  const now = rules.length === 0 ? "" : await presentPosition(client, `/${request.bucket}`);
+  // A webhook that is also in the old rules keeps its position.
+  const sinceOf = (arn: string, before: readonly NotificationRule[]) => rulesFor(webhookIn(arn) ?? "", before)[0]?.since ?? now;
+  await buckets.changeEverywhere(
+    request.bucket,
+    ({ notifications }) => ({ notifications: rules.map((rule) => ({ ...rule, since: sinceOf(rule.arn, notifications) })) }),
+    by,
+  );
+  return {};
+}
+
+/** Raises the store level for rules that older gateways would silently ignore. */
+export async function requireSupportFor(client: Client, rules: readonly NewRule[]): Promise<void> {
+  if (rules.some(({ arn, events }) => webhookIn(arn)?.includes("-") || events.some((name) => READ_EVENTS.includes(name))))
+    await client.requireFeature("minioNotificationRules", 'a webhook can be notified of reads, or have "-" in its name');
+}
+
+/** The current position in the change log, as `qdfs watch` reports it. @throws QdfsError CLUSTER_UNREACHABLE */
+export async function presentPosition(client: Client, directory: string): Promise<string> {
+  let found: string | undefined;
+  for await (const { position } of client.watch(directory)) {
+    found = position;
+    break;
+  }
+  assert(found !== undefined, "a watch begins with a position");
+  return found;
+}
+
+/** @throws S3Error MalformedXML, InvalidArgument, NotImplemented */
+export function rulesIn(sent: readonly XmlNode[], webhooks: ReadonlySet<string>): readonly NewRule[] {
+  const ids = sent.map((node) => node.textOf("Id") ?? "");
+  const rules = sent.map((node, at) => ruleIn(node, ids[at] || unusedId(ids), webhooks));
+  if (rules.length > RULES_MAX) throw new S3Error("InvalidArgument", `A bucket has at most ${RULES_MAX} notification rules.`);
+  if (new Set(rules.map(({ id }) => id)).size < rules.length)
+    throw new S3Error("InvalidArgument", "The rules need different IDs.");
+  return rules;
+}
+
+/** Generates an unused rule ID and adds it to `ids`. Clients send back existing rules together with new ones that lack an ID. */
+function unusedId(ids: string[]): string {
+  let number = 1;
+  while (ids.includes(`rule-${number}`)) number += 1;
+  ids.push(`rule-${number}`);
+  return `rule-${number}`;
+}
+
+function ruleIn(node: XmlNode, id: string, webhooks: ReadonlySet<string>): NewRule {
+  const arn = node.textOf("Queue") ?? "";
+  if (!webhooks.has(webhookIn(arn) ?? "")) throw unknownWebhook(arn, webhooks);
+  const events = node.all("Event").map(({ text }) => text);
+  if (events.length === 0) throw new S3Error("MalformedXML", "A notification rule needs an Event.");
+  const unknown = events.find((name) => !EVENTS.includes(name));
+  if (unknown !== undefined) throw refused(`the event ${unknown}`, EVENTS_ADVICE);
+  return { id, arn, events, ...filterIn(node) };
+}
+
+/** @throws S3Error InvalidArgument */
+function filterIn(node: XmlNode): Pick<NewRule, "prefix" | "suffix"> {
+  const found = { prefix: "", suffix: "" };
+  const seen = new Set<string>();
+  for (const filter of node.first("Filter")?.first("S3Key")?.all("FilterRule") ?? []) {
+    const name = (filter.textOf("Name") ?? "").toLowerCase();
+    if ((name !== "prefix" && name !== "suffix") || seen.has(name)) throw invalidValue("FilterRule", name);
+    seen.add(name);
+    found[name] = filter.textOf("Value") ?? "";
+  }
+  return found;
+}
+
+/** The message begins like the one that S3 sends if a target does not exist. */
+function unknownWebhook(arn: string, webhooks: ReadonlySet<string>): S3Error {
+  const known = webhooks.size === 0 ? "no webhooks" : `only ${[...webhooks].map(arnOf).join(", ")}`;
+  const why = `This gateway has ${known}. Its operator adds one with --webhook NAME=URL.`;
+  const details = { ArgumentName: "Queue", ArgumentValue: arn };
+  return new S3Error("InvalidArgument", `Unable to validate the following destination configurations: ${arn}. ${why}`, details);
+}

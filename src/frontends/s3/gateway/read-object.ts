@@ -1,0 +1,149 @@
+/** Reads an object, a range of it, or one of its parts. */
+
+import type { ByteRange } from "../../../client/chunks/download.ts";
+import type { FoundFile } from "../../../client/files/get.ts";
+import type { FileVersion, GetResult, ReadOptions } from "../../../client/types.ts";
+import { codeOf } from "../../../core/base/errors.ts";
+import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../../s3-protocol/attributes.ts";
+import { partChecksums } from "../../s3-protocol/part-checksums.ts";
+import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
+import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
+import { type Call, partNumber, type S3Response } from "./call.ts";
+import { checkConditions, fitsIfRange } from "./conditions.ts";
+import { expirationHeaders } from "./expiration.ts";
+import { versionHeaders } from "./versioning.ts";
+import { missing, openVersion } from "./versions.ts";
+
+/** With `x-qdfs-consistency: eventual`, a single replica answers. This is faster, but the answer may be out of date. */
+function consistency(call: Call): Pick<ReadOptions, "consistency"> {
+  const asked = header(call, "x-qdfs-consistency");
+  if (asked === undefined) return {};
+  if (asked !== "strong" && asked !== "eventual") throw invalidValue("x-qdfs-consistency", asked);
+  return { consistency: asked };
+}
+
+export async function getObject(call: Call): Promise<S3Response> {
+  const { query } = call.request;
+  const target = targetOf(call);
+  // Otherwise a link with `response-content-type` could make a browser render anybody's upload as a web page.
+  if (call.signer === undefined && [...query.keys()].some((name) => name.startsWith("response-")))
+    throw new S3Error("AccessDenied", "Only a signed request can choose the headers of its answer.");
+  const part = query.has("partNumber") ? partNumber(call) : undefined;
+  const wanted = wantedRange(header(call, "range"));
+  if (part !== undefined && wanted !== undefined)
+    throw new S3Error("InvalidRequest", "A request has a Range or a partNumber, not both.");
+  try {
+    const [settings, found] = await Promise.all([
+      call.buckets.settings(target.bucket),
+      openVersion(call, target, consistency(call)),
+    ]);
+    const periods = settings?.versioned ?? [];
+    checkConditions(call, found.version, "", versionHeaders(periods, found.version));
+    const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);
+    const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
+    const headers = { ...answer.headers, ...expiration, ...versionHeaders(periods, found.version) };
+    const body = typeof answer.body === "object" ? { body: await withFirstPieceRead(answer.body) } : undefined;
+    const how = call.request.method === "HEAD" ? "Head" : "Get";
+    const read = {
+      kind: "read",
+      how,
+      path: nameOf(target),
+      versionId: target.versionId,
+      stored: found.version,
+      by: call.by,
+      atMs: call.nowMs,
+    } as const;
+    call.listeners.noteRead(target.bucket, read);
+    if (settings !== undefined) call.readNotifier?.notify(target.bucket, settings, read);
+    return { ...answer, headers, ...body };
+  } catch (error) {
+    if (codeOf(error) === "NOT_FOUND") throw await missing(call, target);
+    throw error;
+  }
+}
+
+/** Reads the first piece before the status is sent, so that a failure becomes an error response instead of a truncated 200. */
+async function withFirstPieceRead(body: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+  const pieces = body[Symbol.asyncIterator]();
+  let first: IteratorResult<Uint8Array> | undefined = await pieces.next();
+  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+    const piece = first ?? (await pieces.next());
+    first = undefined;
+    return piece;
+  };
+  return { [Symbol.asyncIterator]: () => ({ next, return: pieces.return?.bind(pieces) }) };
+}
+
+type RequestedRange = ByteRange | { readonly last: number };
+
+function whole(call: Call, { version, guarantee, passingBody }: GetResult, checksums = version.headers): S3Response {
+  const headers = {
+    ...headersOf(call.request, version, checksums),
+    "x-qdfs-guarantee": guarantee,
+    "content-length": String(version.sizeBytes),
+  };
+  return { headers, ...(call.request.method === "GET" && { body: passingBody }) };
+}
+
+function partial(
+  call: Call,
+  { version, guarantee, passingBody }: GetResult,
+  { start, end }: ByteRange,
+  checksums = {},
+): S3Response {
+  const headers = {
+    ...headersOf(call.request, version, checksums),
+    "x-qdfs-guarantee": guarantee,
+    "content-length": String(end - start + 1),
+    "content-range": `bytes ${start}-${end}/${version.sizeBytes}`,
+  };
+  return { status: 206, headers, ...(call.request.method === "GET" && { body: passingBody }) };
+}
+
+/** The whole object, or the wanted range of it. */
+function ranged(call: Call, found: FoundFile, wanted: RequestedRange | undefined): S3Response {
+  const { sizeBytes } = found.version;
+  if (wanted === undefined || !fitsIfRange(call, found.version)) return whole(call, found);
+  // A suffix of an empty object is satisfiable (RFC 9110, 14.1.2), but no Content-Range can describe it.
+  if (sizeBytes === 0 && "last" in wanted && wanted.last > 0) return whole(call, found);
+  const range = rangeIn(wanted, sizeBytes);
+  if (range !== undefined) return partial(call, found.withRange(range), range);
+  const headers = { "content-range": `bytes */${sizeBytes}` };
+  throw new S3Error("InvalidRange", "The object has no such range.", { ActualObjectSize: sizeBytes }, { headers });
+}
+
+function onePart(call: Call, found: FoundFile, part: number): S3Response {
+  const sizes = partSizes(found.version);
+  const sizeBytes = sizes[part - 1];
+  if (sizeBytes === undefined) {
+    const details = { PartNumberRequested: part, ActualPartCount: sizes.length };
+    throw new S3Error("InvalidPartNumber", "The object has no such part.", details);
+  }
+  const start = sizes.slice(0, part - 1).reduce((sum, size) => sum + size, 0);
+  const count: Record<string, string> = PARTS in found.version.headers ? { "x-amz-mp-parts-count": String(sizes.length) } : {};
+  const checksums = checksumsOfPart(found.version, part);
+  if (sizeBytes === 0) return { headers: { ...whole(call, found, checksums).headers, ...count, "content-length": "0" } };
+  const range = { start, end: start + sizeBytes - 1 };
+  const answer = partial(call, found.withRange(range), range, checksums);
+  return { ...answer, headers: { ...answer.headers, ...count } };
+}
+
+/** The checksum headers of a part. A single-part object uses its own checksum. The checksum type is always the object's. */
+function checksumsOfPart(version: FileVersion, part: number): FileVersion["headers"] {
+  const { [PARTS]: parts, [CHECKSUM_TYPE]: type = "FULL_OBJECT" } = version.headers;
+  return parts === undefined ? version.headers : { ...partChecksums(version)[part - 1], [CHECKSUM_TYPE]: type };
+}
+
+/** HTTP allows a server to ignore invalid and multiple ranges, and to send the whole object. */
+function wantedRange(text: string | undefined): RequestedRange | undefined {
+  const [, first = "", last = ""] = /^bytes=(\d*)-(\d*)$/.exec(text ?? "") ?? [];
+  if (first === "") return last === "" ? undefined : { last: Number(last) };
+  const range = { start: Number(first), end: last === "" ? Number.POSITIVE_INFINITY : Number(last) };
+  return range.end < range.start ? undefined : range;
+}
+
+function rangeIn(asked: RequestedRange, sizeBytes: number): ByteRange | undefined {
+  const start = "start" in asked ? asked.start : Math.max(0, sizeBytes - asked.last);
+  const end = Math.min("start" in asked ? asked.end : sizeBytes - 1, sizeBytes - 1);
+  return start > end ? undefined : { start, end };
+}

@@ -1,0 +1,35 @@
+/** Completes the record of a request with what its URL, its headers and its response say. */
+
+import { type S3Request, uriDecoded, withHeadersOfUrl } from "../../s3-protocol/request.ts";
+import { type RequestRecord, targetIn } from "../log/request-record.ts";
+import type { S3Response } from "./call.ts";
+import { operationOf } from "./operations.ts";
+
+/** `request` is undefined if it could not be parsed. */
+export function recordExchange(
+  record: RequestRecord,
+  request: S3Request | undefined,
+  { status = 200, headers }: S3Response,
+): void {
+  record.status = status;
+  record.requestId = headers?.["x-amz-request-id"] ?? "";
+  if (request === undefined || record.api === "sts") return;
+  const { path, query } = request;
+  if (record.api === "admin") {
+    record.operation = path.split("/").slice(4).join("/");
+    record.bucket = query.get("bucket");
+    record.target ??= targetIn(query);
+    return;
+  }
+  record.bucket = request.bucket;
+  record.key ??= request.key;
+  record.versionId = headers?.["x-amz-version-id"] ?? query.get("versionId");
+  const source = request.headers.get("x-amz-copy-source") ?? query.get("x-amz-copy-source");
+  try {
+    // A request with a wrong signature is refused before its operation is looked up.
+    record.operation ||= request.method === "OPTIONS" ? "Preflight" : operationOf(withHeadersOfUrl(request)).name;
+    if (source !== undefined) record.source = uriDecoded(source.split("?", 1)[0] ?? "").replace(/^\/?/, "/");
+  } catch {
+    // A malformed request is recorded without these fields.
+  }
+}

@@ -1,0 +1,301 @@
+/**
+ * Sends signed requests to another S3 service, and retries transient failures. It uses node:http, because the path must be sent
+ * exactly as it was signed. Redirects are never followed.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { createHash } from "node:crypto";
+import { type ClientRequest, request as httpRequest, type IncomingMessage } from "node:http";
+import { request as httpsRequest } from "node:https";
+import { sign } from "aws4";
+import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
+import { type RetryPolicy, retry } from "../../../core/base/concurrency/retry.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
+import { assert, type Details, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import type { Cancel, Runtime } from "../../../core/ports.ts";
+import { ORIGINS } from "../../s3-protocol/attributes.ts";
+import { parseXml, type XmlNode } from "../../s3-protocol/parse-xml.ts";
+import { gathered } from "../../s3-protocol/piece-reader.ts";
+import { S3Error } from "../../s3-protocol/s3-error.ts";
+import { readCaBundle } from "./aws-profile.ts";
+
+export interface ConnectionOptions {
+  /** `https://HOST[:PORT]` */
+  readonly endpoint: URL;
+  readonly accessKey: string;
+  readonly secretKey: string;
+  /** Only temporary keys have one. */
+  readonly sessionToken?: string | undefined;
+  readonly region: string;
+  /** A file with the certificate authorities that are trusted instead of the usual ones. */
+  readonly caBundle?: string | undefined;
+  readonly runtime: Pick<Runtime, "timers" | "random">;
+  /** Called before the pause that follows a failed try. */
+  readonly onRetry?: (failure: QdfsError, tries: number) => void;
+}
+
+interface WholeRequest {
+  readonly method: string;
+  /** The encoded path and query. */
+  readonly path: string;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly body?: Uint8Array | undefined;
+}
+
+interface WholeResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Buffer;
+}
+
+/** With this retry limit and backoff, the import survives an outage of about 20 seconds. */
+const TRIES_MAX = 8;
+const PAUSE_BASE_MS = 250;
+const PAUSE_MS_MAX = 10_000;
+const RETRY_AFTER_MS_MAX = 60_000;
+/** A lower retry limit for complete but wrong responses, which seldom improve and may be large. */
+const WRONG_ANSWER_TRIES_MAX = 3;
+/** After this many requests in a row exhaust their retries, the service counts as down, and requests are no longer retried. */
+const GIVEN_UP_MAX = 16;
+const SILENT_MS_MAX = 2 * 60_000;
+/** The limit of a response that is read whole. It is above the largest object of a benchmark. */
+const RESPONSE_BYTES_MAX = 128 * 1024 * 1024;
+const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
+
+const CODES: Readonly<Record<number, ErrorCode>> = { 401: "NOT_ALLOWED", 403: "NOT_ALLOWED", 404: "NOT_FOUND" };
+const TRANSIENT_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
+const TRANSIENT_S3_CODES: readonly unknown[] = ["RequestTimeout", "SlowDown", "InternalError", "ServiceUnavailable"];
+/** The codes of errors that occur before a request is sent, including those of an untrusted certificate. */
+const NOT_CONNECTED = /^ECONNREFUSED$|^ENOTFOUND$|CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
+const CUT_OFF: readonly unknown[] = ["ECONNRESET", "EPIPE", "ETIMEDOUT"];
+
+/** A failure that a retry may fix. */
+export class TransientError extends QdfsError {
+  readonly triesMax: number;
+
+  constructor(code: ErrorCode, message: string, details: Details = {}, triesMax = TRIES_MAX) {
+    super(code, message, details);
+    this.triesMax = triesMax;
+  }
+}
+
+function transient(error: unknown): TransientError {
+  assert(error instanceof TransientError, "only transient errors are retried");
+  return error;
+}
+
+/** For an answer with the status 200 that is not what was asked for. */
+export function wrongAnswer(message: string, code: ErrorCode = "NODE_UNREACHABLE"): TransientError {
+  return new TransientError(code, message, {}, WRONG_ANSWER_TRIES_MAX);
+}
+
+/** The HTTP status and S3 error code of a request that the service has refused. */
+export function refusalIn(error: unknown): Pick<DetailsOf<"NOT_ALLOWED">, "status" | "s3Code"> {
+  return detailsOf(error, "NOT_FOUND", "NOT_ALLOWED", "NODE_UNREACHABLE");
+}
+
+export class Connection {
+  readonly #options: ConnectionOptions;
+  readonly #tls: { readonly ca?: string };
+  #hasAnswered = false;
+  #givenUp = 0;
+  /** Whether an answer has named MinIO as its server. A proxy may hide that. */
+  isMinio = false;
+
+  constructor(options: ConnectionOptions) {
+    this.#options = options;
+    const { endpoint, caBundle } = options;
+    this.#tls = endpoint.protocol === "https:" && caBundle !== undefined ? { ca: readCaBundle(caBundle) } : {};
+  }
+
+  /** Retries `work` on TransientError. The final error is not transient, so nested calls do not multiply the retries. */
+  async retrying<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { runtime, onRetry } = this.#options;
+    const policy: RetryPolicy = {
+      on: (error) => error instanceof TransientError,
+      limit: (tries, error) => tries >= transient(error).triesMax || this.#givenUp >= GIVEN_UP_MAX,
+      between: (tries, error) => {
+        onRetry?.(transient(error), tries);
+        const { retryAfterMs = 0 } = detailsOf(error, "NODE_UNREACHABLE");
+        return sleep(runtime.timers, Math.max(backoffMs(runtime.random, PAUSE_BASE_MS, tries - 1, PAUSE_MS_MAX), retryAfterMs));
+      },
+      exhausted: (error, tries) => {
+        this.#givenUp += 1;
+        const { code, message, details } = transient(error);
+        const { retryAfterMs: _, ...shown } = details;
+        return new QdfsError(code, tries === 1 ? message : `${message} (tried ${tries} times)`, shown);
+      },
+    };
+    const result = await retry<Result>(policy, work);
+    this.#givenUp = 0;
+    return result;
+  }
+
+  /**
+   * One try of a GET. The caller reads the answer with `piecesOf`, or destroys it.
+   * @param what begins the messages of errors
+   * @throws QdfsError NOT_FOUND, NOT_ALLOWED, NODE_UNREACHABLE, NODE_SILENT. The details of a refusal have its `status` and,
+   * if it is in the words of S3, its `s3Code`
+   */
+  async get(path: string, what: string, range?: string): Promise<IncomingMessage> {
+    const answer = await this.#send(path, range);
+    this.#hasAnswered = true;
+    const { statusCode: status = 0, headers } = answer;
+    this.isMinio ||= /^minio/i.test(String(headers.server));
+    if (status === 200 || (status === 206 && range !== undefined)) return answer;
+    throw refusalOf(status, headers, await this.#documentIn(answer), what);
+  }
+
+  /** One try of a GET whose answer is XML, with a root of one of these names. @throws QdfsError like `get` */
+  async getXml(path: string, what: string, roots: readonly string[]): Promise<XmlNode> {
+    const answer = await this.get(path, what);
+    const document = await this.#documentIn(answer);
+    if (document?.name === "Error") throw refusalOf(200, answer.headers, document, what);
+    if (document !== undefined && roots.includes(document.name)) return document;
+    throw wrongAnswer(`${what}: the answer is not the XML of an S3 service; is ${this.#options.endpoint.origin} its endpoint?`);
+  }
+
+  /** One try of a GET whose answer is a short text. @throws QdfsError like `get` */
+  async getText(path: string, what: string): Promise<string> {
+    const text = await this.#textIn(await this.get(path, what));
+    if (text === undefined) throw wrongAnswer(`${what}: the answer is too large, or not text`);
+    return text;
+  }
+
+  /**
+   * Sends any request exactly once, and reads the whole response, whatever its status.
+   * @throws QdfsError NODE_UNREACHABLE if the request was certainly not sent, and otherwise OUTCOME_UNKNOWN
+   */
+  async exchange(whole: WholeRequest, timeoutMs: number): Promise<WholeResponse> {
+    const { endpoint, runtime } = this.#options;
+    const { promise, resolve, reject } = Promise.withResolvers<WholeResponse>();
+    const read = async (answer: IncomingMessage): Promise<WholeResponse> => ({
+      status: answer.statusCode ?? 0,
+      headers: Object.fromEntries(Object.entries(answer.headers).map(([name, value]) => [name, String(value)])),
+      body: await gathered(whole.method === "HEAD" ? answer : this.piecesOf(answer), RESPONSE_BYTES_MAX),
+    });
+    const request = this.#open(whole);
+    const cancel = runtime.timers.after(timeoutMs, () => reject(new Error(`timeout after ${timeoutMs / 1000} s`)));
+    request.on("response", (answer) => read(answer).then(resolve, reject)).on("error", reject);
+    request.end(whole.body);
+    try {
+      return await promise;
+    } catch (error) {
+      request.destroy();
+      if (error instanceof Error && "code" in error && NOT_CONNECTED.test(String(error.code)))
+        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin} cannot be reached: ${messageOf(error)}`);
+      throw new QdfsError("OUTCOME_UNKNOWN", `${endpoint.origin} did not answer: ${messageOf(error)}`);
+    } finally {
+      cancel();
+    }
+  }
+
+  /** @throws TransientError NODE_SILENT */
+  async *piecesOf(answer: IncomingMessage): AsyncGenerator<Uint8Array> {
+    const cutOff = () => new TransientError("NODE_SILENT", `${this.#options.endpoint.origin} has cut off its answer`);
+    // The time that the cluster takes to store a piece does not count.
+    let cancel = this.#endIfSilent(answer);
+    let sizeBytes = 0;
+    try {
+      for await (const piece of answer) {
+        cancel();
+        sizeBytes += piece.length;
+        yield piece;
+        cancel = this.#endIfSilent(answer);
+      }
+    } catch (error) {
+      throw error instanceof QdfsError ? error : cutOff();
+    } finally {
+      cancel();
+    }
+    if (sizeBytes < Number(answer.headers["content-length"])) throw cutOff();
+  }
+
+  /** Undefined: it is not XML, or too large. */
+  async #documentIn(answer: IncomingMessage): Promise<XmlNode | undefined> {
+    try {
+      return parseXml((await this.#textIn(answer)) ?? "");
+    } catch (error) {
+      if (error instanceof S3Error) return undefined;
+      throw error;
+    }
+  }
+
+  /** Undefined: it is not UTF-8, or too large. */
+  async #textIn(answer: IncomingMessage): Promise<string | undefined> {
+    try {
+      const bytes = await gathered(this.piecesOf(answer), DOCUMENT_BYTES_MAX);
+      return isUtf8(bytes) ? bytes.toString() : undefined;
+    } catch (error) {
+      if (error instanceof S3Error) return undefined;
+      throw error;
+    }
+  }
+
+  /** Signs a request and opens it. The caller sends the body. */
+  #open({ method, path, headers, body }: WholeRequest, unsigned: Readonly<Record<string, string>> = {}): ClientRequest {
+    const { endpoint, accessKey, secretKey, sessionToken, region } = this.#options;
+    const content = body && {
+      "Content-Length": String(body.byteLength),
+      "X-Amz-Content-Sha256": createHash("sha256").update(body).digest("hex"),
+    };
+    const signed = sign(
+      { host: endpoint.host, path, method, service: "s3", region, headers: { ...headers, ...content } },
+      { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
+    );
+    const send = endpoint.protocol === "https:" ? httpsRequest : httpRequest;
+    const hostname = endpoint.hostname.replace(/^\[(.*)\]$/, "$1");
+    return send({ hostname, port: endpoint.port, path, method, headers: { ...signed.headers, ...unsigned }, ...this.#tls });
+  }
+
+  async #send(path: string, range: string | undefined): Promise<IncomingMessage> {
+    const { endpoint } = this.#options;
+    const unsigned = { [ORIGINS]: "true", ...(range !== undefined && { range }) };
+    let cancel: Cancel = () => {};
+    try {
+      return await new Promise<IncomingMessage>((resolve, reject) => {
+        const request = this.#open({ method: "GET", path }, unsigned).on("response", resolve).on("error", reject);
+        cancel = this.#endIfSilent(request);
+        request.end();
+      });
+    } catch (error) {
+      if (error instanceof QdfsError) throw error;
+      const message = `${endpoint.origin} cannot be reached: ${messageOf(error)}`;
+      if (/WRONG_VERSION_NUMBER/.test(message))
+        throw new QdfsError("NODE_UNREACHABLE", `${endpoint.origin} does not speak TLS`, { hint: `try http://${endpoint.host}` });
+      // Waiting does not help against a mistyped address or a wrong certificate.
+      const isTransient = this.#hasAnswered || (error instanceof Error && "code" in error && CUT_OFF.includes(error.code));
+      throw new (isTransient ? TransientError : QdfsError)("NODE_UNREACHABLE", message);
+    } finally {
+      cancel();
+    }
+  }
+
+  /** Starts an inactivity timeout. Without it, the connection would hang if the other service freezes or its machine dies. */
+  #endIfSilent(connection: { destroy(why: Error): unknown }): Cancel {
+    const { runtime, endpoint } = this.#options;
+    const why = `${endpoint.origin} has sent nothing for ${SILENT_MS_MAX / 60_000} minutes`;
+    return runtime.timers.after(SILENT_MS_MAX, () => connection.destroy(new TransientError("NODE_SILENT", why)));
+  }
+}
+
+/** The error for a response that refuses a request. `what` begins its message. */
+export function refusalOf(
+  status: number,
+  headers: IncomingMessage["headers"],
+  error: XmlNode | undefined,
+  what: string,
+): QdfsError {
+  const s3Code = error?.name === "Error" ? (error.textOf("Code") ?? "") : undefined;
+  const why = error?.textOf("Message") || s3Code || `the answer has the status ${status}`;
+  const message = `${what}: ${why.slice(0, 500)}`;
+  if (TRANSIENT_STATUSES.includes(status) || TRANSIENT_S3_CODES.includes(s3Code)) {
+    const retryAfterMs = Math.min(Number(headers["retry-after"]) * 1_000 || 0, RETRY_AFTER_MS_MAX);
+    return new TransientError("NODE_UNREACHABLE", message, { status, s3Code, retryAfterMs });
+  }
+  const region = error?.textOf("Region") ?? headers["x-amz-bucket-region"];
+  const isElsewhere = [301, 307, 400].includes(status) && typeof region === "string" && /^[\w-]+$/.test(region);
+  const hint = isElsewhere ? { hint: `the bucket is in the region ${region}: set AWS_REGION=${region}` } : {};
+  return new QdfsError(CODES[status] ?? "NODE_UNREACHABLE", message, { status, s3Code, ...hint });
+}

@@ -1,0 +1,130 @@
+/**
+ * Reads the pages of another service's listing. What is not listed is not imported, and may be deleted, so a page counts only
+ * if it is whole and says how the listing goes on. Keys may come in any order.
+ */
+
+import { uriEncoded } from "../../../core/base/uri.ts";
+import type { Origin } from "../../s3-protocol/attributes.ts";
+import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
+import { wrongAnswer } from "./connection.ts";
+
+/** The current version of an object, or any version in a listing of all versions. */
+export interface RemoteObject {
+  readonly key: string;
+  readonly sizeBytes: number;
+  /** Without quotes. Empty: the service has none. */
+  readonly etag: string;
+  /** Undefined: the current version. */
+  readonly versionId?: string;
+  readonly modifiedAt?: string;
+  readonly isDeleteMarker?: boolean;
+  /** Undefined: the service does not say. */
+  readonly isLatest?: boolean | undefined;
+  /** The IDs and times that it had before it was copied to the service. Listings do not have them. */
+  readonly origins?: readonly Origin[];
+}
+
+export interface Page {
+  readonly objects: readonly RemoteObject[];
+  /** The query parameters that ask for the next page. Undefined: this is the last one. */
+  readonly next: string | undefined;
+  /** The key whose versions may continue on the next page. */
+  readonly openKey?: string | undefined;
+}
+
+export function brokenListing(why: string) {
+  return wrongAnswer(`the listing of the other service is broken: ${why}`);
+}
+
+/** A page of ListObjectsV2. @throws TransientError */
+export function parseObjectsPage(page: XmlNode, prefix: string): Page {
+  const objects = page.all("Contents").map((node) => objectIn(page, node, prefix));
+  if (Number(page.textOf("KeyCount")) > objects.length) throw brokenListing("a page has fewer objects than it says");
+  if (!isTruncated(page)) return { objects, next: undefined };
+  return { objects, next: `continuation-token=${uriEncoded(continuationIn(page, "NextContinuationToken"))}` };
+}
+
+/** A page of ListObjectVersions. @throws TransientError */
+export function parseVersionsPage(page: XmlNode, prefix: string): Page {
+  const nodes = page.children.filter(({ name }) => name === "Version" || name === "DeleteMarker");
+  const objects = nodes.map((node) => ({
+    ...objectIn(page, node, prefix),
+    versionId: node.textOf("VersionId") || "null",
+    isDeleteMarker: node.name === "DeleteMarker",
+    isLatest: booleanIn(node, "IsLatest"),
+  }));
+  if (!isTruncated(page)) return { objects, next: undefined };
+  const marker = decoded(page, continuationIn(page, "NextKeyMarker"));
+  const id = page.textOf("NextVersionIdMarker");
+  // MinIO adds its own state to the marker.
+  const open = objects.map(({ key }) => key).filter((key) => marker.startsWith(key));
+  return {
+    objects,
+    next: `key-marker=${uriEncoded(marker)}${id ? `&version-id-marker=${uriEncoded(id)}` : ""}`,
+    openKey: open.toSorted((a, b) => b.length - a.length)[0] ?? objects.at(-1)?.key,
+  };
+}
+
+/** The versions of each object, oldest first. */
+export async function* groupByKey(pages: AsyncIterable<Page>): AsyncGenerator<readonly RemoteObject[]> {
+  const groups = new Map<string, Map<string | undefined, RemoteObject>>();
+  for await (const { objects, next, openKey } of pages) {
+    if (objects.length === 0 && next !== undefined) continue;
+    for (const object of objects) groups.set(object.key, (groups.get(object.key) ?? new Map()).set(object.versionId, object));
+    for (const [key, versions] of groups) {
+      if (key === openKey) continue;
+      groups.delete(key);
+      yield oldestFirst([...versions.values()]);
+    }
+  }
+}
+
+/** Services list the newest first, but some list all delete markers apart from the other versions. */
+function oldestFirst(listed: readonly RemoteObject[]): readonly RemoteObject[] {
+  const versions = listed.toReversed();
+  const timeOf = ({ modifiedAt = "" }: RemoteObject) => Date.parse(modifiedAt);
+  if (versions.some(({ isDeleteMarker }) => isDeleteMarker)) versions.sort((a, b) => timeOf(a) - timeOf(b) || 0);
+  return versions.sort((a, b) => Number(a.isLatest === true) - Number(b.isLatest === true));
+}
+
+/** Strips the quotes from an ETag, and the weak prefix `W/` that a compressing proxy may add. */
+export function parseEtag(text = ""): string {
+  return text.replace(/^W\//, "").replaceAll('"', "");
+}
+
+function isTruncated(page: XmlNode): boolean {
+  if (page.first("CommonPrefixes")?.textOf("Prefix")) throw brokenListing("it names a directory instead of the objects in it");
+  const said = booleanIn(page, "IsTruncated");
+  if (said === undefined) throw brokenListing("a page does not say whether it is the last one");
+  return said;
+}
+
+function booleanIn(node: XmlNode, name: string): boolean | undefined {
+  const text = node.textOf(name)?.trim().toLowerCase();
+  return text === "true" || text === "false" ? text === "true" : undefined;
+}
+
+function continuationIn(page: XmlNode, name: string): string {
+  const text = page.textOf(name);
+  if (!text) throw brokenListing(`a page is not the last one, but has no ${name}`);
+  return text;
+}
+
+function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
+  const key = decoded(page, node.textOf("Key") ?? "");
+  if (key === "") throw brokenListing("an object has no key");
+  if (!key.startsWith(prefix)) throw brokenListing(`${JSON.stringify(key)} does not begin with the prefix`);
+  const size = node.name === "DeleteMarker" ? "0" : (node.textOf("Size")?.trim() ?? "");
+  if (!/^\d{1,15}$/.test(size)) throw brokenListing(`${JSON.stringify(key)} has no size`);
+  return { key, sizeBytes: Number(size), etag: parseEtag(node.textOf("ETag")), modifiedAt: node.textOf("LastModified") ?? "" };
+}
+
+/** Decodes a key only if the page says that it is URL-encoded. Some services ignore the request to encode keys. */
+function decoded(page: XmlNode, key: string): string {
+  if (page.textOf("EncodingType") !== "url") return key;
+  try {
+    return decodeURIComponent(key.replaceAll("+", " "));
+  } catch {
+    throw brokenListing(`${JSON.stringify(key)} is not encoded as the page says`);
+  }
+}

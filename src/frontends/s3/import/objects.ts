@@ -1,0 +1,138 @@
+/** Imports objects from another S3 service. A second run imports only what has changed since the first. */
+
+import { createHash } from "node:crypto";
+import type { Client } from "../../../client/client.ts";
+import type { ObjectPutOptions, VersionId } from "../../../client/objects.ts";
+import type { FileVersion } from "../../../client/types.ts";
+import { assert, codeOf, QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { LOCK } from "../../../core/cluster/retention/locks.ts";
+import { storedVersions } from "../../buckets/versions.ts";
+import { ORIGINS, originHeaders, parseOrigins, TAGGING, UPLOAD } from "../../s3-protocol/attributes.ts";
+import { hashed } from "../../s3-protocol/checksums.ts";
+import { importedAttributes } from "./attributes.ts";
+import { wrongAnswer } from "./connection.ts";
+import type { RemoteObject } from "./listing.ts";
+import { inOnePart, isCopy, type Matcher, matcher, timeOf, unseenVersions } from "./matching.ts";
+import type { Pair } from "./pairing.ts";
+import type { OpenedObject, SourceBucket } from "./source.ts";
+
+async function currentFile(
+  client: Client,
+  path: Path,
+): Promise<{ readonly etag: string; readonly sizeBytes: number } | undefined> {
+  try {
+    const { headers, sizeBytes } = (await client.get(path)).version;
+    return { etag: headers.etag ?? "", sizeBytes };
+  } catch (error) {
+    if (codeOf(error) !== "NOT_FOUND") throw error;
+    return undefined;
+  }
+}
+
+/** The versions that the file lacks, oldest first. @throws QdfsError NODE_UNREACHABLE: the current version was not listed */
+export async function missingVersions(client: Client, { path, versions, file }: Pair): Promise<readonly RemoteObject[]> {
+  const latest = versions.at(-1);
+  if (latest === undefined) return [];
+  if (latest.versionId === undefined) {
+    const current = file === "unknown" ? await currentFile(client, path) : file;
+    return current && isCopy(current.etag, current.sizeBytes, latest) ? [] : versions;
+  }
+  if (latest.isLatest === false)
+    throw new QdfsError("NODE_UNREACHABLE", "the other service has listed old versions without the current one");
+  const [oldest = latest] = versions;
+  const matched = matcher(versions);
+  // A file without an origin may have been imported before there was versioning. It can only stand for the oldest version,
+  // because versions must be copied in order.
+  const indexOf: Matcher = (version) =>
+    version && !(UPLOAD in version.headers) && isCopy(version.headers.etag, version.sizeBytes, oldest)
+      ? Math.max(0, matched(version))
+      : matched(version);
+  const stored: FileVersion[] = [];
+  for await (const version of storedVersions({ client }, path)) {
+    stored.push(version);
+    if (indexOf(version) !== -1) break;
+  }
+  const { later, isCurrent } = unseenVersions(versions, stored, indexOf);
+  return later.length === 0 && !isCurrent ? [latest] : later;
+}
+
+export interface CopyOptions extends Pick<ObjectPutOptions, "ifAbsent" | "ifVersion" | "signal" | "leftOut"> {
+  /** The version keeps its time. It then also records its origin if the bucket has no versioning. */
+  readonly keepsTime?: boolean | undefined;
+  /**
+   * The version replaces a newer one, so it gets the present time in any case. With an old time, the newer one would count as
+   * replaced long ago, and retention or a lifecycle rule would discard it at once.
+   */
+  readonly isSetBack?: boolean;
+}
+
+/**
+ * Copies one version with its metadata, headers, tags, lock and ETag, or repeats a deletion. Returns the new version.
+ * @throws QdfsError CORRUPT: the bytes do not match the ETag
+ */
+export async function copyVersion(
+  client: Client,
+  remote: SourceBucket,
+  object: RemoteObject,
+  path: Path,
+  by: string,
+  { keepsTime = false, isSetBack = false, ...conditions }: CopyOptions = {},
+): Promise<VersionId> {
+  const options = { ...conditions, by, originalAtMs: keepsTime && !isSetBack ? timeOf(object) : undefined };
+  if (object.isDeleteMarker) return await client.remove(path, { ...options, always: true });
+  let made: VersionId | undefined;
+  await remote.read(object, async (opened) => {
+    const added = await taggingAndLock(remote, object, opened.headers);
+    const origin = keepsTime || object.versionId !== undefined ? object : undefined;
+    made = await store(client, path, opened, added, origin, { ...options, sizeHintBytes: object.sizeBytes });
+  });
+  assert(made !== undefined, "a source passes the object on, or throws");
+  return made;
+}
+
+/** The stored headers for the tags and the lock of a version, given the headers of a GET. Only versions can have a lock. */
+export async function taggingAndLock(
+  remote: SourceBucket,
+  object: RemoteObject,
+  headers: OpenedObject["headers"],
+): Promise<Record<string, string>> {
+  const found: Record<string, string> = {};
+  if (Number(headers.get("x-amz-tagging-count")) > 0) found[TAGGING] = await remote.tags(object);
+  for (const name of object.versionId === undefined ? [] : Object.values(LOCK)) {
+    const value = headers.get(name);
+    if (value !== undefined) found[name] = value;
+  }
+  return found;
+}
+
+/** Whether the ETag can be an MD5: true without encryption and with SSE-S3, false with SSE-KMS and SSE-C. */
+function isEtagMd5(headers: OpenedObject["headers"]): boolean {
+  const encryption = headers.get("x-amz-server-side-encryption") ?? "AES256";
+  return encryption === "AES256" && !headers.has("x-amz-server-side-encryption-customer-algorithm");
+}
+
+async function store(
+  client: Client,
+  path: Path,
+  { headers, etag, body, storedHeaders, isVerified }: OpenedObject,
+  added: Readonly<Record<string, string>>,
+  origin: RemoteObject | undefined,
+  options: ObjectPutOptions,
+): Promise<VersionId> {
+  const { headers: kept = {}, ...attributes } = importedAttributes(headers);
+  const md5 = isVerified ? undefined : createHash("md5");
+  const checkedEtag = (digest: string): string => {
+    const isRight = !/^[0-9a-f]{32}$/i.test(etag) || digest === etag.toLowerCase();
+    if (!isRight && isEtagMd5(headers)) throw wrongAnswer("the received bytes do not match the ETag", "CORRUPT");
+    return isRight ? etag || digest : inOnePart(etag);
+  };
+  const written = (): FileVersion["headers"] => {
+    const all = { ...kept, ...storedHeaders, ...added, etag: md5 ? checkedEtag(md5.digest("hex")) : etag };
+    return { ...all, ...(origin && originHeaders(origin, parseOrigins(headers.get(ORIGINS)), all)) };
+  };
+  const modifiedAtMs = attributes.modifiedAtMs ?? (Date.parse(headers.get("last-modified") ?? "") || undefined);
+  if (body instanceof Uint8Array) md5?.update(body);
+  const content = md5 === undefined || body instanceof Uint8Array ? body : hashed(body, md5);
+  return await client.put(path, content, { ...attributes, ...options, modifiedAtMs, headers: written });
+}

@@ -1,0 +1,115 @@
+/**
+ * What is known about one request to S3 or to the web console. Each step of the request fills in what it finds out, and
+ * request-log.ts writes the result. Query strings, headers and bodies are never copied as a whole, because they contain secrets.
+ */
+import { codeOf } from "../../../core/base/errors.ts";
+import { userAuthor } from "../../../core/cluster/user-authors.ts";
+import { asS3Error, S3Error } from "../../s3-protocol/s3-error.ts";
+import type { Secrets } from "../../s3-protocol/secrets.ts";
+
+export interface Outcome {
+  /** The error code. */
+  error?: string | undefined;
+  /** Why access was denied. */
+  reason?: string | undefined;
+  /** The policy statement that denied access, as it was written. */
+  statement?: object | undefined;
+}
+
+export interface Subject extends Outcome {
+  bucket?: string | undefined;
+  key?: string | undefined;
+  versionId?: string | undefined;
+  /** The object that is copied or moved, as `/BUCKET/KEY`. */
+  source?: string | undefined;
+}
+
+export interface RequestRecord extends Subject {
+  api: "s3" | "sts" | "admin" | "console";
+  readonly method: string;
+  /** The address of the client. A trusted proxy may have reported it. */
+  client: string;
+  requestId: string;
+  operation: string;
+  /** An unknown key is not recorded, because it may be a secret that was typed into the wrong field. */
+  accessKey?: string | undefined;
+  /** For temporary credentials, the access key that began the session. */
+  parentKey?: string | undefined;
+  /** The authenticated caller as the audit log names it: `user:NAME`, or the name of an S3 key. */
+  who?: string | undefined;
+  /** The users, groups, policies or keys that an administrative call is about. */
+  target?: string | undefined;
+  /** What an administrative call has changed about them. */
+  changes?: string | undefined;
+  /** The objects of a batch, each with its own outcome. */
+  objects?: Subject[] | undefined;
+  /** 0 until there is a response. */
+  status: number;
+  receivedBytes: number;
+  sentBytes: number;
+}
+
+export function newRecord(api: RequestRecord["api"], method: string, client: string): RequestRecord {
+  return { api, method, client, requestId: "", operation: "", status: 0, receivedBytes: 0, sentBytes: 0 };
+}
+
+/** Wraps `secrets` to record the access key that a request names, even if the signature or the key is not valid. */
+export function recordingKey(
+  record: RequestRecord | undefined,
+  secrets: Secrets,
+  callers: { isAccessKey(text: string): boolean },
+): Secrets {
+  if (record === undefined) return secrets;
+  return (accessKey, token) => {
+    if (callers.isAccessKey(accessKey)) record.accessKey = accessKey;
+    return secrets(accessKey, token);
+  };
+}
+
+interface Authenticated {
+  readonly caller: {
+    readonly kind?: "user" | undefined;
+    readonly name: string;
+    readonly accessKey: string;
+    readonly serviceAccount?: { readonly accessKey: string } | undefined;
+  };
+  readonly session?: object | undefined;
+}
+
+export function recordSigner(record: RequestRecord | undefined, signer: Authenticated | undefined): void {
+  if (record === undefined || signer === undefined) return;
+  const { kind, name, accessKey, serviceAccount } = signer.caller;
+  record.who = kind === "user" ? userAuthor(name) : name;
+  if (signer.session !== undefined) record.parentKey = serviceAccount?.accessKey ?? accessKey;
+}
+
+export function recordObject(record: RequestRecord | undefined, object: Subject): void {
+  if (record === undefined) return;
+  record.objects ??= [];
+  record.objects.push(object);
+}
+
+export function recordFailure(record: RequestRecord | undefined, thrown: unknown): void {
+  if (record !== undefined) Object.assign(record, outcomeOf(thrown, record.api));
+}
+
+/** Only the message of a denial is kept. Other messages may quote the request. */
+export function outcomeOf(thrown: unknown, api: RequestRecord["api"]): Outcome {
+  const { code, message, statement } = asS3Error(
+    thrown instanceof Error && thrown.cause instanceof S3Error ? thrown.cause : thrown,
+  );
+  const error = api === "console" ? (codeOf(thrown) ?? code) : code;
+  return code === "AccessDenied" ? { error, reason: message, statement } : { error };
+}
+
+const TARGET_PARAMETERS = ["accessKey", "user", "userOrGroup", "group", "name", "policyName"];
+
+/** The `target` of an administrative call with this query. */
+export function targetIn(query: { get(name: string): string | null | undefined }): string | undefined {
+  return TARGET_PARAMETERS.flatMap((name) => query.get(name) || []).join(" ") || undefined;
+}
+
+/** Cuts a text that a client has chosen to the length of the longest valid key. */
+export function bounded(text: string | undefined): string | undefined {
+  return text !== undefined && text.length > 1_024 ? `${text.slice(0, 1_024).toWellFormed()}…` : text || undefined;
+}

@@ -1,0 +1,54 @@
+/** Stores the retention guarantee of a mirror (cluster/mirror-keep.ts) in the settings of its bucket. */
+import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { hasFeature } from "../../../core/cluster/levels/features.ts";
+import { DAY_MS } from "../../../core/cluster/retention/lifecycle.ts";
+import { Buckets } from "../../buckets/buckets.ts";
+import { Mirrors } from "../../buckets/mirrors.ts";
+import type { BeginOptions } from "./begin.ts";
+import { type CopyParts, MIRROR_AUTHOR } from "./copy.ts";
+
+export const KEEP_DEFAULT_MS = 30 * DAY_MS;
+
+export interface KeepOptions extends Pick<BeginOptions, "beginsAgain"> {
+  /** How long the copy keeps what the source deletes or overwrites. Undefined: as before, or the default for a new copy. */
+  readonly keepMs?: number | undefined;
+  /** Tells the operator what happens. `isTrouble`: it needs attention. */
+  readonly say: (text: string, isTrouble?: boolean) => void;
+}
+
+/**
+ * Call this before the mirror writes anything. Without `keepMs`, a bucket that is already a copy stays as it is, and any other
+ * gets its earlier value or the default. Returns the value that the bucket has now.
+ * @throws QdfsError WRONG_STATE: `keepMs` is given, and some servers are too old
+ */
+export async function applyKeep(parts: CopyParts, { keepMs, beginsAgain, say }: KeepOptions): Promise<number | undefined> {
+  const { client, runtime, bucket } = parts;
+  const buckets = new Buckets(client, runtime);
+  const { keep, copyOf } = (await buckets.readSettings(bucket)) ?? {};
+  const isNew = async () => copyOf === undefined && (beginsAgain || !(await joinsOlderMirror(parts, buckets)));
+  const forMs = keepMs ?? keep?.forMs ?? ((await isNew()) ? KEEP_DEFAULT_MS : undefined);
+  if (forMs === undefined || (forMs === keep?.forMs && keep.endedAtMs === undefined)) return forMs;
+  try {
+    if (forMs > 0) await client.requireFeature("mirrorKeep", "a copy can keep everything that its source deletes or overwrites");
+  } catch (error) {
+    if (keepMs !== undefined || codeOf(error) !== "WRONG_STATE") throw error;
+    say(`${messageOf(error)}; then start the mirror with --keep`, true);
+    return undefined;
+  }
+  await buckets.makeDirectory(bucket, MIRROR_AUTHOR);
+  await buckets.changeEverywhere(bucket, () => ({ keep: { forMs }, hasNoTrash: undefined }), MIRROR_AUTHOR);
+  // `qdfs mirror end` may have stored its time just before that change.
+  const mirrors = new Mirrors(client, runtime);
+  if ((await mirrors.state(bucket))?.endedAtMs !== undefined) await mirrors.end(bucket, MIRROR_AUTHOR);
+  return forMs;
+}
+
+/**
+ * Whether other buckets of the source are mirrored here since release 0.3.0, to which the cluster can still go back. A new bucket
+ * at that source must not raise the store level, because no operator of this cluster has asked for anything new.
+ */
+async function joinsOlderMirror({ client, source }: CopyParts, buckets: Buckets): Promise<boolean> {
+  if (hasFeature(client.map, "mirrorKeep")) return false;
+  const service = source.address.slice(0, source.address.lastIndexOf("/") + 1);
+  return (await buckets.list()).some(({ copyOf, keep }) => keep === undefined && copyOf?.startsWith(service));
+}

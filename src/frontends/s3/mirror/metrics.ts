@@ -1,0 +1,91 @@
+/** What Prometheus learns about mirrors. Gateways report it from the registers, so the age keeps rising if a mirror dies. */
+
+import type { Client } from "../../../client/client.ts";
+import { metric } from "../../../core/base/metrics/exposition.ts";
+import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
+import { hasFeature } from "../../../core/cluster/levels/features.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { Mirrors } from "../../buckets/mirrors.ts";
+
+/** How long a list of the mirrors is used, and how long a scrape waits for a new one. */
+const CACHED_MS = 2_000;
+const WAIT_MS = 1_000;
+
+export class MirrorMetrics {
+  readonly #client: Client;
+  readonly #runtime: Pick<Runtime, "clock" | "timers">;
+  #known = { mirrors: [] as readonly MirrorStatus[], atMs: Number.NEGATIVE_INFINITY };
+  #reading: Promise<void> | undefined;
+
+  constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers">) {
+    this.#client = client;
+    this.#runtime = runtime;
+  }
+
+  /** If the cluster does not answer, the last known state is reported, and its age goes on rising. */
+  async text(): Promise<string> {
+    const { clock, timers } = this.#runtime;
+    if (!hasFeature(this.#client.map, "mirrors") && this.#known.atMs > clock.monotonicMs() - 5 * CACHED_MS) return "";
+    if (clock.monotonicMs() - this.#known.atMs >= CACHED_MS) {
+      this.#reading ??= this.#read();
+      const late = Promise.withResolvers<void>();
+      const cancel = timers.after(WAIT_MS, late.resolve);
+      await Promise.race([this.#reading, late.promise]).finally(cancel);
+    }
+    return mirrorMetrics(this.#known.mirrors, clock.monotonicMs() - this.#known.atMs);
+  }
+
+  async #read(): Promise<void> {
+    const mirrors = await new Mirrors(this.#client, this.#runtime).listIfPossible();
+    if (mirrors !== undefined) this.#known = { mirrors, atMs: this.#runtime.clock.monotonicMs() };
+    this.#reading = undefined;
+  }
+}
+
+/** `sinceMs`: how long ago the state of the mirrors was read. */
+export function mirrorMetrics(mirrors: readonly MirrorStatus[], sinceMs: number): string {
+  if (mirrors.length === 0) return "";
+  const labelOf = (bucket: string): string => `{bucket=${JSON.stringify(bucket)}}`;
+  const begun = mirrors.filter(({ state }) => state !== "cannot begin");
+  // A bucket can be the copy of one source, and be refused to another.
+  const refused = new Set(mirrors.filter(({ state }) => state === "cannot begin").map(({ bucket }) => bucket));
+  const each = (figureOf: (mirror: MirrorStatus) => number) =>
+    begun.map((mirror) => [labelOf(mirror.bucket), figureOf(mirror)] as const);
+  return [
+    metric(
+      "qdfs_mirror_age_seconds",
+      "How far the copy in a bucket is behind: the time since it was last complete, or since its mirror began.",
+      each(({ ageMs }) => (ageMs + sinceMs) / 1_000),
+    ),
+    metric(
+      "qdfs_mirror_age_limit_seconds",
+      "The age above which the copy counts as behind: 15 minutes, and without a change feed also twice the interval of passes.",
+      each(({ ageMsMax }) => ageMsMax / 1_000),
+    ),
+    metric(
+      "qdfs_mirror_complete_timestamp_seconds",
+      "Every write that the source acknowledged before this time is at the copy, Unix epoch; 0: it is not complete yet.",
+      each(({ completeAtMs }) => completeAtMs / 1_000),
+    ),
+    metric(
+      "qdfs_mirror_failed_objects",
+      "Objects that the mirror cannot copy. They are retried, and `qdfs mirror status` names them.",
+      each(({ failedCount }) => failedCount),
+    ),
+    metric(
+      "qdfs_mirror_stopped",
+      "1 if the mirror has stopped because its source looks emptied, rolled back or replaced, or because the copy is full.",
+      each(({ state }) => Number(state === "stopped")),
+    ),
+    metric(
+      "qdfs_mirror_unreadable",
+      "Kinds of data, such as locks or tags, that the mirror's key may not read at the source. `qdfs mirror status` names them.",
+      each(({ unreadable }) => unreadable.length),
+    ),
+    metric(
+      "qdfs_mirror_cannot_begin",
+      "1 if a bucket of the source has no copy, because its mirror cannot begin. The bucket is `*` if none could be listed.",
+      [...new Set(mirrors.map(({ bucket }) => bucket))].map((bucket) => [labelOf(bucket), Number(refused.has(bucket))] as const),
+    ),
+  ].join("");
+}

@@ -1,0 +1,37 @@
+/** Reports the ports of a gateway and the validity of their certificate to a SuperNode, for `qdfs doctor`. */
+
+import type { Client } from "../../client/client.ts";
+import { messageOf } from "../../core/base/errors.ts";
+import type { Cancel, Runtime } from "../../core/ports.ts";
+import type { GatewayPort } from "../../core/wire/messages.ts";
+import type { Validity } from "./certificate-metrics.ts";
+
+/** SuperNodes keep the reports only in memory, so they are repeated. */
+const REPORT_MS = 60_000;
+
+export class PortReporter {
+  readonly #client: Client;
+  readonly #runtime: Runtime;
+  readonly #ports: readonly GatewayPort[];
+  #cancel: Cancel = () => {};
+
+  constructor(client: Client, runtime: Runtime, ports: readonly GatewayPort[]) {
+    this.#client = client;
+    this.#runtime = runtime;
+    this.#ports = ports;
+  }
+
+  /** Reports the ports with the validity of their certificate now, and then regularly. */
+  report(validity: Validity | undefined): void {
+    const { timers, log } = this.#runtime;
+    this.#cancel();
+    this.#cancel = timers.after(REPORT_MS, () => this.report(validity));
+    this.#client
+      .reportPorts(this.#ports.map((port) => ({ ...port, ...validity })))
+      .catch((error: unknown) => log.debug("the gateway's ports were not reported", { why: messageOf(error) }));
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+}

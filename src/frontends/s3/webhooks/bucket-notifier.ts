@@ -1,0 +1,207 @@
+/**
+ * Notifies one webhook of what happens in one bucket, until it is ended. The cluster has the list of changes, so nothing is kept
+ * here: if the receiver is away for a day, the gateway waits, and then resumes at the same position. Each change is sent at least
+ * once, and the changes of one object are sent in order. An object whose notification is refused is set aside (refused.ts).
+ */
+
+import type { Client } from "../../../client/client.ts";
+import { watchedVersionOf } from "../../../client/files/watch.ts";
+import type { FileVersion, WatchEvent, WatchedVersion } from "../../../client/types.ts";
+import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
+import { again, backoff, NEVER_GIVE_UP, retry } from "../../../core/base/concurrency/retry.ts";
+import { pause, sleep } from "../../../core/base/concurrency/sleep.ts";
+import { LineLimit } from "../../../core/base/line-limit.ts";
+import { isAboutEvent, isAboutKey, rulesFor } from "../../../core/bucket-settings/notification-rules.ts";
+import { type Mark, type Progress, resumePoint } from "../../../core/bucket-settings/webhook-progress.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import type { Buckets } from "../../buckets/buckets.ts";
+import { storedVersions } from "../../buckets/versions.ts";
+import { InOrder } from "./in-order.ts";
+import { eventNameOf, notificationOf, storedVersionOf } from "./notification.ts";
+import { RefusedObjects, type RetryPorts } from "./refused.ts";
+import type { SourceAddresses } from "./source-addresses.ts";
+import type { Webhook } from "./webhook.ts";
+
+export interface NotifierParts {
+  readonly client: Client;
+  readonly buckets: Buckets;
+  readonly runtime: Runtime;
+  readonly region: string;
+  readonly webhook: Webhook;
+  readonly sources?: SourceAddresses | undefined;
+}
+
+/** The pause before the next try grows from RETRY_MS to RETRY_MS_MAX. */
+const RETRY_MS = 250;
+const RETRY_MS_MAX = 30_000;
+/** An object is set aside when its notification has been refused this often. */
+const REFUSALS_MAX = 3;
+/** The pause between two rounds of retries for such objects grows from this to RETRY_MS_MAX. */
+const FIRST_ROUND_MS = 2_000;
+/** When the notifier ends, notifications in flight have this long to be answered. Otherwise they are sent again. */
+const ENDING_MS = 1_000;
+
+/** The same warning is logged only once in this period, because retries continue indefinitely. */
+export const WARNED_MS = 600_000;
+
+export class BucketNotifier {
+  readonly #parts: NotifierParts;
+  readonly #bucket: string;
+  readonly #ended = new AbortController();
+  readonly #events: InOrder;
+  readonly #waits = new LineLimit(1, WARNED_MS);
+  readonly #gaps = new LineLimit(1, WARNED_MS);
+  readonly #refusals = new LineLimit(10, WARNED_MS);
+  readonly #refused: RefusedObjects;
+  /** While objects are set aside: a position before the oldest of their changes. */
+  #beforeRefused: string;
+
+  /** Sends all changes that `progress` does not cover. */
+  constructor(parts: NotifierParts, bucket: string, { position, refused }: Omit<Progress, "since">) {
+    this.#parts = parts;
+    this.#bucket = bucket;
+    const resumed = resumePoint({ position, refused });
+    this.#events = new InOrder(resumed.position, this.#ended.signal);
+    this.#refused = new RefusedObjects(resumed.objects);
+    this.#beforeRefused = position;
+    void this.#run();
+    void this.#retryRefused();
+  }
+
+  get progress(): Omit<Progress, "since"> {
+    const { position } = this.#events;
+    const count = this.#refused.size;
+    return count === 0
+      ? { position }
+      : { position: this.#beforeRefused, refused: { position, count, objects: this.#refused.list() } };
+  }
+
+  get refusedCount(): number {
+    return this.#refused.size;
+  }
+
+  /** The time of the oldest change that the webhook has not accepted yet. */
+  get oldestMs(): number | undefined {
+    const times = [this.#events.oldestMs, this.#refused.oldestMs].filter((ms) => ms !== undefined);
+    return times.length === 0 ? undefined : Math.min(...times);
+  }
+
+  async end(): Promise<void> {
+    this.#ended.abort();
+    await Promise.race([this.#events.settled(), sleep(this.#parts.runtime.timers, ENDING_MS)]);
+  }
+
+  async #run(): Promise<void> {
+    const { client, runtime } = this.#parts;
+    const { signal } = this.#ended;
+    for (let tries = 0; !signal.aborted; tries += 1) {
+      try {
+        for await (const event of client.watch(`/${this.#bucket}`, { after: this.#events.position, signal })) {
+          tries = 0;
+          await this.#take(event);
+        }
+      } catch (error) {
+        this.#warn(this.#waits, "notifications are waiting", { error });
+      }
+      // The next watch begins at the oldest event that is not done.
+      await this.#events.settled();
+      await pause(runtime.timers, backoffMs(runtime.random, RETRY_MS, tries, RETRY_MS_MAX), signal);
+    }
+  }
+
+  async #take(event: WatchEvent): Promise<void> {
+    if (event.kind === "version")
+      return await this.#events.add(event.position, event.path, event.writtenAtMs, () => this.#notify(event));
+    if (event.kind === "gap") this.#noteGap(event.gap);
+    await this.#events.add(event.position);
+  }
+
+  #noteGap(why: string): void {
+    this.#parts.webhook.gaps += 1;
+    this.#warn(this.#gaps, "a webhook may have missed changes", { why });
+  }
+
+  /** Retries until the webhook has accepted the change, or its object is set aside. Returns false if the notifier ended first. */
+  async #notify(change: WatchedVersion): Promise<boolean> {
+    const { signal } = this.#ended;
+    const key = change.path.slice(this.#bucket.length + 2);
+    if (this.#refused.holdsBack(key, change)) return true;
+    let refusals = 0;
+    const between = backoff(this.#parts.runtime, RETRY_MS, RETRY_MS_MAX, signal);
+    return await retry({ limit: NEVER_GIVE_UP, between }, async () => {
+      if (signal.aborted) return false;
+      try {
+        const status = await this.#send(key, change, () => storedVersionOf(this.#parts, change));
+        if (status === undefined) return true;
+        refusals += 1;
+        if (refusals >= REFUSALS_MAX && this.#setAside(key, change, status)) return true;
+      } catch (error) {
+        // Retry after any error, even a bug: nothing may be lost.
+        this.#warn(this.#waits, "notifications are waiting", { key, error });
+      }
+      return again();
+    });
+  }
+
+  /** Returns false if too many objects are set aside already. */
+  #setAside(key: string, change: WatchedVersion, status: number): boolean {
+    if (this.#refused.size === 0) this.#beforeRefused = this.#events.position;
+    const hasRoom = this.#refused.add(key, change, status);
+    if (hasRoom)
+      this.#warn(this.#refusals, "a webhook refuses a notification; it is retried, and those of other objects are still sent", {
+        key,
+        status,
+      });
+    else this.#warn(this.#waits, "notifications are waiting, because a webhook refuses too many objects", { key, status });
+    return hasRoom;
+  }
+
+  async #retryRefused(): Promise<void> {
+    const { random, timers } = this.#parts.runtime;
+    const { signal } = this.#ended;
+    const pathOf = (key: string): string => `/${this.#bucket}/${key}`;
+    const ports: RetryPorts = {
+      versions: (key, below) => storedVersions(this.#parts, pathOf(key), below),
+      send: async (key, change) => {
+        signal.throwIfAborted();
+        if ("by" in change) return await this.#send(key, watchedVersionOf(pathOf(key), change), () => Promise.resolve(change));
+        return await this.#send(key, erasedDeletion(pathOf(key), change), () => Promise.resolve(undefined));
+      },
+      missed: (key) => this.#noteGap(`a version of ${pathOf(key)} was discarded while the webhook refused the object`),
+    };
+    for (let rounds = 0; !signal.aborted; rounds = this.#refused.size === 0 ? 0 : rounds + 1) {
+      await pause(timers, backoffMs(random, FIRST_ROUND_MS, rounds, RETRY_MS_MAX), signal);
+      for (const { key } of this.#refused.list()) {
+        if (signal.aborted) return;
+        await this.#refused
+          .retry(key, ports)
+          .catch((error: unknown) => this.#warn(this.#waits, "notifications are waiting", { key, error }));
+      }
+    }
+  }
+
+  /** Resolves with the HTTP status of a refusal. Undefined: the webhook has accepted the change, or no rule asks for it. */
+  async #send(key: string, watched: WatchedVersion, stored: () => Promise<FileVersion | undefined>): Promise<number | undefined> {
+    const { buckets, webhook, region } = this.#parts;
+    const bucket = this.#bucket;
+    const { notifications, versioned = [] } = (await buckets.settings(bucket)) ?? {};
+    const rules = rulesFor(webhook.name, notifications).filter((rule) => isAboutKey(rule, key));
+    if (rules.length === 0) return undefined;
+    const change = { bucket, key, watched, stored: await stored(), versioned };
+    const eventName = eventNameOf(change);
+    const rule = rules.find((one) => isAboutEvent(one, eventName));
+    const sourceAddress = change.stored && this.#parts.sources?.of(change.stored.operation.random);
+    return rule && (await webhook.notify(notificationOf({ ...change, sourceAddress }, eventName, rule.id, region)));
+  }
+
+  #warn(limit: LineLimit, message: string, why: Readonly<Record<string, unknown>>): void {
+    const { webhook, runtime } = this.#parts;
+    if (this.#ended.signal.aborted) return;
+    const more = limit.next(runtime.clock.monotonicMs());
+    if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket: this.#bucket, ...why, ...more });
+  }
+}
+
+function erasedDeletion(path: string, { version, writtenAtMs, deletedBy: by = "" }: Mark): WatchedVersion {
+  return { path, version, deleted: true, sizeBytes: 0, modifiedAtMs: writtenAtMs, writtenAtMs, by, checksum: "", link: false };
+}

@@ -1,0 +1,112 @@
+/**
+ * The lease (buckets/lease.ts) that decides which gateway notifies a webhook. A gateway that takes over resumes at the last
+ * stored position, so the webhook may get some notifications twice, but it misses none.
+ */
+
+import type { Client } from "../../../client/client.ts";
+import { pause } from "../../../core/base/concurrency/sleep.ts";
+import { codeOf } from "../../../core/base/errors.ts";
+import { webhookName } from "../../../core/base/register-name.ts";
+import { type Progress, type ProgressByBucket, StoredLease } from "../../../core/bucket-settings/webhook-progress.ts";
+import { withoutBookmarks } from "../../../core/cluster/map/position.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../buckets/lease.ts";
+import { json, StoredValue } from "../../buckets/stored-value.ts";
+
+/** If the register has no room for all refused objects, it keeps this many of each bucket, for `qdfs doctor`. */
+const EXAMPLES_MAX = 3;
+
+interface Stored {
+  readonly gateway: string;
+  readonly places: ProgressByBucket;
+}
+
+const CODEC: LeaseCodec<Stored> = {
+  holderOf: ({ gateway }) => gateway,
+  withHolder: ({ places }, gateway) => ({ gateway, places }),
+};
+
+export class WebhookLease {
+  readonly #runtime: Runtime;
+  readonly #register: string;
+  readonly #lease: Lease<Stored>;
+
+  constructor(client: Client, runtime: Runtime, webhook: string) {
+    this.#runtime = runtime;
+    this.#register = webhookName(webhook);
+    this.#lease = new Lease(runtime, webhookRegister(client, webhook), CODEC, { timeoutMs: LEASE_RENEW_MS });
+  }
+
+  /** Waits until this gateway has acquired the lease, and returns the stored progress. Undefined if aborted first. */
+  async take(signal: AbortSignal): Promise<ProgressByBucket | undefined> {
+    const { timers, log } = this.#runtime;
+    for (let hasFailed = false; !signal.aborted; await pause(timers, LEASE_RENEW_MS, signal)) {
+      try {
+        const found = await this.#lease.read();
+        const stored = await this.#lease.tryAcquire(found, found?.value ?? { gateway: "", places: {} });
+        if (stored !== undefined) return stored.places;
+      } catch (error) {
+        if (codeOf(error) === undefined) throw error;
+        if (!hasFailed) log.warn("a webhook cannot be notified now", { register: this.#register, error });
+        hasFailed = true;
+      }
+    }
+    return undefined;
+  }
+
+  /** Renews the lease and saves the progress. Returns false if another gateway is known to have taken over. */
+  async keep(places: ProgressByBucket): Promise<boolean> {
+    try {
+      return (await this.#lease.renew({ places })) !== undefined;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      return true;
+    }
+  }
+
+  /** Saves the progress and releases the lease. */
+  leave(places: ProgressByBucket): Promise<void> {
+    return this.#lease.release({ places });
+  }
+}
+
+function webhookRegister(client: Client, webhook: string): StoredValue<Stored> {
+  return new StoredValue<Stored>(client, webhookName(webhook), {
+    ...json(StoredLease, "the state of a webhook"),
+    encode: ({ gateway, places }) => encodeLease(gateway, places, client.map.policy.inlineLimitBytes),
+  });
+}
+
+/** Undefined: no gateway has notified this webhook yet. @throws QdfsError CORRUPT, and as a read does */
+export async function readLease(client: Client, webhook: string): Promise<Stored | undefined> {
+  return (await webhookRegister(client, webhook).read(LEASE_RENEW_MS))?.value;
+}
+
+/** Ways to make the register smaller, in the order in which they are tried. None loses a notification, but some repeat them. */
+const SHORTENINGS: readonly ((progress: Progress) => Progress)[] = [
+  // The bookmarks (P31) of `since` are not needed, because it is only compared.
+  (progress) => ({ ...progress, since: withoutBookmarks(progress.since) }),
+  ({ refused, ...rest }) => ({
+    ...rest,
+    ...(refused && { refused: { ...refused, objects: refused.objects.slice(0, EXAMPLES_MAX) } }),
+  }),
+  ({ since, position }) => ({ since, position }),
+  // Without bookmarks, only the SuperNode that issued a position can continue it.
+  ({ since, position }) => ({ since, position: withoutBookmarks(position) }),
+];
+
+/** Gateways may not store chunks, so the register is shortened as far as necessary to have at most `bytesMax`. */
+export function encodeLease(gateway: string, cursors: ProgressByBucket, bytesMax: number): Uint8Array {
+  const places = { ...cursors };
+  const encode = (value: object): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
+  let excessBytes = encode({ gateway, places }).length - bytesMax;
+  for (const shorten of SHORTENINGS) {
+    for (const [bucket, progress] of Object.entries(places)) {
+      if (excessBytes <= 0) break;
+      const shorter = shorten(progress);
+      places[bucket] = shorter;
+      excessBytes -= encode(progress).length - encode(shorter).length;
+    }
+  }
+  return encode({ gateway, places });
+}

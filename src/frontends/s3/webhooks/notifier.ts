@@ -1,0 +1,179 @@
+/** Sends one webhook the events of all buckets that subscribe to it, while this gateway holds the webhook's lease (lease.ts). */
+
+import { inParallel } from "../../../core/base/concurrency/parallel.ts";
+import { pause } from "../../../core/base/concurrency/sleep.ts";
+import { codeOf } from "../../../core/base/errors.ts";
+import { LineLimit } from "../../../core/base/line-limit.ts";
+import { ROOT } from "../../../core/base/path.ts";
+import { rulesFor } from "../../../core/bucket-settings/notification-rules.ts";
+import { continuedProgress, type Progress, type ProgressByBucket } from "../../../core/bucket-settings/webhook-progress.ts";
+import { LEASE_RENEW_MS } from "../../buckets/lease.ts";
+import { BucketNotifier, type NotifierParts, WARNED_MS } from "./bucket-notifier.ts";
+import { WebhookLease } from "./lease.ts";
+import type { Webhook } from "./webhook.ts";
+
+/** The buckets' positions, about 150 bytes each, must fit into a register without chunks. Gateways may not store chunks. */
+const BUCKETS_MAX = 400;
+const READS = { count: 16, weight: Number.POSITIVE_INFINITY };
+/** In a cluster with very many buckets, reading their rules takes no more than this share of the time. */
+const READING_SHARE = 0.05;
+
+export class Notifier {
+  readonly webhook: Webhook;
+  readonly #parts: NotifierParts;
+  readonly #lease: WebhookLease;
+  readonly #stopped = new AbortController();
+  readonly #running: Promise<void>;
+  #buckets: BucketNotifiers | undefined;
+
+  constructor(parts: NotifierParts) {
+    this.webhook = parts.webhook;
+    this.#parts = parts;
+    this.#lease = new WebhookLease(parts.client, parts.runtime, parts.webhook.name);
+    this.#running = this.#run();
+  }
+
+  /** The time of the oldest change that the webhook does not know yet. Undefined: none, or another gateway notifies it. */
+  get oldestMs(): number | undefined {
+    return this.#buckets?.oldestMs;
+  }
+
+  /** The number of objects whose notifications the webhook refuses. 0 also if another gateway notifies it. */
+  get refusedCount(): number {
+    return this.#buckets?.refusedCount ?? 0;
+  }
+
+  /** Stops sending and releases the lease, so that another gateway can take over. */
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopped;
+    const { timers, log } = this.#parts.runtime;
+    while (!signal.aborted) {
+      try {
+        const cursors = await this.#lease.take(signal);
+        if (cursors !== undefined) await this.#notify(cursors);
+      } catch (error) {
+        log.warn("notifications have stopped for a moment because of a bug", { webhook: this.webhook.name, error });
+        await pause(timers, LEASE_RENEW_MS, signal);
+      }
+    }
+  }
+
+  /** Sends notifications until this gateway loses the lease or stops. */
+  async #notify(cursors: ProgressByBucket): Promise<void> {
+    const { signal } = this.#stopped;
+    const buckets = new BucketNotifiers(this.#parts, cursors);
+    this.#buckets = buckets;
+    let isOurs = true;
+    try {
+      while (isOurs && !signal.aborted) {
+        void buckets.readRules();
+        await pause(this.#parts.runtime.timers, LEASE_RENEW_MS, signal);
+        isOurs = signal.aborted || (await this.#lease.keep(buckets.cursors));
+      }
+    } finally {
+      this.#buckets = undefined;
+      await buckets.end();
+    }
+    if (isOurs) await this.#lease.leave(buckets.cursors);
+  }
+}
+
+class BucketNotifiers {
+  readonly #parts: NotifierParts;
+  /** For each bucket, the stored progress from which its notifier started. */
+  readonly #cursors: Map<string, Progress>;
+  readonly #notifiers = new Map<string, BucketNotifier>();
+  /** Limits the warning that there is no room for more buckets. Each waiting bucket is tried again every few seconds. */
+  readonly #full = new LineLimit(1, WARNED_MS);
+  #isEnded = false;
+  #isReading = false;
+  #nextMs = 0;
+
+  constructor(parts: NotifierParts, cursors: ProgressByBucket) {
+    this.#parts = parts;
+    this.#cursors = new Map(Object.entries(cursors));
+  }
+
+  get cursors(): ProgressByBucket {
+    const present = ([bucket, { since, ...stored }]: [string, Progress]) =>
+      [bucket, { since, ...(this.#notifiers.get(bucket)?.progress ?? stored) }] as const;
+    return Object.fromEntries([...this.#cursors].map(present));
+  }
+
+  get refusedCount(): number {
+    return [...this.#notifiers.values()].reduce((sum, { refusedCount }) => sum + refusedCount, 0);
+  }
+
+  get oldestMs(): number | undefined {
+    const all = [...this.#notifiers.values()].flatMap(({ oldestMs }) => oldestMs ?? []);
+    return all.length === 0 ? undefined : Math.min(...all);
+  }
+
+  async end(): Promise<void> {
+    this.#isEnded = true;
+    await Promise.all([...this.#notifiers.values()].map((notifier) => notifier.end()));
+  }
+
+  /** Starts and stops the notifications of each bucket, as its rules say. */
+  async readRules(): Promise<void> {
+    const { clock, log } = this.#parts.runtime;
+    const beganMs = clock.monotonicMs();
+    if (this.#isReading || beganMs < this.#nextMs) return;
+    this.#isReading = true;
+    try {
+      await inParallel(
+        await this.#names(),
+        READS,
+        () => 1,
+        (bucket) => this.#readRulesOf(bucket),
+      );
+    } catch (error) {
+      log.warn("the rules for a webhook cannot be read because of a bug", { webhook: this.#parts.webhook.name, error });
+    }
+    this.#isReading = false;
+    const nowMs = clock.monotonicMs();
+    this.#nextMs = nowMs + (nowMs - beganMs) / READING_SHARE;
+  }
+
+  /** The buckets to check for rules. The listing may be stale, so buckets that are already being notified are always included. */
+  async #names(): Promise<ReadonlySet<string>> {
+    const names = new Set(this.#cursors.keys());
+    try {
+      const all = this.#parts.client.list(ROOT, { eventual: true });
+      for await (const { path, directory } of all) if (directory && !path.includes("/", 1)) names.add(path.slice(1));
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error; // while no SuperNode runs, new buckets wait
+    }
+    return names;
+  }
+
+  async #readRulesOf(bucket: string): Promise<void> {
+    const { buckets, webhook, runtime } = this.#parts;
+    const settings = await buckets.settings(bucket).catch((error: unknown) => {
+      if (codeOf(error) === undefined) throw error;
+      return "unknown" as const;
+    });
+    if (settings === "unknown" || this.#isEnded) return;
+    const since = rulesFor(webhook.name, settings?.notifications)[0]?.since;
+    const continued = since === undefined ? undefined : continuedProgress(this.#cursors.get(bucket), since);
+    if (continued !== undefined && this.#notifiers.has(bucket)) return;
+    void this.#notifiers.get(bucket)?.end();
+    this.#notifiers.delete(bucket);
+    this.#cursors.delete(bucket);
+    if (since === undefined) return;
+    if (this.#cursors.size >= BUCKETS_MAX) {
+      const more = this.#full.next(runtime.clock.monotonicMs());
+      const message = `a webhook can be notified of at most ${BUCKETS_MAX} buckets, so this one waits`;
+      if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket, ...more });
+      return;
+    }
+    const progress = continued ?? { since, position: since };
+    this.#cursors.set(bucket, progress);
+    this.#notifiers.set(bucket, new BucketNotifier(this.#parts, bucket, progress));
+  }
+}

@@ -1,0 +1,35 @@
+/** Reads, for `qdfs doctor`, which notifications the webhooks of a cluster refuse. */
+
+import type { Client } from "../../../client/client.ts";
+import { isExpected } from "../../../core/base/errors.ts";
+import { webhookIn } from "../../../core/bucket-settings/notification-rules.ts";
+import type { RefusedObject } from "../../../core/bucket-settings/webhook-progress.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { Buckets } from "../../buckets/buckets.ts";
+import { readLease } from "./lease.ts";
+
+export interface Refusals {
+  readonly webhook: string;
+  readonly bucket: string;
+  readonly count: number;
+  /** All of them, or some examples. */
+  readonly objects: readonly RefusedObject[];
+}
+
+/** Undefined: the caller may not read the state of webhooks, or the cluster is unavailable. */
+export async function webhookRefusals(client: Client, runtime: Runtime): Promise<readonly Refusals[] | undefined> {
+  try {
+    const buckets = await new Buckets(client, runtime).list();
+    const rules = buckets.flatMap(({ name, notifications }) => notifications.map(({ arn }) => ({ arn, bucket: name })));
+    const ofWebhooks = [...Map.groupBy(rules, ({ arn }) => webhookIn(arn) ?? "")].map(async ([webhook, own]) => {
+      const { places = {} } = (await readLease(client, webhook)) ?? {};
+      // The register can still have a bucket whose rules were removed while no gateway ran.
+      const notified = Object.entries(places).filter(([bucket]) => own.some((rule) => rule.bucket === bucket));
+      return notified.flatMap(([bucket, { refused }]) => (refused === undefined ? [] : [{ webhook, bucket, ...refused }]));
+    });
+    return (await Promise.all(ofWebhooks)).flat();
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return undefined;
+  }
+}

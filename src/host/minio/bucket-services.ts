@@ -1,0 +1,91 @@
+/** Moves the settings of a bucket that depend on how the servers were started: notification rules and default encryption. */
+
+import type { Client } from "../../client/client.ts";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { EVENTS, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import type { Buckets } from "../../frontends/buckets/buckets.ts";
+import { type NewRule, presentPosition, requireSupportFor, rulesIn } from "../../frontends/s3/gateway/notification-rules.ts";
+import { XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
+import { S3Error } from "../../frontends/s3-protocol/s3-error.ts";
+
+/** A change of the rules waits a second for all gateways, so several buckets are changed at once. */
+const BUCKETS_IN_FLIGHT = 16;
+
+/** What the target of a move offers. */
+export interface Services {
+  readonly webhooks?: readonly { readonly name: string }[] | undefined;
+  readonly canEncrypt?: boolean | undefined;
+}
+
+export interface ServiceSettings {
+  readonly notifications?: readonly NewRule[];
+  readonly encryption?: { readonly hasBucketKey: boolean } | undefined;
+}
+
+type Refuse = (setting: string, why: string) => void;
+
+/** Returns the rules for known webhooks, with the events that qdfs sends. Everything else is reported. */
+export function keptRules(stored: XmlNode | undefined, { webhooks = [] }: Services, refuse: Refuse): readonly NewRule[] {
+  const names = new Set(webhooks.map(({ name }) => name));
+  const rules = (stored?.children ?? []).flatMap((rule) => {
+    const arn = rule.textOf("Queue") ?? rule.name;
+    const webhook = webhookIn(arn);
+    if (webhook === undefined || !names.has(webhook)) {
+      refuse(`notifications to ${arn}`, whyUnknown(webhook));
+      return [];
+    }
+    const unsent = rule.all("Event").filter(({ text }) => !EVENTS.includes(text));
+    for (const { text } of unsent)
+      refuse(
+        `notifications about ${text}`,
+        "qdfs notifies webhooks only of reads, writes and deletes. A rule keeps those events",
+      );
+    const kept = new XmlNode(rule.name);
+    kept.children.push(...rule.children.filter((child) => !unsent.includes(child)));
+    return kept.first("Event") === undefined ? [] : [kept];
+  });
+  try {
+    return rulesIn(rules, names);
+  } catch (error) {
+    if (!(error instanceof S3Error)) throw error;
+    refuse("notifications", error.message);
+    return [];
+  }
+}
+
+function whyUnknown(webhook: string | undefined): string {
+  if (webhook === undefined) return 'qdfs notifies only webhooks whose names have at most 32 letters, digits, "-" and "_"';
+  const suffix = webhook === "_" ? "" : `_${webhook}`;
+  return `this webhook is not defined. Set MINIO_NOTIFY_WEBHOOK_ENABLE${suffix}=on and MINIO_NOTIFY_WEBHOOK_ENDPOINT${suffix}`;
+}
+
+export function keptEncryption(
+  stored: XmlNode | undefined,
+  { canEncrypt }: Services,
+  refuse: Refuse,
+): ServiceSettings["encryption"] {
+  if (stored === undefined) return undefined;
+  const isAes = stored.first("Rule")?.first("ApplyServerSideEncryptionByDefault")?.textOf("SSEAlgorithm") === "AES256";
+  if (isAes && canEncrypt) return { hasBucketKey: false };
+  const why = isAes ? "the cluster is not encrypted" : "qdfs has no SSE-KMS, and encrypts whole data directories instead";
+  refuse("default encryption", `${why} (docs/operations/encryption.md)`);
+  return undefined;
+}
+
+/** Call this after the objects were copied, so that no webhook is notified of them. Existing settings of a bucket are kept. */
+export async function storeServiceSettings(
+  moved: readonly { readonly name: string; readonly record: ServiceSettings }[],
+  { client, buckets, by }: { readonly client: Client; readonly buckets: Buckets; readonly by: string },
+): Promise<void> {
+  if (moved.some(({ record }) => record.encryption !== undefined)) await client.requireEncryption();
+  await several(moved, BUCKETS_IN_FLIGHT, async ({ name, record: { notifications: rules = [], encryption } }) => {
+    if (encryption !== undefined) await buckets.change(name, (own) => ({ encryption: own.encryption ?? encryption }), by);
+    if (rules.length === 0) return;
+    await requireSupportFor(client, rules);
+    // Like a listing, this waits until the catalogue has all copied objects. They are then before the position.
+    await client.usage(`/${name}`);
+    const since = await presentPosition(client, `/${name}`);
+    const notifications = rules.map((rule) => ({ ...rule, since }));
+    await buckets.changeEverywhere(name, (own) => (own.notifications.length > 0 ? {} : { notifications }), by);
+  });
+}

@@ -1,0 +1,102 @@
+/**
+ * The list of the objects that have passed the check, as a file with one line of JSON for each. The copy reads exactly these,
+ * and `--remove-minio` deletes no others.
+ */
+import { closeSync, createReadStream, fsyncSync, openSync, statSync, writeFileSync } from "node:fs";
+import * as v from "valibot";
+import { parseJson } from "../../core/base/json.ts";
+import { asLocalFailure, localFailure } from "../local/local-failure.ts";
+import type { StoredObject } from "./stored-object.ts";
+
+const BUFFER_CHARACTERS = 256 * 1024;
+
+/** The path in MinIO's directory, the checksum of `xl.meta`, and the modification time of each file of `partFilesOf`. */
+export type Item = readonly [path: string, checksum: string, partTimesMs: readonly number[]];
+const Line = v.tuple([
+  v.pipe(
+    v.string(),
+    v.check((path) => path.split("/").every((name) => !["", ".", ".."].includes(name))),
+  ),
+  v.string(),
+  v.array(v.number()),
+]);
+
+/** Positions in the file. The end is exclusive. */
+export interface Range {
+  readonly startBytes: number;
+  readonly endBytes: number;
+}
+
+export function partFilesOf({ directory, versions }: StoredObject): readonly string[] {
+  return versions.flatMap(({ content }) => content?.parts ?? []).map(({ file }) => `${directory}/${file}`);
+}
+
+/** 0 for a missing file. */
+export function modifiedMs(file: string): number {
+  return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
+export function itemOf(path: string, object: StoredObject): Item {
+  return [path, object.checksum, partFilesOf(object).map(modifiedMs)];
+}
+
+export class InventoryWriter implements Disposable {
+  readonly #file: string;
+  readonly #descriptor: number;
+  #buffer = "";
+  #sizeBytes = 0;
+
+  /** Replaces the file. All methods throw QdfsError LOCAL_FILE. */
+  constructor(file: string) {
+    this.#file = file;
+    this.#descriptor = this.#trying(() => openSync(file, "w", 0o600));
+  }
+
+  add(item: Item): void {
+    this.#buffer += `${JSON.stringify(item)}\n`;
+    if (this.#buffer.length >= BUFFER_CHARACTERS) this.flush();
+  }
+
+  /** Writes all items so far, and returns the position after them. */
+  flush(): number {
+    const bytes = Buffer.from(this.#buffer);
+    this.#trying(() => writeFileSync(this.#descriptor, bytes));
+    this.#buffer = "";
+    this.#sizeBytes += bytes.length;
+    return this.#sizeBytes;
+  }
+
+  sync(): void {
+    this.flush();
+    this.#trying(() => fsyncSync(this.#descriptor));
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#descriptor);
+  }
+
+  #trying<Result>(call: () => Result): Result {
+    try {
+      return call();
+    } catch (error) {
+      throw asLocalFailure(error, this.#file);
+    }
+  }
+}
+
+/** The items in a range, or all. @throws QdfsError LOCAL_FILE */
+export async function* readInventory(file: string, range?: Range): AsyncGenerator<Item> {
+  if (range !== undefined && range.startBytes === range.endBytes) return;
+  const positions = range && { start: range.startBytes, end: range.endBytes - 1 };
+  let rest = "";
+  try {
+    for await (const text of createReadStream(file, { encoding: "utf8", ...positions })) {
+      const lines = (rest + text).split("\n");
+      rest = lines.pop() ?? "";
+      for (const line of lines) yield v.parse(Line, parseJson(line));
+    }
+  } catch (error) {
+    throw v.isValiError(error) ? localFailure(file, "it is damaged") : asLocalFailure(error, file);
+  }
+  if (rest !== "") throw localFailure(file, "it ends too early");
+}

@@ -1,0 +1,288 @@
+/**
+ * Checks a MinIO directory, and copies its users, buckets and objects into a cluster. None of MinIO's files is changed.
+ *
+ * First, survey.ts writes the inventory, verifies every block and MD5, and takes damaged objects out. Memory grows only with the
+ * names in one directory and those that are left out. Then the users are stored, the code of `qdfs import` copies the inventory
+ * and verifies each block again, and the left-out objects are recorded. A last walk must find the same sizes and times of all
+ * `xl.meta` files as the first one.
+ */
+
+import type { Client } from "../../client/connect.ts";
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { codeOf, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isRegisterName, markerOf } from "../../core/base/register-name.ts";
+import type { Batch, Reporter } from "../../core/base/reporter.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatMany, formatSize } from "../../core/base/units.ts";
+import { codeFor } from "../../core/cluster/capacity/storage.ts";
+import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import { Buckets } from "../../frontends/buckets/buckets.ts";
+import { LeftOutRecord } from "../../frontends/buckets/left-out.ts";
+import { parsePolicy } from "../../frontends/iam/policy/parse.ts";
+import { policyWarnings } from "../../frontends/iam/policy/warnings.ts";
+import { UserAdministration } from "../../frontends/iam/users/administration.ts";
+import { exportFile } from "../../frontends/iam/users/export-file.ts";
+import { isEmpty } from "../../frontends/iam/users/model.ts";
+import { narrowedByBucketPolicy, narrowedUsers } from "../../frontends/iam/users/narrowed-rights.ts";
+import { usersPolicyWarnings } from "../../frontends/iam/users/policy-warnings.ts";
+import { copyBucket, type ImportOptions } from "../../frontends/s3/import/copy-bucket.ts";
+import { storeServiceSettings } from "./bucket-services.ts";
+import { fingerprintOf, lastRunMs } from "./directory.ts";
+import { type Obstacle, reportRights, settingObstacle, type WarningOutput } from "./findings.ts";
+import { readInventory } from "./inventory.ts";
+import { type Amount, estimatedMs, formatEstimate, sumOf } from "./progress.ts";
+import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
+import { type Survey, type SurveyedBucket, type SurveyParts, surveyMetadata, verifyContent } from "./survey.ts";
+
+/** What a version takes beyond its content: its head, its entry in the catalogue, and the rest of its last disk block. */
+const VERSION_OVERHEAD_BYTES = 2_048;
+/** Each setting of a bucket waits a second for all servers, so small buckets are copied together. The weight is in ms. */
+const BUCKET_BOUNDS = { count: 16, weight: 1_000 };
+const IN_FLIGHT = { inFlight: FILES_IN_FLIGHT, smallInFlight: 8 * FILES_IN_FLIGHT };
+const KEEP = { times: true, versionIds: true, quota: true, tags: true };
+
+export interface MoveParts extends SurveyParts {
+  readonly output: Reporter & WarningOutput;
+  /** Copy the rest if there are obstacles. */
+  readonly leavesOut: boolean;
+}
+
+export interface Target {
+  readonly client: Client;
+  readonly by: string;
+  readonly policyAuthor?: ImportOptions["policyAuthor"];
+}
+
+export class Move {
+  readonly #parts: MoveParts;
+  readonly #obstacles = new Map<Obstacle["kind"], number>();
+  /** The settings that were reported. The copy comes across them a second time. */
+  readonly #settings = new Set<string>();
+  /** The paths of the objects that stay behind. */
+  readonly #leftOut: Path[] = [];
+
+  constructor(parts: MoveParts) {
+    const onObstacle = (obstacle: Obstacle): void => {
+      if (obstacle.kind === "setting" && this.#settings.has(obstacle.name)) return;
+      if (obstacle.kind === "setting") this.#settings.add(obstacle.name);
+      this.#obstacles.set(obstacle.kind, (this.#obstacles.get(obstacle.kind) ?? 0) + 1);
+      if (obstacle.kind === "object" && parts.leavesOut) this.#leftOut.push(`/${obstacle.name}`);
+      parts.onObstacle(obstacle);
+    };
+    this.#parts = { ...parts, onObstacle };
+  }
+
+  get runtime(): MoveParts["runtime"] {
+    return this.#parts.runtime;
+  }
+
+  /** How many things cannot be copied, as far as the checks have got. */
+  get obstacles(): number {
+    return this.#obstacles.values().reduce((sum, count) => sum + count, 0);
+  }
+
+  /** Reads all metadata, and says what there is. @throws QdfsError LOCAL_FILE */
+  async survey(): Promise<Survey> {
+    const { root, output } = this.#parts;
+    const survey = await surveyMetadata(this.#parts);
+    const { buckets, unverified, unfinishedUploads, strayFiles } = survey;
+    const total = sumOf(buckets);
+    const estimate = formatEstimate(estimatedMs(total) + estimatedMs(unverified) / 2);
+    output.notice(`MinIO's directory ${root} has ${formatContents(survey)}. Verifying and copying take about ${estimate}`);
+    if (unfinishedUploads > 0) output.notice(`${formatMany(unfinishedUploads, "unfinished upload")} will not be copied`);
+    if (strayFiles > 0) output.notice(`${formatMany(strayFiles, "plain file")} that MinIO does not serve will not be copied`);
+    reportRights(output, { narrowed: narrowedUsers(survey.users), warnings: usersPolicyWarnings(survey.users) });
+    for (const { name, record } of buckets) {
+      if (record.policy === undefined) continue;
+      const policy = parsePolicy(record.policy, name);
+      const warnings = policyWarnings(`the policy of the bucket ${name}`, policy);
+      reportRights(output, { narrowed: narrowedByBucketPolicy(name, policy), warnings });
+    }
+    return survey;
+  }
+
+  verify(survey: Survey): Promise<Survey> {
+    return verifyContent(this.#parts, survey);
+  }
+
+  /** Reports users that collide with those of the cluster. */
+  async checkUsers({ users }: Survey, { client, by }: Target): Promise<void> {
+    if (isEmpty(users)) return;
+    const administration = new UserAdministration(client, this.#parts.runtime, by);
+    for (const why of (await administration.import(exportFile(users), { dryRun: true })).leftOut)
+      this.#parts.onObstacle({ kind: "user", name: "", why });
+  }
+
+  /** Reports and drops the policies of buckets that have other objects in the cluster already, which they could make public. */
+  async checkPolicies(survey: Survey, client: Client): Promise<Survey> {
+    const { root, runtime, onObstacle } = this.#parts;
+    const existing = new Buckets(client, runtime);
+    const buckets = [...survey.buckets];
+    for (const [index, { name, record, ...rest }] of survey.buckets.entries()) {
+      if (record.policy === undefined) continue;
+      const { versioned = [], importedFrom } = (await existing.readSettings(name)) ?? {};
+      const marker = markerOf(`/${name}`);
+      if (importedFrom === root || !(await existing.hasVersions(versioned, marker, marker))) continue;
+      onObstacle(settingObstacle(name, "policy", "the cluster has other objects in this bucket, and it would apply to them"));
+      buckets[index] = { ...rest, name, record: { ...record, policy: undefined } };
+    }
+    return { ...survey, buckets };
+  }
+
+  /** @throws QdfsError WRONG_STATE */
+  requireNoObstacles(): void {
+    if (this.obstacles === 0 || this.#parts.leavesOut) return;
+    const ways = [
+      "--leave-out copies the rest: such objects and settings stay behind, and such users are disabled",
+      ...(this.#obstacles.has("object") ? [FROM_RUNNING_MINIO] : []),
+      ...(this.#obstacles.has("bucket") ? [WHOLE_BUCKET] : []),
+    ];
+    const details = { hint: ways.join(". "), obstacles: this.obstacles };
+    throw new QdfsError("WRONG_STATE", `${formatMany(this.obstacles, "item")} cannot be copied, so nothing was copied`, details);
+  }
+
+  /** `roomBytes`: the free space of all DataNodes together, less their reserves. @throws QdfsError STORAGE_FULL */
+  async requireRoom({ buckets }: Survey, client: Client, roomBytes: number, hint: string): Promise<void> {
+    const code = codeFor(client.map, Number.MAX_SAFE_INTEGER);
+    const factor = code === undefined ? client.map.policy.n : (code.k + code.m) / code.k;
+    let neededBytes = 0;
+    for (const bucket of buckets) {
+      // An interrupted copy has stored some of it already.
+      const { storedBytes, files } = await client.usage(`/${bucket.name}`);
+      const stored = { versions: files, sizeBytes: storedBytes / client.map.policy.n };
+      neededBytes += Math.ceil(factor * Math.max(0, spaceFor(bucket) - spaceFor(stored)));
+    }
+    if (neededBytes <= roomBytes) return;
+    const room = `${formatSize(roomBytes)} are free beyond the reserve that a DataNode keeps on its disk`;
+    const message = `the copy needs ${formatSize(neededBytes)}, but only ${room}. Nothing was copied`;
+    throw new QdfsError("STORAGE_FULL", message, { hint, neededBytes, roomBytes });
+  }
+
+  /**
+   * Copies the users first, because bucket policies may name them. Any failure stops the copy, and another run continues it.
+   * @param ledger knows the buckets that an earlier run has finished. Their lifecycle rules may have deleted objects since
+   * @throws QdfsError LOCAL_FILE: MinIO's directory has changed meanwhile; CORRUPT; and errors of the cluster
+   */
+  async copy(survey: Survey, target: Target, ledger?: Ledger): Promise<void> {
+    const { root, runtime, progress, pace, leavesOut } = this.#parts;
+    if (!isEmpty(survey.users))
+      await new UserAdministration(target.client, runtime, target.by).import(exportFile(survey.users), { partial: leavesOut });
+    progress.begin("copying", sumOf(survey.buckets));
+    await inParallel(survey.buckets, BUCKET_BOUNDS, estimatedMs, async (bucket) => {
+      if (await ledger?.has(bucket)) return progress.spare(bucket);
+      await this.#copyBucket(bucket, target);
+      await ledger?.add(bucket);
+    });
+    await this.#recordLeftOut(target);
+    await storeServiceSettings(survey.buckets, { ...target, buckets: new Buckets(target.client, runtime) });
+    progress.begin("checking that MinIO's directory has not changed");
+    if ((await fingerprintOf(root, pace)) !== survey.fingerprint || lastRunMs(root) !== survey.lastRunMs)
+      throw changedMeanwhile(root);
+  }
+
+  async #recordLeftOut({ client, by }: Target): Promise<void> {
+    const { runtime, progress, pace, output } = this.#parts;
+    if (this.#obstacles.has("bucket")) output.notice(WHOLE_BUCKET);
+    // An object whose name qdfs cannot store cannot be fetched either.
+    const all = this.#leftOut.filter(isRegisterName);
+    if (all.length === 0) return;
+    try {
+      await client.requireFeature("leftOutObjects", "left-out objects can be recorded");
+    } catch (error) {
+      if (codeOf(error) !== "WRONG_STATE") throw error;
+      const why = messageOf(error);
+      return output.warning(`\`qdfs import --left-out\` will not work after this move: ${why}`, { leftOutNotRecorded: why });
+    }
+    progress.begin("recording the objects that were left out");
+    const buckets = new Buckets(client, runtime);
+    for (const [name, paths] of Map.groupBy(all, (path) => path.split("/")[1] ?? "")) {
+      const hasList = (await buckets.readSettings(name))?.leftOut !== undefined;
+      await new LeftOutRecord(client, name).add(paths, hasList, by, () => pace.next());
+      await buckets.change(name, () => ({ leftOut: "pending" }), by);
+    }
+    output.notice(`recorded ${formatMany(all.length, "object")} as left out. ${FROM_RUNNING_MINIO}`);
+  }
+
+  async #copyBucket({ name, record, range }: SurveyedBucket, { client, by, policyAuthor }: Target): Promise<void> {
+    const { root, inventory, runtime, pace, progress, output } = this.#parts;
+    const items = () => readInventory(inventory, range);
+    const onRead = (sizeBytes: number) => progress.advance(0, sizeBytes);
+    const remote = new DirectoryBucket({ root, record, items, pace, onRead });
+    const scope = { bucket: name, prefix: "", directory: `/${name}` };
+    const keep = { ...KEEP, policy: record.policy !== undefined };
+    const how = { deletes: false, dryRun: false, keep, ...IN_FLIGHT, policyAuthor };
+    await copyBucket(
+      client,
+      { remote, runtime, ...scope, ...how },
+      {
+        output: { options: output.options, row: () => {}, notice: (text) => output.notice(text), explain: () => {} },
+        report: new StrictBatch(),
+        progress: { advance: () => {} },
+        by,
+        onCopied: ({ versions }) => progress.advance(versions.length, 0),
+        onWarning: () => {}, // The survey has printed these warnings.
+        onSkipped: (setting, why) => {
+          if (!this.#parts.leavesOut) throw new QdfsError("WRONG_STATE", `${setting} of ${name}: ${why}`);
+          this.#parts.onObstacle(settingObstacle(name, setting, why));
+        },
+      },
+    );
+  }
+}
+
+export interface Ledger {
+  has(bucket: SurveyedBucket): Promise<boolean>;
+  add(bucket: SurveyedBucket): Promise<void>;
+}
+
+const FROM_RUNNING_MINIO =
+  "To fetch left-out objects after the move, start MinIO on another port, and run `qdfs import --left-out URL` with its address";
+/** Such a bucket is not created, because it would lack its versioning, locks and policy. So it cannot hold a record. */
+const WHOLE_BUCKET =
+  "`qdfs import --left-out` does not fetch a bucket that stays behind as a whole. Copy it from the running MinIO with " +
+  "`qdfs import URL/BUCKET /NAME`, where NAME is a bucket that no client has used here";
+
+/** The space that one copy takes. */
+export function spaceFor({ versions, sizeBytes }: Amount): number {
+  return sizeBytes + versions * VERSION_OVERHEAD_BYTES;
+}
+
+export function totalsOf({ buckets, users }: Survey) {
+  const objects = buckets.reduce((sum, bucket) => sum + bucket.objects, 0);
+  // The owner of the root user's service accounts is not one of MinIO's users.
+  const own = [...users.users.values()].filter(({ needsSecret }) => !needsSecret);
+  const counts = { users: own.length, serviceAccounts: users.serviceAccounts.size };
+  return { buckets: buckets.length, objects, ...sumOf(buckets), ...counts };
+}
+
+export function formatContents(survey: Survey): string {
+  const { buckets, objects, versions, sizeBytes, users, serviceAccounts } = totalsOf(survey);
+  const stored = `${formatMany(objects, "object")} (${formatMany(versions, "version")}, ${formatSize(sizeBytes)})`;
+  const keys = `${formatMany(users, "user")} and ${formatMany(serviceAccounts, "service account")}`;
+  return `${formatMany(buckets, "bucket")} with ${stored}, ${keys}`;
+}
+
+/** Ends the copy at the first failure, because a bucket with a gap must not get its lifecycle rules or be served. */
+class StrictBatch implements Batch {
+  done = 0;
+  readonly failed = 0;
+
+  async attempt(name: string, work: () => Promise<void>): Promise<void> {
+    await this.guard(name, work);
+    this.done += 1;
+  }
+
+  async guard(name: string, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (error instanceof QdfsError) this.fail(name, error);
+      throw error;
+    }
+  }
+
+  fail(name: string, { code, message, details }: QdfsError): never {
+    throw withDetails(new QdfsError(code, `${oneLine(name)}: ${message}`, details), { name });
+  }
+}

@@ -1,0 +1,32 @@
+/** Reads the copy of one of MinIO's objects back from the cluster, before `--remove-minio` deletes the original. */
+
+import type { Client } from "../../client/client.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import { storedVersions } from "../../frontends/buckets/versions.ts";
+import { originIn } from "../../frontends/s3-protocol/attributes.ts";
+import type { Pace } from "./pace.ts";
+import type { StoredObject } from "./stored-object.ts";
+import { keyAt } from "./walk.ts";
+
+/**
+ * Whether the cluster knows the object, and every copied version that it still keeps is intact. If it has only later versions,
+ * a client has replaced or deleted the copied ones. If it has none at all, they may as well have been lost.
+ * @param path that of the object in MinIO's directory
+ * @throws QdfsError if the cluster cannot answer
+ */
+export async function isCopyIntact(client: Client, path: string, { versions }: StoredObject, pace: Pace): Promise<boolean> {
+  const name = `/${path.slice(0, path.indexOf("/"))}/${keyAt(path)}`;
+  let isKnown = versions.every(({ content }) => content === undefined);
+  try {
+    for await (const { version, headers } of storedVersions({ client }, name)) {
+      isKnown = true;
+      if (originIn(headers) === undefined) continue;
+      // The client verifies the checksum of each piece.
+      for await (const _ of (await client.get(name, { version })).passingBody) await pace.next();
+    }
+    return isKnown;
+  } catch (error) {
+    if (codeOf(error) === "CORRUPT" || codeOf(error) === "NOT_FOUND") return false;
+    throw error;
+  }
+}

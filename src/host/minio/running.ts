@@ -1,0 +1,52 @@
+/**
+ * Finds a MinIO process that serves a directory. MinIO holds no lock and keeps no file open, so this reads the command lines in
+ * /proc. A MinIO in another container or on another machine is not there, and shows only when it writes (`hasRunSince`).
+ */
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { basename, isAbsolute } from "node:path";
+import { QdfsError } from "../../core/base/errors.ts";
+import { systemCodeOf } from "../local/local-failure.ts";
+
+/** @throws QdfsError DATA_DIR_UNUSABLE */
+export function requireMinioStopped(root: string): void {
+  const wanted = identityOf(root);
+  if (wanted === undefined) return;
+  const others = ifReadable(() => readdirSync("/proc"))?.filter((pid) => /^\d+$/.test(pid) && Number(pid) !== process.pid);
+  const pid = others?.find((pid) => minioArguments(pid).some((path) => identityFor(pid, path) === wanted));
+  if (pid === undefined) return;
+  const hint = "stop MinIO first, because qdfs would miss what it stores from now on";
+  throw new QdfsError("DATA_DIR_UNUSABLE", `MinIO is running on ${root} (process ${pid}). Nothing was changed`, { hint });
+}
+
+/** The arguments after `minio server`. Other programs have none. */
+function minioArguments(pid: string): readonly string[] {
+  const [program = "", ...words] = readProc(pid, "cmdline")?.split("\0") ?? [];
+  if (!basename(program).startsWith("minio") || !words.includes("server")) return [];
+  return words.slice(words.indexOf("server") + 1).filter((word) => word !== "");
+}
+
+/** Identifies the file that a path names for another process, which may have other mounts. */
+function identityFor(pid: string, path: string): string | undefined {
+  if (!isAbsolute(path)) return identityOf(`/proc/${pid}/cwd/${path}`);
+  // The mounts of another user's process can be read, but its root directory cannot.
+  return identityOf(readProc(pid, "mountinfo") === readProc("self", "mountinfo") ? path : `/proc/${pid}/root${path}`);
+}
+
+function identityOf(path: string): string | undefined {
+  const found = ifReadable(() => statSync(path, { bigint: true }));
+  return found && `${found.dev} ${found.ino}`;
+}
+
+function readProc(pid: string, name: string): string | undefined {
+  return ifReadable(() => readFileSync(`/proc/${pid}/${name}`, "utf8"));
+}
+
+/** Processes end at any time, some are hidden, and only Linux has /proc. */
+function ifReadable<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (systemCodeOf(error) === undefined) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,53 @@
+/** Finds the settings of `mc admin config` that decide who may do what, or that other systems rely on. */
+import * as v from "valibot";
+import { parseJson } from "../../core/base/json.ts";
+import type { OnObstacle } from "./findings.ts";
+import { shaped } from "./message-pack.ts";
+import { unsupported } from "./unreadable.ts";
+
+const Pairs = v.nullable(v.array(v.object({ key: v.string(), value: v.string() })), []);
+/** Each subsystem has named targets, and each target has settings. */
+const Config = v.record(v.string(), v.record(v.string(), Pairs));
+
+interface Feature {
+  readonly subsystem: RegExp;
+  /** The feature is in use if one of these settings has a value, and `enable` is not off. */
+  readonly keys: readonly string[];
+  readonly why: string;
+  /** The stored users and policies do not tell what each user may do. */
+  readonly overridesPolicies?: true;
+}
+
+const FEATURES: readonly Feature[] = [
+  {
+    subsystem: /^identity_/,
+    keys: ["server_addr", "config_url", "url"],
+    why: "qdfs has no identity providers, so their users cannot sign in",
+  },
+  { subsystem: /^policy_/, keys: ["url"], why: "a plugin decides what users may do", overridesPolicies: true },
+  { subsystem: /^etcd$/, keys: ["endpoints"], why: "the current users are stored in etcd", overridesPolicies: true },
+  { subsystem: /^audit_/, keys: ["endpoint", "brokers"], why: "qdfs keeps its own audit log (docs/operations/audit.md)" },
+];
+
+/** Returns whether the stored users have the rights that their policies say. @throws QdfsError WRONG_STATE */
+export function checkServerConfig(bytes: Buffer, onObstacle: OnObstacle): boolean {
+  let arePoliciesInForce = true;
+  for (const [name, targets] of Object.entries(shaped(Config, jsonIn(bytes))))
+    for (const pairs of Object.values(targets)) {
+      const settings = new Map(pairs.map(({ key, value }) => [key, value]));
+      if (name === "api" && settings.get("root_access") === "off")
+        onObstacle({ kind: "server", name: "api root_access=off", why: "the root key of qdfs always has all rights" });
+      const feature = FEATURES.find(({ subsystem, keys }) => subsystem.test(name) && keys.some((key) => settings.get(key)));
+      if (feature === undefined || settings.get("enable") === "off") continue;
+      onObstacle({ kind: "server", name, why: feature.why });
+      if (feature.overridesPolicies) arePoliciesInForce = false;
+    }
+  return arePoliciesInForce;
+}
+
+/** The blocks of a record have been verified, so one that is not JSON is encrypted. @throws QdfsError WRONG_STATE */
+export function jsonIn(bytes: Buffer): unknown {
+  const parsed = parseJson(bytes.toString());
+  if (parsed === undefined) throw unsupported("it is encrypted with a key of MinIO's KMS");
+  return parsed;
+}

@@ -1,0 +1,288 @@
+/**
+ * The check before anything is copied. The first pass reads all metadata, which is enough to know the space that is needed and
+ * most obstacles. The second pass verifies the content that is in separate files.
+ */
+import { createHash } from "node:crypto";
+import { renameSync, statSync } from "node:fs";
+import { several } from "../../core/base/concurrency/parallel.ts";
+import { checkedName } from "../../core/base/register-name.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import type { Users } from "../../frontends/iam/users/model.ts";
+import { uncarriedSettings } from "../../frontends/s3/import/settings.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
+import { type BucketRecord, parseBucketRecord } from "./bucket-record.ts";
+import type { Services } from "./bucket-services.ts";
+import { blocksOf, inlineContent, storedBytes } from "./content.ts";
+import { bucketRecordPath, bucketsIn, Fingerprint, hasObject, lastRunMs, SERVER_CONFIG, walkIfThere } from "./directory.ts";
+import { decryptedRecord } from "./encrypted-record.ts";
+import { type OnObstacle, settingObstacle } from "./findings.ts";
+import { InventoryWriter, type Item, itemOf, type Range, readInventory } from "./inventory.ts";
+import { SYSTEM } from "./move-record.ts";
+import type { Pace } from "./pace.ts";
+import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
+import { checkServerConfig } from "./server-config.ts";
+import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
+import { etagOf, readObject, recordIn, requireStorable, type StoredObject } from "./stored-object.ts";
+import { asReadFailure, damaged, reasonOf, unsupported } from "./unreadable.ts";
+import { readUsers } from "./users.ts";
+import { keyAt, walk } from "./walk.ts";
+import type { StoredContent } from "./xl-meta.ts";
+
+/** The second pass takes this many objects at a time, and reads a few of them at once. */
+const BATCH_ITEMS = 256;
+const READERS = 4;
+
+export interface SurveyParts extends Services {
+  readonly root: string;
+  /** Where the inventory is written. */
+  readonly inventory: string;
+  readonly rootUser: string | undefined;
+  /** The key of MINIO_KMS_SECRET_KEY, with which MinIO encrypts its users and settings. */
+  readonly kmsKey?: Uint8Array | undefined;
+  readonly runtime: Runtime;
+  readonly pace: Pace;
+  readonly progress: MoveProgress;
+  readonly onObstacle: OnObstacle;
+}
+
+export interface SurveyedBucket extends Amount {
+  readonly name: string;
+  readonly record: BucketRecord;
+  readonly objects: number;
+  /** Its objects in the inventory. */
+  readonly range: Range;
+}
+
+export interface Survey {
+  readonly buckets: readonly SurveyedBucket[];
+  readonly users: Users;
+  /** The records of users and settings that were read. They follow the objects in the inventory. */
+  readonly records: readonly Item[];
+  /** The versions whose content is in separate files. */
+  readonly unverified: Amount;
+  readonly unfinishedUploads: number;
+  readonly strayFiles: number;
+  readonly fingerprint: string;
+  /** `lastRunMs` before the first file was read. */
+  readonly lastRunMs: number;
+}
+
+/** @throws QdfsError LOCAL_FILE */
+export async function surveyMetadata(parts: SurveyParts): Promise<Survey> {
+  using inventory = new InventoryWriter(parts.inventory);
+  return await new MetadataPass(parts, inventory).run();
+}
+
+class MetadataPass {
+  readonly #parts: SurveyParts;
+  readonly #inventory: InventoryWriter;
+  readonly #fingerprint: Fingerprint;
+  readonly #records: Item[] = [];
+  readonly #unverified = { versions: 0, sizeBytes: 0 };
+  #strayFiles = 0;
+
+  constructor(parts: SurveyParts, inventory: InventoryWriter) {
+    this.#parts = parts;
+    this.#inventory = inventory;
+    this.#fingerprint = new Fingerprint(parts.root);
+  }
+
+  async run(): Promise<Survey> {
+    const { root, progress, onObstacle } = this.#parts;
+    const ranMs = lastRunMs(root);
+    progress.begin("reading MinIO's metadata");
+    const buckets: SurveyedBucket[] = [];
+    for (const { name, isLink } of bucketsIn(root)) {
+      const record = await this.#bucketRecord(name, isLink);
+      if (record !== undefined) buckets.push({ name, record, ...(await this.#objects(name, record)) });
+      else if (!isLink)
+        for (const { kind, path } of walk(root, name)) {
+          await this.#parts.pace.next();
+          if (kind === "stray") this.#strayFiles += 1;
+          else this.#fingerprint.add(path);
+        }
+    }
+    const fingerprint = this.#fingerprint.finish();
+    const arePoliciesInForce = await this.#checkServer();
+    const users = await readUsers({ ...this.#parts, arePoliciesInForce, readRecord: (path) => this.#read(path) }, onObstacle);
+    for (const item of this.#records) this.#inventory.add(item);
+    this.#inventory.sync();
+    let unfinishedUploads = 0;
+    for (const { kind } of walkIfThere(root, `${SYSTEM}/multipart`)) if (kind === "object") unfinishedUploads += 1;
+    const counts = { unverified: this.#unverified, unfinishedUploads, strayFiles: this.#strayFiles };
+    return { buckets, users, records: this.#records, ...counts, fingerprint, lastRunMs: ranMs };
+  }
+
+  async #read(path: string): Promise<Buffer> {
+    await this.#parts.pace.next();
+    const object = readObject(this.#parts.root, path);
+    const bytes = decryptedRecord(path, await recordIn(object), this.#parts.kmsKey);
+    this.#records.push(itemOf(path, object));
+    return bytes;
+  }
+
+  async #checkServer(): Promise<boolean> {
+    const { root, onObstacle } = this.#parts;
+    try {
+      if (!hasObject(root, SERVER_CONFIG)) return true;
+      const record = await recordIn(readObject(root, SERVER_CONFIG));
+      return checkServerConfig(decryptedRecord(SERVER_CONFIG, record, this.#parts.kmsKey), onObstacle);
+    } catch (error) {
+      onObstacle({ kind: "server", name: "config.json", why: reasonOf(error) });
+      return false;
+    }
+  }
+
+  /** Undefined: the whole bucket stays behind. Without its settings, versions and locks could be lost. */
+  async #bucketRecord(name: string, isLink: boolean): Promise<BucketRecord | undefined> {
+    const { root, pace, onObstacle } = this.#parts;
+    const refuse = (why: string) => void onObstacle({ kind: "bucket", name, why });
+    if (isLink) return refuse("it is a symbolic link");
+    if (!isBucketName(name)) {
+      // Other programs keep directories in a volume, too, such as `@eaDir` on a NAS.
+      const hasObjects = walk(root, name).some(({ kind }) => kind !== "stray");
+      return hasObjects ? refuse("S3 does not allow this name for a bucket") : undefined;
+    }
+    const path = bucketRecordPath(name);
+    try {
+      // A bucket that was made with mkdir has no record.
+      const record = hasObject(root, path)
+        ? parseBucketRecord(name, await this.#read(path), onObstacle, this.#parts)
+        : { settings: {} };
+      const uncarried = await uncarriedSettings(new DirectoryBucket({ root, record, pace, items: () => [] }), name);
+      for (const { setting, why } of uncarried) onObstacle(settingObstacle(name, setting, why));
+      return uncarried.some(({ setting }) => setting === "policy") ? { ...record, policy: undefined } : record;
+    } catch (error) {
+      return refuse(`its settings cannot be used, because ${reasonOf(error)}`);
+    }
+  }
+
+  async #objects(bucket: string, record: BucketRecord): Promise<Omit<SurveyedBucket, "name" | "record">> {
+    const { root, pace, progress, onObstacle } = this.#parts;
+    const isVersioned = ["Enabled", "Suspended"].includes(record.settings.versioning?.textOf("Status") ?? "");
+    const startBytes = this.#inventory.flush();
+    const counts = { objects: 0, versions: 0, sizeBytes: 0 };
+    for (const found of walk(root, bucket)) {
+      await pace.next();
+      if (found.kind === "stray") {
+        this.#strayFiles += 1;
+        continue;
+      }
+      this.#fingerprint.add(found.path);
+      const name = `${bucket}/${keyAt(found.path)}`;
+      try {
+        if (found.kind === "unreadable") throw unsupported(found.why);
+        checkedName(`/${name}`);
+        const object = readObject(root, found.path);
+        checkObject(object, isVersioned);
+        this.#inventory.add(itemOf(found.path, object));
+        const [all, inFiles] = [amountOf(object), amountOf(object, isInFiles)];
+        counts.objects += 1;
+        counts.versions += all.versions;
+        counts.sizeBytes += all.sizeBytes;
+        this.#unverified.versions += inFiles.versions;
+        this.#unverified.sizeBytes += inFiles.sizeBytes;
+        progress.advance(all.versions, all.sizeBytes);
+      } catch (error) {
+        onObstacle({ kind: "object", name, why: reasonOf(error) });
+      }
+    }
+    return { ...counts, range: { startBytes, endBytes: this.#inventory.flush() } };
+  }
+}
+
+function isInFiles(content: StoredContent | undefined): content is StoredContent {
+  return content !== undefined && content.inline === undefined;
+}
+
+function amountOf({ versions }: StoredObject, counts: (content: StoredContent | undefined) => boolean = () => true): Amount {
+  const counted = versions.filter(({ content }) => counts(content));
+  return { versions: counted.length, sizeBytes: counted.reduce((sum, { content }) => sum + (content?.sizeBytes ?? 0), 0) };
+}
+
+/** One bad version makes the whole object stay behind, or else an older version could become the current one. */
+function checkObject({ directory, versions }: StoredObject, isVersioned: boolean): void {
+  if (!isVersioned && versions.length > 1) throw unsupported("it has several versions, but its bucket has no versioning");
+  for (const { content } of versions) {
+    if (content === undefined) continue;
+    requireStorable(content);
+    const { inline, parts, sizeBytes, blockBytes } = content;
+    if (inline !== undefined) requireEtag(content, Bun.MD5.hash(inlineContent(inline, sizeBytes, blockBytes), "hex"));
+    for (const part of parts)
+      if (part.sizeBytes > 0) requireSize(`${directory}/${part.file}`, storedBytes(part.sizeBytes, blockBytes));
+  }
+}
+
+function requireSize(file: string, sizeBytes: number): void {
+  try {
+    if (statSync(file).size !== sizeBytes) throw damaged(`${file} has a wrong size`);
+  } catch (error) {
+    throw asReadFailure(error, file);
+  }
+}
+
+function hasMd5(content: StoredContent): boolean {
+  return /^[0-9a-f]{32}$/i.test(etagOf(content));
+}
+
+function requireEtag(content: StoredContent, md5: string): void {
+  if (hasMd5(content) && etagOf(content).toLowerCase() !== md5) throw damaged("its content does not match its ETag");
+}
+
+/** Verifies every block and MD5 of the content in separate files, and takes damaged objects out of the inventory. */
+export async function verifyContent(parts: SurveyParts, survey: Survey): Promise<Survey> {
+  if (survey.unverified.versions === 0) return survey;
+  parts.progress.begin("verifying MinIO's objects", survey.unverified);
+  const next = `${parts.inventory}.new`;
+  using inventory = new InventoryWriter(next);
+  const buckets: SurveyedBucket[] = [];
+  for (const bucket of survey.buckets) buckets.push(await verifyBucket(parts, bucket, inventory));
+  for (const item of survey.records) inventory.add(item);
+  inventory.sync();
+  try {
+    renameSync(next, parts.inventory);
+  } catch (error) {
+    throw asLocalFailure(error, parts.inventory);
+  }
+  return { ...survey, buckets };
+}
+
+async function verifyBucket(parts: SurveyParts, bucket: SurveyedBucket, inventory: InventoryWriter): Promise<SurveyedBucket> {
+  const startBytes = inventory.flush();
+  let rest = bucket;
+  const verifyBatch = async (batch: Set<Item>): Promise<void> => {
+    await several([...batch], READERS, async (item) => {
+      const [path, checksum, partTimesMs] = item;
+      if (partTimesMs.length === 0) return;
+      const object = readObject(parts.root, path);
+      if (object.checksum !== checksum) throw changedMeanwhile(object.directory);
+      try {
+        for (const { content } of object.versions) if (isInFiles(content)) await verifyFiles(parts, object.directory, content);
+      } catch (error) {
+        parts.onObstacle({ kind: "object", name: `${bucket.name}/${keyAt(path)}`, why: reasonOf(error) });
+        const { versions, sizeBytes } = amountOf(object);
+        rest = { ...rest, ...sumOf([rest, { versions: -versions, sizeBytes: -sizeBytes }]), objects: rest.objects - 1 };
+        batch.delete(item);
+      }
+    });
+    for (const item of batch) inventory.add(item);
+    batch.clear();
+  };
+  const batch = new Set<Item>();
+  for await (const item of readInventory(parts.inventory, bucket.range))
+    if (batch.add(item).size === BATCH_ITEMS) await verifyBatch(batch);
+  await verifyBatch(batch);
+  return { ...rest, range: { startBytes, endBytes: inventory.flush() } };
+}
+
+async function verifyFiles({ pace, progress }: SurveyParts, directory: string, content: StoredContent): Promise<void> {
+  const md5 = hasMd5(content) ? createHash("md5") : undefined;
+  for await (const block of blocksOf(directory, content)) {
+    await pace.next();
+    md5?.update(block);
+    progress.advance(0, block.length);
+  }
+  if (md5 !== undefined) requireEtag(content, md5.digest("hex"));
+  progress.advance(1, 0);
+}

@@ -1,0 +1,189 @@
+/**
+ * Parses `xl.meta`, the file in which MinIO describes all versions of one object (docs/internals/minio-directory.md). Anything
+ * that has not been seen in the files of a real MinIO is refused. Pure.
+ *
+ * Older releases drop the flag for inline content when metadata is replaced, so inline content also counts if the version has no
+ * files. Compressed content is in the format S2, which Snappy libraries cannot read.
+ */
+import * as v from "valibot";
+import { DATE_MS_MAX, PARTS_MAX } from "../../core/limits.ts";
+import { headerText } from "../../frontends/s3-protocol/request.ts";
+import { Bytes, decodeAll, shaped } from "./message-pack.ts";
+import { damaged, unsupported } from "./unreadable.ts";
+
+export interface Part {
+  /** Relative to the directory of `xl.meta`. */
+  readonly file: string;
+  readonly sizeBytes: number;
+}
+
+export interface StoredContent {
+  readonly sizeBytes: number;
+  readonly blockBytes: number;
+  /** The blocks with their hashes, if they are inside `xl.meta`. Then `parts` is empty. */
+  readonly inline: Uint8Array | undefined;
+  readonly parts: readonly Part[];
+  /** The ETag, HTTP headers, user metadata, tags and lock. Names are in lower case. */
+  readonly headers: ReadonlyMap<string, string>;
+  /** The checksum that the client sent, in MinIO's encoding. */
+  readonly checksum: Uint8Array | undefined;
+}
+
+export interface StoredVersion {
+  /** A UUID, or "null". */
+  readonly id: string;
+  readonly modifiedAtMs: number;
+  /** Undefined for a delete marker. */
+  readonly content: StoredContent | undefined;
+}
+
+const MAGIC = "XL2 ";
+const FILE_FORMAT = "1.3";
+/** The two format numbers of the list of versions. The known formats differ only in fields that are not read here. */
+const HEADER_FORMATS: readonly unknown[] = [2, 3];
+const ENTRY_FORMATS: readonly unknown[] = [1, 2, 3];
+const INLINE_FORMAT = 1;
+const BLOCK_BYTES_MAX = 16 * 1024 * 1024;
+
+const INTERNAL = "x-minio-internal-";
+const INLINE = `${INTERNAL}inline-data`;
+const CHECKSUM = `${INTERNAL}crc`;
+/** Internal keys that do not change the meaning of the content. */
+const HARMLESS: ReadonlySet<string> = new Set([
+  INLINE,
+  CHECKSUM,
+  // MinIO adds an index to a ZIP file when a client reads a member of it.
+  ...["archive-type", "archive-info"].map((name) => INTERNAL + name),
+  // These record whether the version has reached another server, or came from one.
+  ...["replication-status", "replication-timestamp", "replica-status", "replica-timestamp"].map((name) => INTERNAL + name),
+  ...["actual-size", "tagging-timestamp", "objectlock-legalhold-timestamp", "objectlock-retention-timestamp"].map(
+    (name) => INTERNAL + name,
+  ),
+]);
+/** `mc replicate resync` leaves a harmless key with this prefix for each destination. */
+const RESYNCED = `${INTERNAL}replication-reset-`;
+const TRANSFORMS: readonly (readonly [RegExp, string])[] = [
+  [/encrypt/, "it is encrypted"],
+  [/compression/, "it is compressed"],
+  [/transition|tier|free-version/, "it is on another storage tier"],
+  [/purgestatus/, "a version is deleted, but MinIO has not replicated that yet"],
+];
+
+/** A union would build an error for each alternative that fails, which is slow. */
+const Integer = v.custom<bigint | number>((value) => typeof value === "bigint" || Number.isSafeInteger(value));
+const Count = v.pipe(Integer, v.transform(Number), v.safeInteger(), v.minValue(0));
+const Counts = v.pipe(v.array(Count), v.maxLength(PARTS_MAX));
+const Uuid = v.pipe(
+  Bytes,
+  v.check((bytes) => bytes.length === 16),
+);
+const Common = {
+  ID: Uuid,
+  MTime: v.pipe(
+    Integer,
+    v.transform((ns) => Number(BigInt(ns) / 1_000_000n)),
+    v.minValue(1),
+    v.maxValue(DATE_MS_MAX),
+  ),
+  MetaSys: v.nullish(v.record(v.string(), Bytes), {}),
+};
+const ObjectEntry = v.object({
+  ...Common,
+  DDir: Uuid,
+  // One data shard without parity is the content itself. The only known hash is HighwayHash.
+  EcM: v.literal(1),
+  EcN: v.literal(0),
+  CSumAlgo: v.literal(1),
+  EcBSize: v.pipe(Count, v.minValue(1), v.maxValue(BLOCK_BYTES_MAX)),
+  PartNums: Counts,
+  PartSizes: Counts,
+  Size: Count,
+  MetaUsr: v.nullish(v.record(v.string(), v.string()), {}),
+});
+const Entry = v.variant("Type", [
+  v.object({ Type: v.literal(1), V2Obj: ObjectEntry }),
+  v.object({ Type: v.literal(2), DelObj: v.object(Common) }),
+]);
+const RawHeaders = v.object({ V2Obj: v.object({ MetaUsr: v.record(v.string(), Bytes) }) });
+const InlineContents = v.optional(v.record(v.string(), Bytes), {});
+
+/** Whether the file of a part exists. */
+type HasFile = (part: Part) => boolean;
+
+/** The versions, oldest first. @throws QdfsError CORRUPT: it is damaged; WRONG_STATE: only MinIO can read it */
+export function parseXlMeta(file: Buffer, hasFile: HasFile = () => false): readonly StoredVersion[] {
+  if (file.length < 8 || file.toString("latin1", 0, 4) !== MAGIC) throw damaged("xl.meta does not begin with XL2");
+  const format = `${file.readUInt16LE(4)}.${file.readUInt16LE(6)}`;
+  if (format !== FILE_FORMAT) throw unknownFormat(format);
+  // The decoder makes many views, and those of a Buffer are slower to make.
+  const body = new Uint8Array(file.buffer, file.byteOffset + 8, file.length - 8);
+  const [list, hash, inlineFormat = INLINE_FORMAT, inline] = decodeAll(body);
+  if (!(list instanceof Uint8Array) || hash !== Number(BigInt.asUintN(32, Bun.hash.xxHash64(list))))
+    throw damaged("the hash of xl.meta is wrong");
+  if (inlineFormat !== INLINE_FORMAT) throw damaged("the content in xl.meta has an unknown format");
+  const [headerFormat, entryFormat, count, ...pairs] = decodeAll(list);
+  if (!HEADER_FORMATS.includes(headerFormat) || !ENTRY_FORMATS.includes(entryFormat))
+    throw unknownFormat(`${format}.${shaped(Count, headerFormat)}.${shaped(Count, entryFormat)}`);
+  if (pairs.length / 2 !== count) throw damaged("xl.meta has a wrong number of versions");
+  const contents = shaped(InlineContents, inline);
+  const versions = pairs.filter((_, index) => index % 2 === 1).map((entry) => versionOf(shaped(Bytes, entry), contents, hasFile));
+  if (new Set(versions.map(({ id }) => id)).size < versions.length) throw damaged("two versions have the same ID");
+  return versions.reverse();
+}
+
+function versionOf(encoded: Uint8Array, contents: Readonly<Record<string, Uint8Array>>, hasFile: HasFile): StoredVersion {
+  const entry = shaped(Entry, decodeAll(encoded)[0]);
+  const { ID, MTime: modifiedAtMs, MetaSys } = entry.Type === 1 ? entry.V2Obj : entry.DelObj;
+  const id = ID.some(Boolean) ? formatUuid(ID) : "null";
+  const internal = inLowerCase(MetaSys);
+  requireHarmless([...internal.keys()]);
+  if (entry.Type === 2) return { id, modifiedAtMs, content: undefined };
+  const { DDir, EcBSize: blockBytes, PartNums, PartSizes, Size: sizeBytes, MetaUsr } = entry.V2Obj;
+  if (PartNums.length !== PartSizes.length || PartSizes.reduce((sum, size) => sum + size, 0) !== sizeBytes)
+    throw damaged("the sizes of its parts do not add up");
+  const files = (): readonly Part[] =>
+    PartNums.map((number, index) => ({ file: `${formatUuid(DDir)}/part.${number}`, sizeBytes: PartSizes[index] ?? 0 }));
+  // Older releases drop the inline flag when a client replaces the metadata. If there are files, the inline content is outdated.
+  const isInline = internal.has(INLINE) || (id in contents && !files().some(hasFile));
+  const inline = isInline ? (contents[id] ?? new Uint8Array()) : undefined;
+  const parts = isInline ? [] : files();
+  const headers = inLowerCase(Object.values(MetaUsr).some((value) => /\P{ASCII}/u.test(value)) ? headersIn(encoded) : MetaUsr);
+  const content = { sizeBytes, blockBytes, inline, parts, headers, checksum: internal.get(CHECKSUM) };
+  return { id, modifiedAtMs, content };
+}
+
+/** The hashes of compressed or encrypted content are valid, so without this check it would be copied as garbage. */
+function requireHarmless(keys: readonly string[]): void {
+  const unknown = keys.filter((key) => !HARMLESS.has(key) && !key.startsWith(RESYNCED));
+  if (unknown.length === 0) return;
+  const known = TRANSFORMS.find(([pattern]) => unknown.some((key) => pattern.test(key)));
+  throw unsupported(known?.[1] ?? `it has MinIO's internal field ${JSON.stringify(unknown[0])}, which qdfs does not know`);
+}
+
+/** Decodes the headers as a gateway would. They may be Latin-1, which the decoder of MessagePack would silently garble. */
+function headersIn(encoded: Uint8Array): Readonly<Record<string, string>> {
+  const { MetaUsr } = shaped(RawHeaders, decodeAll(encoded, "bytes")[0]).V2Obj;
+  return Object.fromEntries(
+    Object.entries(MetaUsr).map(([name, bytes]) => [name, headerText(Buffer.from(bytes).toString("latin1"))]),
+  );
+}
+
+/** If a name occurs in two spellings, the one in lower case counts. */
+function inLowerCase<Value>(record: Readonly<Record<string, Value>>): ReadonlyMap<string, Value> {
+  const map = new Map<string, Value>();
+  for (const [name, value] of Object.entries(record)) {
+    const lower = name.toLowerCase();
+    if (name === lower || !map.has(lower)) map.set(lower, value);
+  }
+  return map;
+}
+
+function formatUuid(bytes: Uint8Array): string {
+  return Buffer.from(bytes)
+    .toString("hex")
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
+function unknownFormat(format: string): Error {
+  return unsupported(`its xl.meta has the format ${format}, which qdfs does not know`);
+}

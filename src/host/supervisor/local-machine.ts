@@ -1,0 +1,137 @@
+/**
+ * Lets commands on a machine of `qdfs server` act as its administrator. The machine's token is in its data directories, so the
+ * file permissions decide who may do that: root and their owner. The server only tells local programs where the directories are.
+ */
+import { connect, type Socket } from "node:net";
+import { addressesIn } from "../../core/access/token.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseJson } from "../../core/base/json.ts";
+import { parseAddress } from "../../core/base/units.ts";
+import { DISK_FAULTS, type DiskProblem } from "../../core/cluster/health/disk-problem.ts";
+import { CONNECT_MS } from "../../core/limits.ts";
+import { LOCAL_ROUTE, type LocalAnswer, MACHINE_PORT_OFFSET } from "./machine-route.ts";
+import type { MachineRecord } from "./machines/machine-record.ts";
+
+const DEFAULT_PORT = 7000;
+const ANSWER_BYTES_MAX = 256 * 1024;
+
+/**
+ * The record of the `qdfs server` on this machine, or undefined if none runs on the default port. QDFS_SERVER_DIR names one of
+ * its directories instead, which also works while it is stopped.
+ * @throws QdfsError ACCESS_DENIED: this user may not read the record; CLUSTER_UNREACHABLE: the machine is not a member yet
+ */
+export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineRecord | undefined> {
+  const named = process.env.QDFS_SERVER_DIR;
+  const answer: LocalAnswer | undefined = named
+    ? { directories: [named], problems: [] }
+    : await askForDirectories(port, () => needsNoToken(port));
+  if (answer === undefined) return undefined;
+  const { directories: paths, problems, onlyDisk } = answer;
+  if (paths.length === 0 && problems.length > 0) {
+    const hint = onlyDisk
+      ? "mount or repair that disk (see dmesg). If it is lost, start with an empty one, and restore your backup, which lacks all later writes"
+      : "mount the right disks, or empty ones in place of lost ones. Until then, run the command on another machine";
+    throw new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` on this machine waits for its disks. ${problems.join("; ")}`, {
+      hint,
+    });
+  }
+  if (paths.length === 0) {
+    const hint = "its log says what it waits for";
+    throw new QdfsError("CLUSTER_UNREACHABLE", "`qdfs server` on this machine is not a member of a cluster yet", { hint });
+  }
+  const [{ readMachineRecord }, { clusterRootOf }] = await Promise.all([
+    import("./machines/machine-record.ts"),
+    import("./up-directory.ts"),
+  ]);
+  let why = `${paths[0]} has no machine.json that this user can read`;
+  for (const path of paths) {
+    try {
+      const record = readMachineRecord(clusterRootOf(path), "recorded");
+      if (record !== undefined) return record;
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      why = error.message;
+    }
+  }
+  const hint = "run the command as root or as the owner of the data directories, or log in with a token: qdfs login TOKEN";
+  throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
+}
+
+/**
+ * The token of the `qdfs server` on this machine. It also names this machine's DataNodes, so that `doctor` and `recover` find the
+ * cluster when no SuperNode answers.
+ * @throws QdfsError as findLocalMachine
+ */
+export async function findLocalToken(): Promise<string | undefined> {
+  const record = await findLocalMachine();
+  if (record === undefined) return undefined;
+  const [first] = addressesIn([record.token]);
+  if (first === undefined) return record.token;
+  const { dataNodeAddress } = await import("./machines/disk-plan.ts");
+  const machine = { name: record.name, port: parseAddress(first).port };
+  return [record.token, ...Object.values(record.slots).map((slot) => dataNodeAddress(machine, slot))].join(",");
+}
+
+/** What is wrong with the directory of the `qdfs server DIR` or `qdfs up` whose SuperNode has this port. */
+export async function askForOnlyDisk(port: number): Promise<DiskProblem | undefined> {
+  return (await askForDirectories(port))?.onlyDisk;
+}
+
+/**
+ * Undefined: the default address applies. This runs before every command that names no cluster, so it loads no HTTP client.
+ * Any program can listen on the machine port. It is not even asked if that could delay or divert a command that needs no token.
+ */
+async function askForDirectories(port: number, isNeedless?: () => Promise<boolean>): Promise<LocalAnswer | undefined> {
+  const socket = connect({ host: "127.0.0.1", port: port + MACHINE_PORT_OFFSET }).on("error", () => {});
+  socket.setTimeout(CONNECT_MS, () => socket.destroy());
+  try {
+    const isConnected = await new Promise((resolve) =>
+      socket.on("connect", () => resolve(true)).on("close", () => resolve(false)),
+    );
+    socket.setTimeout(0);
+    return !isConnected || (await isNeedless?.()) || socket.destroyed ? undefined : await directoriesFrom(socket);
+  } finally {
+    socket.destroy();
+  }
+}
+
+function directoriesFrom(socket: Socket): Promise<LocalAnswer | undefined> {
+  const { promise, resolve } = Promise.withResolvers<LocalAnswer | undefined>();
+  const late = setTimeout(() => resolve(undefined), CONNECT_MS);
+  let answer = "";
+  socket.setEncoding("utf8").on("close", () => resolve(undefined));
+  socket.on("data", (text: string) => {
+    answer += text;
+    const body = parseJson(answer.slice(answer.indexOf("\r\n\r\n")));
+    const { directories, problems, onlyDisk }: Partial<Record<keyof LocalAnswer, unknown>> =
+      typeof body === "object" ? { ...body } : {};
+    if (Array.isArray(directories))
+      resolve({
+        directories: directories.map(String),
+        problems: [problems ?? []].flat().map(String),
+        onlyDisk: asDiskProblem(onlyDisk),
+      });
+    else if (answer.length > ANSWER_BYTES_MAX) resolve(undefined);
+  });
+  socket.write(`GET ${LOCAL_ROUTE} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n`);
+  return promise.finally(() => clearTimeout(late));
+}
+
+function asDiskProblem(value: unknown): DiskProblem | undefined {
+  const given: Partial<Record<keyof DiskProblem, unknown>> = typeof value === "object" ? { ...value } : {};
+  const fault = DISK_FAULTS.find((one) => one === given.fault);
+  const addresses = [given.addresses ?? []].flat().map(String);
+  return (
+    fault && { machine: String(given.machine), directory: String(given.directory), fault, error: String(given.error), addresses }
+  );
+}
+
+/** Whether the server at the default address belongs to an open or mixed cluster, or is too old to speak HTTP there. */
+async function needsNoToken(port: number): Promise<boolean> {
+  const { findHttpPort } = await import("../../adapters/transport/server-hints.ts");
+  try {
+    return (await findHttpPort(`127.0.0.1:${port}`, AbortSignal.timeout(CONNECT_MS)))?.isPlain ?? true;
+  } catch {
+    return false;
+  }
+}

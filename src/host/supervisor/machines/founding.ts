@@ -1,0 +1,155 @@
+/**
+ * Makes the first machine's directories a secure cluster whose recovery key is the cluster secret. They may be empty, or hold the
+ * cluster of `qdfs server DIR`, which is usually open. All of this happens on loopback, so no port is ever open to the network
+ * without authentication. Each step can be repeated: until the machine's record is written, the next start begins again.
+ */
+
+import { HttpControlDialer } from "../../../adapters/transport/http/control.ts";
+import { type Client, connect } from "../../../client/connect.ts";
+import type { Token } from "../../../core/access/token.ts";
+import { deadline, retry } from "../../../core/base/concurrency/retry.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { formatAddress } from "../../../core/base/units.ts";
+import { standingOf } from "../../../core/cluster/map/standing.ts";
+import { CLUSTER_START_MS } from "../../../core/limits.ts";
+import { type ClusterMap, LeaveStep, SecurityMode, Standing } from "../../../core/wire/messages.ts";
+import { type Ready, SECRET_ENV } from "../child-protocol.ts";
+import { type ChildOptions, ChildServer } from "../child-server.ts";
+import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
+import { dataNodePort, type Slots } from "./disk-plan.ts";
+import { addJoinAccount, addMachineAccounts, parseToken, removeMachineAccounts } from "./machine-accounts.ts";
+import { countDisks, LOCAL_MACHINE } from "./machine-list.ts";
+import type { MachineOptions } from "./machine-options.ts";
+
+const POLL_MS = 100;
+/** The servers of a previous start may hold their directories and ports for a moment longer. */
+const LEFTOVER_MS = 10_000;
+
+export interface FoundedCluster {
+  readonly map: ClusterMap;
+  /** The machine's token. */
+  readonly token: string;
+}
+
+export class Founding {
+  readonly #options: MachineOptions;
+  readonly #children: ChildServer[] = [];
+  #isStopped = false;
+
+  constructor(options: MachineOptions) {
+    this.#options = options;
+  }
+
+  /** `home` gets the SuperNode. All servers have stopped again when this returns. @throws QdfsError why a server did not start */
+  async run(home: Directory, directories: readonly Directory[], slots: Slots, secret: string): Promise<FoundedCluster> {
+    const { list, own, port, quorum, superFlags, runtime } = this.#options;
+    const creation = isMember(home.superNode) ? [] : ["--quorum", quorum, "--weights", "size"];
+    const args = [...superFlags, "--secure", "--expect", String(countDisks(list)), ...creation];
+    try {
+      const { admin = "" } = await this.#start(home.superNode, { role: "supernode", port, args, env: { [SECRET_ENV]: secret } });
+      const client = await connect({ addresses: [admin], runtime, cacheDir: null });
+      try {
+        const dataNodes = directories.flatMap((directory) => directory.dataNodes.filter(isMember));
+        await this.#secure(client, parseToken(admin), dataNodes, slots);
+        // These are left from an interrupted founding, or from the time when the list had plain directories.
+        for (const name of new Set([own.name, LOCAL_MACHINE])) await removeMachineAccounts(client, name);
+        return { token: await addMachineAccounts(client, parseToken(admin), own.name), map: await client.refreshMap() };
+      } finally {
+        await client.close();
+      }
+    } finally {
+      await this.stop();
+    }
+  }
+
+  /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    for (const role of ["datanode", "supernode"])
+      await Promise.all(this.#children.filter((child) => child.role === role).map((child) => child.stop()));
+  }
+
+  /** Gives the DataNodes keys, copies what only an open cluster can read, and then refuses callers without a token. */
+  async #secure(client: Client, admin: Token, directories: readonly ServerDirectory[], slots: Slots): Promise<void> {
+    const { own, port, nodeFlags, runtime, carryOver } = this.#options;
+    const members = client.map.nodes.filter((node) => standingOf(node) !== Standing.DEAD);
+    const present = directories.filter(({ identity }) => members.some(({ diskId }) => diskId === identity?.diskId));
+    const isMixed = client.map.security?.mode !== SecurityMode.SECURE;
+    const join = isMixed ? await addJoinAccount(client, admin, own.name, 0) : undefined;
+    const supernode = join?.token ?? formatAddress(LOCAL_MACHINE, port);
+    const starting = Promise.all(
+      present.map((directory) =>
+        this.#start(directory, {
+          role: "datanode",
+          port: dataNodePort(port, slots[directory.place] ?? 0),
+          args: nodeFlags,
+          supernode,
+        }),
+      ),
+    );
+    let started: readonly Ready[] | undefined;
+    while (started === undefined) {
+      started = await Promise.race([starting, Bun.sleep(10 * POLL_MS).then(() => undefined)]);
+      if (started === undefined) await vouchFor(client, members);
+    }
+    if (join !== undefined) {
+      // Without partitions, as when the first start was interrupted, nothing is stored, and nothing can be read.
+      if (client.map.partitions.length > 0)
+        await this.#patiently(async () => {
+          const anonymous = await connect({ addresses: [formatAddress(LOCAL_MACHINE, port)], runtime, cacheDir: null });
+          await carryOver(client, anonymous).finally(() => anonymous.close());
+        });
+      await client.removeAccount(join.name);
+      // This is refused until each DataNode has sent a heartbeat with its new keys.
+      await this.#patiently(() => client.setSecurity(SecurityMode.SECURE), "WRONG_STATE");
+    }
+    for (const address of [formatAddress(LOCAL_MACHINE, port), ...started.map(({ grpc }) => grpc)])
+      await this.#patiently(() => this.#requireSecure(address));
+  }
+
+  /** A server starts with its stored map, so it must have the secure one before it listens on the network. */
+  async #requireSecure(address: string): Promise<void> {
+    const connection = new HttpControlDialer(this.#options.runtime).connect(address);
+    try {
+      await connection.getMap();
+    } catch (error) {
+      if (codeOf(error) === "ACCESS_DENIED") return;
+      throw error;
+    } finally {
+      connection.close();
+    }
+    throw new QdfsError("CLUSTER_WAITING", `the server at ${address} still accepts callers without a token`);
+  }
+
+  #patiently(work: () => Promise<void>, alsoOn?: string): Promise<void> {
+    const on = (error: unknown): boolean =>
+      !this.#isStopped && error instanceof QdfsError && (error.retry !== "never" || error.code === alsoOn);
+    return retry({ limit: deadline(this.#options.runtime.clock, CLUSTER_START_MS), on, between: () => Bun.sleep(POLL_MS) }, work);
+  }
+
+  async #start(
+    { path }: ServerDirectory,
+    launch: Pick<ChildOptions, "role" | "port" | "args" | "supernode" | "env">,
+  ): Promise<Ready> {
+    const { runtime } = this.#options;
+    // That these servers stop again is part of a normal start, so it is not reported.
+    const say = (line: string, server: string): void => (this.#isStopped ? undefined : this.#options.say(line, server));
+    const args = ["--data", path, ...launch.args];
+    const child = new ChildServer({ ...launch, args, name: path, samePorts: false, parent: "kept", say, onDeath: () => {} });
+    this.#children.push(child);
+    const on = (error: unknown): boolean => codeOf(error) === "DATA_DIR_LOCKED" || codeOf(error) === "ADDRESS_IN_USE";
+    return await retry({ limit: deadline(runtime.clock, LEFTOVER_MS), on, between: () => Bun.sleep(5 * POLL_MS) }, () => {
+      if (this.#isStopped) throw new QdfsError("SHUTTING_DOWN", "the server is stopping");
+      return child.start();
+    });
+  }
+}
+
+/**
+ * Admits DataNodes that wait because their address has changed since the machine was restarted (P35). Their old addresses must be
+ * on loopback: a process there can reach only this machine's SuperNode, and the lock on its directory shows that it has ended.
+ */
+export async function vouchFor(client: Client, nodes: ClusterMap["nodes"]): Promise<void> {
+  for (const { number } of nodes)
+    await client.leave({ node: number, step: LeaveStep.VOUCH, dryRun: false, acceptLoss: false }).catch(ignoreFailure);
+}

@@ -1,0 +1,86 @@
+/**
+ * The accounts of one machine: an administrator, and its S3 gateway. Each machine has its own, so that one can be revoked alone.
+ * The machine stores only the administrator's token, from which that of the gateway is derived.
+ */
+
+import { createHmac, randomBytes } from "node:crypto";
+import type { Client } from "../../../client/client.ts";
+import { keyFromSeed, keyIdOf, publicPartOf, SEED_BYTES } from "../../../core/access/keys.ts";
+import { formatToken, type Token, tokenIn } from "../../../core/access/token.ts";
+import { assert } from "../../../core/base/errors.ts";
+import { accountLabel, accountsOf, labelIn } from "../../../core/cluster/membership/machines.ts";
+import type { Account, ClusterMap } from "../../../core/wire/messages.ts";
+
+/** How long a new DataNode may take to join. After that, it is started with a new token. */
+const JOIN_MS = 3_600_000;
+
+export function parseToken(text: string): Token {
+  const token = tokenIn([text]);
+  assert(token !== undefined, "a machine has a token");
+  return token;
+}
+
+/** Creates the accounts of a machine, and returns its token. `admin` is the token with which the client has connected. */
+export async function addMachineAccounts(client: Client, admin: Token, machine: string): Promise<string> {
+  const token = { ...admin, seed: randomBytes(SEED_BYTES) };
+  await addAccount(client, token, nameOf("machine-", machine, token), "admin");
+  await ensureGatewayAccount(client, token, machine);
+  return formatToken(token);
+}
+
+/** Revokes the accounts that a machine has made under this name. */
+export async function removeMachineAccounts(client: Client, machine: string): Promise<void> {
+  for (const account of await client.accounts())
+    if (labelIn(account) === accountLabel(machine)) await client.removeAccount(account.name);
+}
+
+export function isAccountOf({ key }: Account, { seed }: Token): boolean {
+  return Buffer.compare(key, publicPartOf(keyFromSeed(seed))) === 0;
+}
+
+/** The accounts that earlier machines of this name have made. */
+export function predecessorAccounts(map: ClusterMap, own: Token, machine: string): readonly Account[] {
+  const ownPart = nameOf("-", machine, own);
+  return accountsOf(map, machine).filter(({ name }) => !name.includes(ownPart));
+}
+
+/** Gives the accounts of a renamed machine its new name, by which `qdfs retire` finds them. Their keys stay the same. */
+export async function renameAccounts(client: Client, map: ClusterMap, own: Token, from: string, to: string): Promise<void> {
+  for (const prefix of ["gateway-", "machine-"]) {
+    const [former, name] = [nameOf(prefix, from, own), nameOf(prefix, to, own)];
+    const account = map.accounts?.find((one) => one.name === former);
+    if (account === undefined || former === name) continue;
+    await client.addAccount({ ...account, name });
+    await client.removeAccount(former);
+  }
+}
+
+/** Returns the token of the machine's gateway, and creates its account if that is missing. */
+export async function ensureGatewayAccount(client: Client, own: Token, machine: string): Promise<string> {
+  const token = { ...own, seed: createHmac("sha256", own.seed).update("gateway").digest().subarray(0, SEED_BYTES) };
+  const name = nameOf("gateway-", machine, own);
+  if ((await client.accounts()).every((account) => account.name !== name)) await addAccount(client, token, name, "gateway");
+  return formatToken(token);
+}
+
+/** Creates the token with which one DataNode gets its keys. It replaces an earlier token for the same slot. */
+export async function addJoinAccount(client: Client, own: Token, machine: string, slot: number) {
+  const token = { ...own, seed: randomBytes(SEED_BYTES) };
+  const name = `${nameOf("join-", machine, own)}-${slot}`;
+  await addAccount(client, token, name, "newcomer", JOIN_MS);
+  return { name, token: formatToken(token) };
+}
+
+/**
+ * The name has a part of the key's ID, because a machine that was set up again must not replace the accounts of its old disks.
+ */
+function nameOf(prefix: string, machine: string, { seed }: Token): string {
+  const id = keyIdOf(publicPartOf(keyFromSeed(seed))).slice(0, 6);
+  return `${prefix}${accountLabel(machine)}-${id}`;
+}
+
+async function addAccount(client: Client, { seed }: Token, name: string, role: Account["role"], validMs = 0): Promise<void> {
+  const madeAtMs = Date.now();
+  const untilMs = validMs === 0 ? 0 : madeAtMs + validMs;
+  await client.addAccount({ name, role, key: publicPartOf(keyFromSeed(seed)), prefixes: ["/"], untilMs, madeAtMs });
+}

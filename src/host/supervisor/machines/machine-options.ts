@@ -1,0 +1,39 @@
+/** The settings of `qdfs server` with a list, as the parts of the machine's supervisor share them. */
+
+import type { KeyFiles } from "../../../adapters/storage/files/key-file.ts";
+import type { Client } from "../../../client/client.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import type { Disks } from "./disks.ts";
+import type { ListedMachine, MachineList } from "./machine-list.ts";
+
+export interface MachineOptions {
+  readonly list: MachineList;
+  /** This machine's entry in the list. */
+  readonly own: ListedMachine;
+  /** Its directories, which have been inspected once. */
+  readonly disks: Disks;
+  /** The address on which the servers listen. It may be a wildcard. */
+  readonly listenHost: string;
+  /** The SuperNode's port, from which all other ports follow. It is the same on all machines. */
+  readonly port: number;
+  /** Reads the cluster secret. Undefined: none is given, or its file has been removed. */
+  readonly secret: () => string | undefined;
+  readonly keyFiles: KeyFiles | undefined;
+  /** The quorum of a new cluster, and of one that grows, as --quorum takes it. */
+  readonly quorum: string;
+  /** All disks were restored from a snapshot. */
+  readonly restored: boolean;
+  /** Passed on to every DataNode. */
+  readonly nodeFlags: readonly string[];
+  /** Passed on to the SuperNode. */
+  readonly superFlags: readonly string[];
+  /** Copies the S3 keys and users of an open cluster. The cluster is mixed and on loopback, so `anonymous` can read the keys. */
+  readonly carryOver: (admin: Client, anonymous: Client) => Promise<void>;
+  /**
+   * Applies --storage. The first machine runs it once per start, when all listed disks have joined, and again after a failure.
+   */
+  readonly onComplete: ((admin: Client) => Promise<void>) | undefined;
+  readonly runtime: Runtime;
+  /** Shows a text. `server`: the child that wrote this line on stderr. */
+  readonly say: (text: string, server?: string) => void;
+}

@@ -1,0 +1,394 @@
+/**
+ * Keeps the servers of one machine running: a DataNode for each directory, and at most one SuperNode. Members start without
+ * asking anybody. An empty directory starts only when the cluster's map shows that it takes no member's place.
+ */
+
+import { createHash } from "node:crypto";
+import type { Client } from "../../../client/client.ts";
+import { ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { nodeName } from "../../../core/base/ids.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
+import { formatAddress, isLoopback } from "../../../core/base/units.ts";
+import { type DiskProblem, formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
+import { hostOf } from "../../../core/cluster/map/hosts.ts";
+import { standingOf } from "../../../core/cluster/map/standing.ts";
+import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
+import { ZONE_CHARS_MAX } from "../../../core/limits.ts";
+import { type ClusterMap, Standing } from "../../../core/wire/messages.ts";
+import { type Ready, SECRET_ENV } from "../child-protocol.ts";
+import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
+import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
+import { vouchFor } from "./founding.ts";
+import { KeptServer } from "./kept-server.ts";
+import { isLeaving, isRemovedSuperNode } from "./leaving-plan.ts";
+import { addJoinAccount, parseToken } from "./machine-accounts.ts";
+import { copiesFor, countDisks, superNodeMachines } from "./machine-list.ts";
+import type { MachineOptions } from "./machine-options.ts";
+import type { MachineState } from "./machine-state.ts";
+import { mergeRenames } from "./renames.ts";
+import type { RepairRequest } from "./repair-requests.ts";
+import { findSetAside, moveSuperNode, setAside } from "./supernode-directory.ts";
+import type { WaitingLog } from "./waiting-log.ts";
+
+/** The pause after a failed move of the SuperNode, because each attempt stops it. */
+const MOVE_RETRY_MS = 600_000;
+
+export class MachineServers {
+  readonly #options: MachineOptions;
+  readonly #state: MachineState;
+  readonly #log: WaitingLog;
+  /** By the place of their directories. */
+  readonly #servers = new Map<string, KeptServer>();
+  /** Arguments for the next successful start of the SuperNode only. */
+  #onceArgs: readonly string[];
+  /** Set while the SuperNode's directory is being moved, which keeps it from starting. */
+  #moving: Promise<void> | undefined;
+  #moveDueMs = 0;
+  #isStopped = false;
+
+  constructor(options: MachineOptions, state: MachineState, log: WaitingLog) {
+    this.#options = options;
+    this.#state = state;
+    this.#log = log;
+    this.#onceArgs = options.restored ? ["--restored"] : [];
+  }
+
+  /** The ready lines of the servers that serve now. */
+  get serving(): readonly Ready[] {
+    return [...this.#servers.values()].flatMap(({ serving }) => serving ?? []);
+  }
+
+  get isStarting(): boolean {
+    return [...this.#servers.values()].some(({ isRunning, serving }) => isRunning && serving === undefined);
+  }
+
+  /** Whether some server cannot start without `admitNewcomers`. */
+  get hasNewcomers(): boolean {
+    const { list, own } = this.#options;
+    const mayRunSuperNode = this.#state.record.superNodeIn !== undefined || superNodeMachines(list).includes(own);
+    const usable = this.#usable();
+    if (mayRunSuperNode && usable.every(({ superNode }) => !this.#serverOf(superNode).serving)) return true;
+    return usable.some(({ dataNodes }) => dataNodes.some((directory) => this.#serverOf(directory).serving === undefined));
+  }
+
+  /** Inspects the directories whose servers do not run, and starts the members among them. */
+  startMembers(): void {
+    const mayChange = (one: ServerDirectory): boolean => !isMember(one) || !this.#serverOf(one).isRunning;
+    const hasSuperNode = ({ path, superNode }: Directory): boolean =>
+      isMember(superNode) || path === this.#state.record.superNodeIn;
+    this.#state.inspect((one) => one.dataNodes.some(mayChange) || (hasSuperNode(one) && mayChange(one.superNode)));
+    const usable = this.#usable();
+    this.#watchDisks();
+    const superNode = this.#superNodeAmong(usable);
+    if (superNode !== undefined && this.#moving === undefined && this.#isDue(superNode))
+      void this.#startSuperNode(superNode, ["--existing"]);
+    // A restore is refused while a DataNode serves, so they wait for the outcome of the first attempt.
+    if (superNode !== undefined && this.#onceArgs.length > 0 && this.#serverOf(superNode).failure === undefined) return;
+    for (const directory of usable.flatMap(({ dataNodes }) => dataNodes))
+      if (isMember(directory) && this.#isDue(directory) && !this.#lacksKeys(directory)) void this.#startDataNode(directory);
+  }
+
+  /** Starts the servers that need the cluster's leader. `mayAddSuperNode` is asked last. @throws QdfsError as the client */
+  async admitNewcomers(client: Client, map: ClusterMap, mayAddSuperNode: () => Promise<boolean>): Promise<void> {
+    const dataNodes = this.#usable().flatMap((directory) => directory.dataNodes);
+    for (const directory of dataNodes) await this.#admitDataNode(client, map, directory);
+    const starting = dataNodes.filter((directory) => this.#serverOf(directory).serving === undefined);
+    const { name, renames } = this.#state.record;
+    // Only a cluster that comes from one machine has addresses on loopback, and then its SuperNode is here.
+    const isFormer = (host: string): boolean => (isLoopback(host) && !isLoopback(name)) || renames?.[host] === name;
+    // A DataNode that is `entering` has its new address already, but may wait for others that have moved, too.
+    const isRenamed = Object.values(renames ?? {}).includes(name);
+    const moved = map.nodes.filter(({ grpc, entering }) => isFormer(hostOf(grpc)) || (isRenamed && entering));
+    await vouchFor(
+      client,
+      moved.filter(({ diskId }) => starting.some(({ identity }) => identity?.diskId === diskId)),
+    );
+    await this.#dropRemovedSuperNode(map);
+    await this.#admitSuperNode(map, mayAddSuperNode);
+    if (performance.now() < this.#moveDueMs || this.#moving !== undefined) return;
+    void this.releaseDisks(map).catch((error: unknown) => {
+      this.#moveDueMs = performance.now() + MOVE_RETRY_MS;
+      this.#options.say(`the SuperNode stays on a disk that leaves the cluster: ${messageOf(error)}`);
+    });
+  }
+
+  /** Moves the SuperNode off a disk that is being drained or was removed. @throws QdfsError WRONG_STATE, or as moveSuperNode */
+  async releaseDisks(map: ClusterMap): Promise<void> {
+    if (this.#moving !== undefined) return await this.#moving;
+    const current = this.#superNodeAmong(this.#usable());
+    const from = this.#usable().find(({ superNode }) => superNode === current);
+    if (from === undefined || !isLeaving(map, from)) return;
+    const [to] = this.#servingDisks().filter((directory) => !isLeaving(map, directory));
+    if (to === undefined) throw new QdfsError("WRONG_STATE", "this machine has no other disk for it");
+    await this.#whileStopped(async () => {
+      await moveSuperNode(from.superNode, to.superNode);
+      this.#state.update({ superNodeIn: to.path });
+      this.#options.say(`the SuperNode has moved from ${from.path} to ${to.path}`);
+    });
+  }
+
+  /** Ends the SuperNode, which `startMembers` then starts again. */
+  async endSuperNode(): Promise<void> {
+    await Promise.all(this.#state.directories.map(({ superNode }) => this.#serverOf(superNode).end()));
+  }
+
+  async #whileStopped(move: () => Promise<void>): Promise<void> {
+    if (this.#moving !== undefined) throw new QdfsError("WRONG_STATE", "the directory of the SuperNode is being moved");
+    this.#moving = this.endSuperNode()
+      .then(move)
+      .finally(() => this.#state.refresh());
+    await this.#moving.finally(() => {
+      this.#moving = undefined;
+    });
+  }
+
+  async #setAside(superNode: ServerDirectory): Promise<void> {
+    await this.#whileStopped(async () => {
+      this.#options.say(`the cluster continues without the SuperNode whose data is now in ${await setAside(superNode)}`);
+    });
+  }
+
+  /** The directory of a removed SuperNode would keep this machine from starting a new one. */
+  async #dropRemovedSuperNode(map: ClusterMap): Promise<void> {
+    const { own, port } = this.#options;
+    const superNode = this.#superNodeAmong(this.#usable());
+    if (superNode === undefined || this.#serverOf(superNode).isRunning || this.#moving !== undefined) return;
+    if (isRemovedSuperNode(map, superNode, formatAddress(own.name, port))) await this.#setAside(superNode);
+  }
+
+  /** The directories whose DataNodes serve, which shows that the right disks are mounted. That of the SuperNode comes first. */
+  #servingDisks(): readonly Directory[] {
+    const rank = ({ path }: Directory): number => Number(path === this.#state.record.superNodeIn);
+    const serving = this.#usable().filter(({ dataNodes }) => dataNodes.some((one) => this.#serverOf(one).serving));
+    return serving.toSorted((a, b) => rank(b) - rank(a));
+  }
+
+  /**
+   * Restarts the SuperNode. The arguments apply to this one attempt, so that a refused start is never repeated later, unasked.
+   * @throws QdfsError WRONG_STATE, or why it did not start
+   */
+  async restartSuperNode(onceArgs: readonly string[]): Promise<void> {
+    const directory = this.#superNodeAmong(this.#usable());
+    if (directory === undefined) throw new QdfsError("WRONG_STATE", "this machine has no SuperNode");
+    await this.#serverOf(directory).end();
+    await this.#requireStart(directory, ["--existing", ...onceArgs]);
+  }
+
+  /** Rebuilds a SuperNode from the DataNodes, after all were lost. @throws QdfsError WRONG_STATE, or why it did not start */
+  async rebuildSuperNode({
+    from,
+    replaced,
+    lostNodes = [],
+  }: Extract<RepairRequest, { step: "rebuild-supernode" }>): Promise<void> {
+    const home = replaced === undefined ? this.#servingDisks()[0] : this.#replacedHome(replaced);
+    if (home === undefined)
+      throw new QdfsError("WRONG_STATE", "no DataNode runs on this machine. Run the command on another one");
+    const given = this.#options.secret() ?? this.#state.record.secret;
+    if (given === undefined) throw new QdfsError("WRONG_STATE", "a new SuperNode needs the cluster secret on this machine");
+    for (const { superNode } of this.#usable()) if (isMember(superNode)) await this.#setAside(superNode);
+    await this.endSuperNode();
+    this.#state.update({ superNodeIn: home.path });
+    const wayIn = ["--recover-from", from.join(","), ...lostNodes.map((number) => `--lost-node=${nodeName(number)}`)];
+    await this.#requireStart({ ...home.superNode, identity: undefined }, wayIn, { [SECRET_ENV]: given });
+  }
+
+  /**
+   * The former directory of the only SuperNode. That may only be unmounted, so the operator must have given up the DataNode of
+   * the same disk: its address must be in `replaced`.
+   * @throws QdfsError WRONG_STATE
+   */
+  #replacedHome(replaced: readonly string[]): Directory {
+    const { own, port } = this.#options;
+    const { record } = this.#state;
+    const refusal = (why: string): QdfsError => new QdfsError("WRONG_STATE", `the only SuperNode does not answer, and ${why}`);
+    const home = this.#usable().find(({ path }) => path === record.superNodeIn);
+    if (home === undefined)
+      throw refusal(`${record.superNodeIn ?? "its directory"} is not usable. Mount an empty, writable disk there`);
+    if (isMember(home.superNode)) throw refusal(`${home.path} still holds its data. See the log of the server`);
+    const addresses = home.dataNodes.map(({ place }) => dataNodeAddress({ name: own.name, port }, record.slots[place] ?? 0));
+    if (!addresses.some((address) => replaced.includes(address)))
+      throw refusal(`it was in ${home.path}. Replace that disk first`);
+    return home;
+  }
+
+  async #requireStart(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
+    await this.#startSuperNode(directory, wayIn, env);
+    const { serving, failure } = this.#serverOf(directory);
+    if (serving === undefined)
+      throw failure ?? new QdfsError("WRONG_STATE", "the SuperNode did not start; see the log of the server");
+  }
+
+  /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    const dataNodes = this.#state.directories.flatMap((directory) => directory.dataNodes);
+    await Promise.all(dataNodes.map((directory) => this.#serverOf(directory).stop()));
+    await Promise.all([...this.#servers.values()].map((server) => server.stop()));
+  }
+
+  kill(): void {
+    this.#isStopped = true;
+    for (const server of this.#servers.values()) server.kill();
+  }
+
+  /** Stops the servers whose disks are gone, and logs why directories are not used. */
+  #watchDisks(): void {
+    for (const directory of this.#state.directories) {
+      const { path, failure, fault, dataNodes, superNode } = directory;
+      const isKnown = failure === undefined || fault === "unmounted" || fault === "foreign";
+      if (isKnown) for (const one of [superNode, ...dataNodes]) this.#serverOf(one).seeDisk(one.identity?.diskId);
+      const problem = this.#problemOf(directory);
+      // Servers that end, and empty directories, have messages of their own.
+      this.#log.note(path, problem && (failure || problem.fault === "hung") ? formatDiskProblem(problem) : undefined);
+    }
+  }
+
+  get diskProblems(): readonly DiskProblem[] {
+    return this.#state.directories.flatMap((directory) => this.#problemOf(directory) ?? []);
+  }
+
+  #problemOf({ path, failure, fault = "failed", dataNodes, superNode }: Directory): DiskProblem | undefined {
+    const { own, port } = this.#options;
+    const addresses = dataNodes.map(({ place }) =>
+      dataNodeAddress({ name: own.name, port }, this.#state.record.slots[place] ?? 0),
+    );
+    const disk = { machine: own.name, directory: path, addresses };
+    if (failure !== undefined) return { ...disk, fault, error: failure.message };
+    const servers = [...dataNodes, ...[superNode].filter(isMember)].map((one) => this.#serverOf(one));
+    if (servers.some(({ isBlocked }) => isBlocked))
+      return { ...disk, fault: "hung", error: "a call on its disk does not return" };
+    const ended = servers.find((server) => server.failure?.code === "DATA_DIR_UNUSABLE")?.failure;
+    if (ended !== undefined) return { ...disk, fault: "failed", error: ended.message };
+    const isEmpty = !dataNodes.some(isMember) && !servers.some(({ isRunning }) => isRunning);
+    return isEmpty ? { ...disk, fault: "empty", error: "it is empty" } : undefined;
+  }
+
+  /** The directories that can be read, and are the machine's own. */
+  #usable(): readonly Directory[] {
+    return this.#state.directories.filter(({ failure }) => failure === undefined);
+  }
+
+  /** If a disk comes back with a SuperNode that has been replaced, the record says which one is current. */
+  #superNodeAmong(directories: readonly Directory[]): ServerDirectory | undefined {
+    const holders = directories.filter(({ superNode }) => isMember(superNode));
+    return (holders.find(({ path }) => path === this.#state.record.superNodeIn) ?? holders[0])?.superNode;
+  }
+
+  async #admitDataNode(client: Client, map: ClusterMap, directory: ServerDirectory): Promise<void> {
+    const { own, port } = this.#options;
+    const { path, place, identity } = directory;
+    if (isMember(directory) || !this.#isDue(directory)) this.#log.note(place, undefined);
+    if (!this.#isDue(directory) || (isMember(directory) && !this.#lacksKeys(directory))) return;
+    const { slots, token } = this.#state.record;
+    const slot = slots[place] ?? 0;
+    if (isMember(directory)) {
+      const isRemoved = map.nodes.every((node) => node.diskId !== identity?.diskId || standingOf(node) === Standing.DEAD);
+      if (isRemoved) return;
+    } else {
+      const member = displacedBy(map, dataNodeAddress({ name: own.name, port }, slot), identity?.diskId);
+      this.#log.note(place, member && formatHeld(path, nodeName(member.number)));
+      if (member !== undefined) return;
+      if (directory.hasKeys && !this.#lacksKeys(directory)) return void this.#startDataNode(directory);
+    }
+    const account = await addJoinAccount(client, parseToken(token), own.name, slot);
+    // Whoever has such a token can add DataNodes, so it is revoked once it has been used. Otherwise it expires.
+    void this.#startDataNode(directory, account.token).then(async (ready) => {
+      if (ready !== undefined) await client.removeAccount(account.name).catch(ignoreFailure);
+    });
+  }
+
+  /**
+   * The disk for a new SuperNode. It waits for the usual one while that starts, or while the map has both the old SuperNode and
+   * the DataNode of that disk, because the disk may then only be unmounted.
+   */
+  #newHome(map: ClusterMap): Directory | undefined {
+    const { own, port } = this.#options;
+    const { directories, record } = this.#state;
+    const usual = directories.find(({ path }) => path === record.superNodeIn) ?? directories[0];
+    const [home] = this.#servingDisks().filter((directory) => !isLeaving(map, directory));
+    if (usual === undefined || home === usual || isLeaving(map, usual)) return home;
+    const isInMap = ({ place }: ServerDirectory): boolean =>
+      map.nodes.some(({ grpc }) => grpc === dataNodeAddress({ name: own.name, port }, record.slots[place] ?? 0));
+    const mayReturn = map.supernodes.includes(formatAddress(own.name, port)) && usual.dataNodes.some(isInMap);
+    const isStarting = record.superNodeIn === undefined && usual.dataNodes.some((one) => this.#serverOf(one).isRunning);
+    return mayReturn || isStarting ? undefined : home;
+  }
+
+  async #admitSuperNode(map: ClusterMap, mayAdd: () => Promise<boolean>): Promise<void> {
+    const { list, own, port, secret } = this.#options;
+    const { directories, record } = this.#state;
+    if (this.#moving !== undefined || directories.some(({ superNode }) => this.#serverOf(superNode).isRunning)) return;
+    const home = this.#newHome(map);
+    if (home === undefined || this.#superNodeAmong(this.#usable()) !== undefined || !this.#isDue(home.superNode)) return;
+    if (!needsSuperNode(map, list, { name: own.name, port })) return;
+    const given = secret() ?? record.secret;
+    const former = given === undefined ? await findSetAside(home) : undefined;
+    const lacking = "this machine should run a SuperNode, which needs the cluster secret to join: give --cluster-secret-file";
+    this.#log.note("secret", (given ?? former) === undefined ? lacking : undefined);
+    if ((given ?? former) === undefined || !(await mayAdd())) return;
+    this.#state.update({ superNodeIn: home.path });
+    const wayIn = ["--join", map.supernodes.join(","), ...(former === undefined ? [] : ["--keys-from", former])];
+    void this.#startSuperNode(home.superNode, wayIn, given === undefined ? {} : { [SECRET_ENV]: given });
+  }
+
+  async #startDataNode(directory: ServerDirectory, joinToken?: string): Promise<Ready | undefined> {
+    if (this.#isStopped) return undefined;
+    const { own, port, nodeFlags } = this.#options;
+    const { slots, token } = this.#state.record;
+    // If the directory of a member is empty by the time the DataNode opens it, the disk has been unmounted.
+    const existing = isMember(directory) ? ["--existing"] : [];
+    return await this.#serverOf(directory).start(directory.identity?.diskId, {
+      role: "datanode",
+      port: dataNodePort(port, slots[directory.place] ?? 0),
+      args: [...this.#commonArgs(directory), "--host-id", hostIdFor(own.name), ...existing, ...nodeFlags],
+      supernode: joinToken ?? parseToken(token).addresses.join(","),
+    });
+  }
+
+  async #startSuperNode(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
+    if (this.#isStopped) return;
+    const { list, port, quorum, superFlags } = this.#options;
+    const onceArgs = isMember(directory) ? this.#onceArgs : [];
+    // A recovery moves partitions, so it must not wait for the cluster to grow.
+    const isGrowing =
+      this.#state.record.copies < copiesFor(list) && !wayIn.some((arg) => /^--(without-others|lost-node)/.test(arg));
+    const growing = isGrowing ? [`--grow-to=${parseQuorumSpec(quorum).n}`] : [];
+    const expect = ["--expect", String(countDisks(list))];
+    const renames = Object.entries(mergeRenames(list, this.#state.record.renames));
+    const moves = renames.map((hosts) => `--moved=${hosts.map((host) => formatAddress(host, port)).join(",")}`);
+    const args = [...this.#commonArgs(directory), ...wayIn, ...moves, ...expect, ...growing, ...onceArgs, ...superFlags];
+    const ready = await this.#serverOf(directory).start(directory.identity?.diskId, { role: "supernode", port, args, env });
+    if (ready !== undefined && this.#onceArgs === onceArgs) this.#onceArgs = [];
+  }
+
+  #commonArgs({ path }: ServerDirectory): readonly string[] {
+    const { own, listenHost } = this.#options;
+    return ["--data", path, "--listed", "--host", listenHost, ...(listenHost === own.name ? [] : ["--advertise", own.name])];
+  }
+
+  #isDue(directory: ServerDirectory): boolean {
+    return this.#serverOf(directory).isDue;
+  }
+
+  /** Whether the DataNode has ended because its keys were revoked. */
+  #lacksKeys(directory: ServerDirectory): boolean {
+    return this.#serverOf(directory).failure?.code === "ACCESS_DENIED";
+  }
+
+  #serverOf({ place, path }: ServerDirectory): KeptServer {
+    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say, () => this.#state.stored());
+    this.#servers.set(place, server);
+    return server;
+  }
+}
+
+function formatHeld(path: string, member: string): string {
+  const way = `If its disk is not mounted, mount it. If the disk is new, run: ${shellCommand`qdfs replace ${member}`}`;
+  return `${path} is empty, but should hold ${member}. ${way}`;
+}
+
+/** The disks of one listed machine form one failure domain. A host name can be longer than a host ID. */
+function hostIdFor(name: string): string {
+  if (name.length <= ZONE_CHARS_MAX) return name;
+  return `${name.slice(0, ZONE_CHARS_MAX - 13)}-${createHash("sha256").update(name).digest("hex").slice(0, 12)}`;
+}

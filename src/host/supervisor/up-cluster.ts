@@ -1,0 +1,331 @@
+/** The processes of `qdfs up`: starts them in order, waits until all serve, restarts them, stops them in order. */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { KeyFiles } from "../../adapters/storage/files/key-file.ts";
+import type { Client } from "../../client/connect.ts";
+import { formatToken, tokenIn } from "../../core/access/token.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { isLeaderless, superNodeName } from "../../core/cluster/map/supernodes.ts";
+import { CLUSTER_START_MS, CONNECT_MS } from "../../core/limits.ts";
+import { NodeState, SecurityMode } from "../../core/wire/messages.ts";
+import type { Ready } from "./child-protocol.ts";
+import { type ChildOptions, ChildServer } from "./child-server.ts";
+import { type DirectoryProblem, DirectoryReport } from "./directory-report.ts";
+import { formerPort } from "./former-port.ts";
+import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
+import { SUPER } from "./up-directory.ts";
+import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-supernodes.ts";
+
+/** The first DataNode's port is this much above the SuperNode's. */
+const NODE_PORT_OFFSET = 101;
+const POLL_MS = 50;
+const DISK_WATCH_MS = 1_000;
+/** The pause doubles only with starts that fail. Every successful start resets it. */
+const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 0 };
+
+function lostSuperNode(dataDir: string, member: string): QdfsError {
+  const lost = join(dataDir, SUPER);
+  const why = `${lost} is missing, but ${join(dataDir, member)} belongs to a cluster`;
+  const hint = `to rebuild it, start the DataNodes with \`qdfs datanode\`, then \`${shellCommand`qdfs supernode --data ${lost} --recover-from HOST:PORT`}\``;
+  return new QdfsError("DATA_DIR_UNUSABLE", why, { hint });
+}
+
+/** The cluster's addresses, or its administrator's token if it is secure. A stored token is unused if security is off again. */
+async function addressOf(supernodes: readonly Ready[], keyFiles: KeyFiles | undefined): Promise<string> {
+  const { readAdminToken, writeAdminToken } = await import("../../adapters/storage/files/server-keys.ts");
+  const { keyOf } = await import("../../adapters/storage/data-dir.ts");
+  const addresses = supernodes.map(({ grpc }) => grpc);
+  const dirs = supernodes.map(({ dataDir: path }) => ({ path, key: keyOf(path, keyFiles) }));
+  const kept = dirs.map(readAdminToken);
+  const text = kept.find((one) => one !== undefined);
+  const token = text === undefined ? undefined : tokenIn([text]);
+  if (text === undefined || token === undefined) return addresses.join(",");
+  // Any SuperNode may be removed, so each keeps the token.
+  for (const [index, dir] of dirs.entries()) if (kept[index] === undefined) writeAdminToken(dir, text);
+  const { findHttpPort } = await import("../../adapters/transport/server-hints.ts");
+  const port = await findHttpPort(addresses[0] ?? "", AbortSignal.timeout(CONNECT_MS));
+  return port?.server === undefined ? addresses.join(",") : formatToken({ ...token, addresses });
+}
+
+export interface UpClusterOptions {
+  readonly nodes: number;
+  /** The number of SuperNodes. Default: as at the last start, or one for a new cluster. */
+  readonly supernodes?: number | undefined;
+  /** The first SuperNode's port; 0: free ports for all servers. */
+  readonly port: number;
+  readonly dataDir: string;
+  readonly temporary: boolean;
+  /** The keys of all data directories, if they are encrypted. */
+  readonly keyFiles: KeyFiles | undefined;
+  readonly restart: boolean;
+  /** Creates the token with which new DataNodes join a secure cluster. */
+  readonly joinToken: (client: Client, addresses: readonly string[]) => Promise<string>;
+  /** Called once all DataNodes are serving, for example to set the erasure code. */
+  readonly onServing?: (client: Client) => Promise<void>;
+  /** All disks were restored from a snapshot. */
+  readonly restored: boolean;
+  /** Passed on to every DataNode. */
+  readonly nodeFlags: readonly string[];
+  /** Passed on to every SuperNode. */
+  readonly superFlags: readonly string[];
+  /** Called when the first SuperNode serves for the first time. */
+  readonly onSuperNode?: (ready: Ready) => void;
+  /** Shows a text. `server`: the child that wrote this line on stderr. */
+  readonly say: (text: string, server?: string) => void;
+}
+
+export class UpCluster {
+  readonly #options: UpClusterOptions;
+  readonly #supernodes: ChildServer[] = [];
+  #nodes: readonly ChildServer[] = [];
+  readonly #restarts: RestartLoop[] = [];
+  #stopping = false;
+  #address = "";
+  /** Resolves with the error of a server that has exited, if a restart would fail in the same way. */
+  readonly #refusal = Promise.withResolvers<QdfsError>();
+
+  constructor(options: UpClusterOptions) {
+    this.#options = options;
+  }
+
+  /** The cluster's address, with its administrator's token if it is secure. Available after `start`. */
+  get address(): string {
+    return this.#address;
+  }
+
+  /**
+   * Starts the SuperNodes, then the DataNodes, then the SuperNodes that join. Resolves when all of them serve.
+   * @throws QdfsError the error of the first child that failed or was refused; CLUSTER_WAITING after CLUSTER_START_MS;
+   * DATA_DIR_UNUSABLE: the SuperNode's directory is lost; as upSuperNodes
+   */
+  async start(): Promise<readonly Ready[]> {
+    const started = await Promise.race([this.#start(), this.#refusal.promise]);
+    if (started instanceof QdfsError) throw started;
+    return started;
+  }
+
+  async #start(): Promise<readonly Ready[]> {
+    const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
+    const names = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
+    const isNew = (name: string): boolean => !existsSync(join(dataDir, name));
+    const member = names.find((name) => !isNew(name));
+    // Refuse to start without the SuperNode's directory, because a new SuperNode would create a different cluster.
+    if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
+    const planned = await upSuperNodes({ ...this.#options, secure: superFlags.includes("--secure") });
+    const [first, ...standbys] = planned.members;
+    const dataNode = (name: string, at: string, freePort = 0): ChildServer => {
+      const own = port === 0 ? freePort : port + NODE_PORT_OFFSET + names.indexOf(name);
+      return this.#child("datanode", name, own, name, this.#options.nodeFlags, { supernode: at });
+    };
+    const needsMembers = member !== undefined && standbys.length === 0 && (await this.#needsMembers(first));
+    const early = needsMembers ? names.filter((name) => !isNew(name)) : [];
+    // Pass --restored at the first start only, because it would be refused later, while the DataNodes are running.
+    const starting = this.#startSuperNode(first, restored ? ["--restored"] : []);
+    this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${first.port}`));
+    const [supernode, others, served] = await Promise.all([
+      starting,
+      Promise.all(standbys.map((one) => this.#startSuperNode(one, []))),
+      Promise.all(this.#nodes.map((node) => node.start())),
+    ]);
+    const supernodes = [supernode, ...others];
+    this.#options.onSuperNode?.(supernode);
+    this.#address = await addressOf(supernodes, keyFiles);
+    const joining = await this.#joining(supernode, names.some(isNew));
+    const isAlone = port === 0 && nodes === 1 && member !== undefined && !restored;
+    const freePort = isAlone ? await formerPort(this.#address, join(dataDir, member)) : 0;
+    const members = names
+      .filter((name) => !isNew(name) && !early.includes(name))
+      .map((name) => dataNode(name, joining.members, freePort));
+    const newcomers = names.filter(isNew).map((name) => dataNode(name, joining.newcomers));
+    this.#nodes = [...this.#nodes, ...members, ...newcomers];
+    // Members may need each other to start, so they start together. New DataNodes start in turn, so that numbers and ports match.
+    const ready = await Promise.all([...served, ...members.map((node) => node.start())]);
+    for (const node of newcomers) ready.push(await node.start());
+    // Add SuperNodes after the DataNodes, which must first have reported that they support several SuperNodes (P45).
+    const keys = tokenIn([this.#address]) === undefined ? [] : ["--keys-from", supernode.dataDir];
+    for (const one of planned.newcomers) supernodes.push(await this.#startSuperNode(one, ["--join", supernode.grpc, ...keys]));
+    if (planned.newcomers.length > 0) this.#address = await addressOf(supernodes, keyFiles);
+    await this.#allServe();
+    if (joining.members !== supernode.grpc && members.length > 0)
+      this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
+    for (const name of planned.removed)
+      this.#options.say(
+        `the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory, unless you need its audit log`,
+      );
+    if (this.#options.restart) void this.#watchDisk();
+    return [...supernodes, ...ready];
+  }
+
+  async #watchDisk(): Promise<void> {
+    const report = new DirectoryReport(this.#options.port);
+    let wasHung = false;
+    for (; !this.#stopping; await Bun.sleep(DISK_WATCH_MS)) {
+      const problem = this.#diskProblem();
+      // All other problems are logged with the restarts.
+      if (problem?.fault === "hung" && !wasHung) this.#options.say(`${problem.directory}: ${problem.error}`);
+      wasHung = problem?.fault === "hung";
+      report.set(problem);
+    }
+    report.set(undefined);
+  }
+
+  /** This looks only at the processes, because a call on the disk could block the gateway. */
+  #diskProblem(): DirectoryProblem | undefined {
+    const ailing = [...this.#nodes, ...this.#supernodes].filter(
+      ({ isBlocked, failure }) => isBlocked || failure?.code === "DATA_DIR_UNUSABLE",
+    );
+    const [first] = ailing;
+    if (first === undefined) return undefined;
+    const disk = { directory: this.#options.dataDir, addresses: ailing.flatMap(({ ready }) => ready?.grpc ?? []) };
+    if (first.failure === undefined) return { ...disk, fault: "hung", error: "a call on its disk does not return" };
+    return { ...disk, fault: "failed", error: first.failure.message };
+  }
+
+  #startSuperNode({ directory, port }: UpSuperNode, firstArgs: readonly string[]): Promise<Ready> {
+    const { nodes, superFlags } = this.#options;
+    const name = directory === SUPER ? "supernode" : directory;
+    const child = this.#child("supernode", name, port, directory, ["--expect", String(nodes), ...superFlags], { firstArgs });
+    this.#supernodes.push(child);
+    return child.start();
+  }
+
+  /**
+   * Whether the SuperNode will ask the members before it is ready, so that they must start with it. One that was rebuilt from a
+   * backup asks for what it lacks. After a restart of the machine, it waits some seconds to hear of its former process (P36).
+   */
+  async #needsMembers({ directory, port }: UpSuperNode): Promise<boolean> {
+    const { dataDir, restored, superFlags } = this.#options;
+    if (restored || port === 0) return false;
+    const [{ hasSameFingerprint, FINGERPRINT_FILE }, { LOCK }] = await Promise.all([
+      import("../../adapters/storage/files/fingerprint.ts"),
+      import("../../adapters/storage/data-dir.ts"),
+    ]);
+    const path = join(dataDir, directory);
+    if (!existsSync(join(path, FINGERPRINT_FILE))) return true;
+    // With --secure, the members may need a token, which only the running SuperNode has.
+    return !superFlags.includes("--secure") && existsSync(join(path, LOCK)) && !hasSameFingerprint(path, LOCK);
+  }
+
+  /** Where DataNodes join: the address of the SuperNode, or a token, with which members of an open cluster get their keys. */
+  async #joining({ join: token, grpc }: Ready, hasNewcomers: boolean): Promise<Record<"newcomers" | "members", string>> {
+    const becomesSecure = this.#options.superFlags.includes("--secure");
+    if (token !== undefined) return { newcomers: token, members: token };
+    if (tokenIn([this.#address]) === undefined || !(hasNewcomers || becomesSecure)) return { newcomers: grpc, members: grpc };
+    const { connect } = await import("../../client/connect.ts");
+    const addresses = [this.#address];
+    const client = await connect({ addresses });
+    try {
+      const isSecure = client.map.security?.mode === SecurityMode.SECURE;
+      if (isSecure && !hasNewcomers) return { newcomers: grpc, members: grpc };
+      const made = await this.#options.joinToken(client, addresses);
+      return { newcomers: made, members: isSecure ? grpc : made };
+    } finally {
+      await client.close();
+    }
+  }
+
+  /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
+  async stop(): Promise<void> {
+    this.#stopRestarts();
+    await Promise.all(this.#nodes.map((node) => node.stop()));
+    await Promise.all(this.#supernodes.map((supernode) => supernode.stop()));
+  }
+
+  kill(): void {
+    this.#stopRestarts();
+    for (const child of [...this.#nodes, ...this.#supernodes]) void child.kill();
+  }
+
+  #child(
+    role: "supernode" | "datanode",
+    name: string,
+    port: number,
+    directory: string,
+    args: readonly string[],
+    more: Pick<ChildOptions, "supernode" | "firstArgs">,
+  ): ChildServer {
+    const { dataDir, temporary, restart, nodes, say } = this.#options;
+    if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", "the cluster is stopping");
+    const restarts = new RestartLoop({
+      policy: RESTARTS,
+      start: async () => {
+        const { pid } = await child.start();
+        say(`${child.name} is running again (pid ${pid})`);
+      },
+      onRestart: ({ reason }) => say(`${child.name} ended (${reason}); restarting it`),
+    });
+    this.#restarts.push(restarts);
+    const child: ChildServer = new ChildServer({
+      role,
+      name,
+      port,
+      args: ["--data", join(dataDir, directory), ...(restart ? [`--supervised-nodes=${nodes}`] : []), ...args],
+      ...more,
+      // A server that has served has data. If its directory is empty later, the disk is not mounted.
+      laterArgs: ["--existing"],
+      samePorts: true,
+      parent: temporary ? "temporary" : "kept",
+      say,
+      onDeath: (_, how, failure) => {
+        const isRemoved = role === "supernode" && failure?.code === "SUPERSEDED" && this.#supernodes.length > 1;
+        if (isRemoved) return say(`${child.name} ended (${how})`);
+        if (failure?.retry === "never") this.#refusal.resolve(failure);
+        if (this.#stopping) return;
+        if (restart) restarts.exited(how);
+        else say(`${child.name} ended (${how}); it stays down (--restart-nodes restarts servers)`);
+      },
+    });
+    return child;
+  }
+
+  #stopRestarts(): void {
+    this.#stopping = true;
+    for (const restarts of this.#restarts) restarts.stop();
+  }
+
+  async #allServe(): Promise<void> {
+    const deadlineMs = performance.now() + CLUSTER_START_MS;
+    const { connect } = await import("../../client/connect.ts");
+    const client = await connect({ addresses: [this.#address] });
+    try {
+      for (;;) {
+        const waitingFor = this.#stopping ? undefined : await this.#whatIsMissing(client);
+        if (this.#stopping) return;
+        if (waitingFor === undefined) return await this.#options.onServing?.(client);
+        if (performance.now() > deadlineMs) {
+          throw new QdfsError("CLUSTER_WAITING", `the cluster is not ready after ${CLUSTER_START_MS / 1000} s: ${waitingFor}`);
+        }
+        await Bun.sleep(POLL_MS);
+      }
+    } finally {
+      await client.close();
+    }
+  }
+
+  /** What the cluster still waits for; undefined: all DataNodes serve. */
+  async #whatIsMissing(client: Client): Promise<string | undefined> {
+    try {
+      const status = await client.status();
+      const { nodes, state, waitingFor, supernodes = [] } = status;
+      const voters = supernodes.filter(({ votes }) => votes).length;
+      // The leader reports a SuperNode that has just joined as down until it has heard from it.
+      const serving = this.#supernodes.map((child) => child.serving?.id);
+      const allRun = supernodes.every(({ number, up }) => up || serving.includes(superNodeName(number)));
+      const isChanging = allRun && voters < supernodes.length - 1 + (supernodes.length % 2);
+      if (isLeaderless(status)) return "no SuperNode leads (`qdfs help recovery`)";
+      if (isChanging) return `only ${voters} of ${supernodes.length} SuperNodes vote`;
+      // Until a heartbeat brings its version, the state of a DataNode is that of the stored map, and its disk may yet be refused.
+      const up = nodes.filter(({ node, version }) => node.state === NodeState.UP && (version !== "" || nodes.length > 1)).length;
+      if (waitingFor === "" && up >= this.#options.nodes) {
+        if (state !== "ok") this.#options.say(`the cluster is ${state}: \`qdfs status\` says why`);
+        return undefined;
+      }
+      return waitingFor || `${up} of ${this.#options.nodes} DataNodes are up, the cluster is ${state}`;
+    } catch (error) {
+      if (error instanceof QdfsError && error.retry === "later") return error.message;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,102 @@
+/** The data directory of `qdfs up`. It has a directory for each server. */
+import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import type { Reporter } from "../../core/base/reporter.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
+import { writeDurably } from "../local/replace-file.ts";
+import { readSmallFile } from "../local/small-file.ts";
+
+export const DATA_DEFAULT = "qdfs-data";
+/** The first SuperNode's directory. */
+export const SUPER = "super";
+export const NODES_MAX = 32;
+/** Holds the number of DataNodes of the last start. No bucket can have this name. */
+const NODE_COUNT = "node_count";
+
+/** A directory with this file belongs to a machine of a cluster with several directories (machines/machine-record.ts). */
+export const MACHINE_FILE = "machine.json";
+
+/** Where the servers' directories are. In a directory that was MinIO's, they are apart from its files. */
+export function clusterRootOf(dataDir: string): string {
+  const inner = join(dataDir, ".qdfs");
+  return existsSync(inner) ? inner : dataDir;
+}
+
+/** Whether `qdfs server` has run on this directory with a list. */
+export function isMachineDirectory(dataDir: string): boolean {
+  return existsSync(join(clusterRootOf(dataDir), MACHINE_FILE));
+}
+
+/** `qdfs up` would move the servers of such a directory to other addresses, and add DataNodes. @throws QdfsError BAD_USAGE */
+export function refuseMachineDirectory(dataDir: string): void {
+  if (!isMachineDirectory(dataDir)) return;
+  const hint = "start it with `qdfs server` and the list of all directories";
+  throw new QdfsError("BAD_USAGE", `${dataDir} is one directory of a larger cluster. Nothing was changed`, { hint });
+}
+
+/** Whether a directory of this name, in the data directory of the cluster, is that of a server. */
+export function isServerDirectory(name: string): boolean {
+  return /^(super\d*|dn\d+)$/.test(name);
+}
+
+/**
+ * Adds a `chown` hint to a permission error: Docker creates mounted directories as root, but containers often use another user.
+ */
+export function asDataDirFailure(error: unknown, dataDir: string): unknown {
+  const failure = asLocalFailure(error, dataDir);
+  if (systemCodeOf(error) !== "EACCES") return failure;
+  const chown = shellCommand`chown -R ${`${process.getuid?.()}:${process.getgid?.()}`} ${dataDir}`;
+  return withDetails(failure, { hint: `give it to the user of this process: ${chown} (for a container, on its host)` });
+}
+
+/** @throws QdfsError LOCAL_FILE */
+export function makeDataDir(data: string | undefined, isTemporary: boolean): string {
+  const wanted = resolve(data ?? DATA_DEFAULT);
+  try {
+    if (isTemporary) return mkdtempSync(join(tmpdir(), "qdfs-up-"));
+    mkdirSync(wanted, { recursive: true });
+    if (readdirSync(wanted).every((name) => !isServerDirectory(name))) accessSync(wanted, constants.W_OK);
+    return wanted;
+  } catch (error) {
+    throw isTemporary ? asLocalFailure(error, tmpdir()) : asDataDirFailure(error, wanted);
+  }
+}
+
+/** How many DataNodes the last start had, or undefined if that was not recorded. @throws QdfsError LOCAL_FILE */
+export function readNodeCount(dataDir: string): number | undefined {
+  const file = join(dataDir, NODE_COUNT);
+  if (!existsSync(file)) return undefined;
+  const count = Number(readSmallFile(file));
+  if (Number.isInteger(count) && count >= 1 && count <= NODES_MAX) return count;
+  throw localFailure(file, "it does not hold a number of DataNodes. Start once with --nodes");
+}
+
+/** Records the number of DataNodes. A failure, as on a full disk, does not stop the cluster. */
+export function noteNodeCount(output: Reporter, dataDir: string, count: number): void {
+  const file = join(dataDir, NODE_COUNT);
+  const text = `${count}\n`;
+  try {
+    if (!existsSync(file) || readSmallFile(file) !== text) writeDurably(file, Buffer.from(text));
+  } catch (error) {
+    output.notice(`${messageOf(error)}. Give --nodes ${count} to the next start, too`);
+  }
+}
+
+/** The directories of DataNodes that a start with `count` of them leaves out. */
+export function unstartedNodes(dataDir: string, count: number): readonly string[] {
+  const names = Array.from({ length: NODES_MAX - count }, (_, index) => `dn${count + index + 1}`);
+  return names.filter((name) => existsSync(join(dataDir, name)));
+}
+
+/** Removes the data, unless a manually started server still uses part of it. */
+export async function removeUnused(output: Reporter, dataDir: string): Promise<void> {
+  const { isInUse } = await import("../../adapters/storage/data-dir.ts");
+  const used = readdirSync(dataDir)
+    .map((name) => join(dataDir, name))
+    .find(isInUse);
+  if (used === undefined) rmSync(dataDir, { recursive: true, force: true });
+  else output.notice(`another process uses ${used}, so ${dataDir} stays`);
+}

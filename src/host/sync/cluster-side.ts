@@ -1,0 +1,187 @@
+import type { Client } from "../../client/connect.ts";
+import type { GetOptions, PutOptions } from "../../client/types.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ifFound } from "../../core/base/if-found.ts";
+import { joinPath, ROOT } from "../../core/base/path.ts";
+import { directoriesAbove, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { nameBelow } from "../../core/base/relative-path.ts";
+import { Kind, type ListEntry } from "../../core/wire/messages.ts";
+import { author } from "../local/author.ts";
+import { SYNC_REPLACES } from "../local/local-failure.ts";
+import { type FileAttributes, uploadOptions } from "../local/local-source.ts";
+import { collision, refuseBelowFile } from "./collisions.ts";
+import type { Ignored } from "./ignored.ts";
+import { largeFile } from "./large-file.ts";
+import { OrderedLookups } from "./ordered-lookups.ts";
+import type { Obstacle, OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
+import { getRow, putRow } from "./transfer-rows.ts";
+
+export interface ClusterSideOptions {
+  /** By default, nothing is ignored. */
+  readonly ignored?: Ignored;
+  readonly get?: GetOptions;
+  readonly put?: PutOptions;
+  /** Read everything as it was at this time. */
+  readonly atMs?: number;
+  /** Refuses to give a file and a directory the same name (collisions.ts). */
+  readonly refusesCollisions?: boolean;
+  /** Fail if the root of the tree is a file. */
+  readonly refusesFile?: boolean;
+}
+
+const FOR_FILES = "`qdfs get`, `put` and `cp` copy single files";
+
+/** A directory in a cluster. */
+export class ClusterSide implements TreeSide {
+  readonly isLocal = false;
+  readonly irregular = "";
+  readonly occupied = new Set<string>();
+  /** What `items` may have missed. */
+  #incomplete = "";
+  readonly #client: Client;
+  readonly #root: Path;
+  readonly #options: ClusterSideOptions;
+  readonly #lookups: OrderedLookups;
+  /** True if no SuperNode can list the directory, so that `find` must look up each file separately. */
+  #isUnlisted = false;
+
+  constructor(client: Client, root: Path, options: ClusterSideOptions = {}) {
+    this.#client = client;
+    this.#root = root;
+    this.#options = options;
+    this.#lookups = new OrderedLookups(client, root, options.refusesCollisions === true);
+  }
+
+  get incomplete(): string {
+    return this.#incomplete || this.#lookups.incomplete;
+  }
+
+  locationOf(name: string): Path {
+    return name === "" ? this.#root : joinPath(this.#root, name);
+  }
+
+  async exists(): Promise<boolean> {
+    // `isDirectory` accepts a stale listing, and so may find a directory that was just removed.
+    return this.#root === ROOT || (await this.#client.names(markerOf(this.#root), { limit: 1 })).entries.length > 0;
+  }
+
+  async *items(failed: OnFailure): AsyncIterable<TreeItem> {
+    const { atMs, ignored } = this.#options;
+    if (atMs === undefined) return yield* this.#present();
+    for await (const { path, past, isDropped } of this.#client.past(this.#root, atMs)) {
+      if (isDropped) failed(path, new QdfsError("NOT_FOUND", "the version of that time is no longer kept", { path }));
+      if (past === undefined || path === markerOf(this.#root)) continue;
+      const item = this.#itemOf(past);
+      if (ignored?.(item) !== true) yield item;
+    }
+  }
+
+  async *#present(): AsyncIterable<TreeItem> {
+    const top = { name: "", kind: "directory", location: this.#root, sizeBytes: 0, modifiedAtMs: 0 } as const;
+    const listing = this.#client.list(this.#root, { recursive: true });
+    let isEmpty = true;
+    for await (const entry of listing) {
+      if (listing.prefixIsFile && this.#options.refusesFile === true)
+        throw new QdfsError("BAD_USAGE", `${this.#root} is a file, and not a directory`, { path: this.#root, hint: FOR_FILES });
+      if (isEmpty && !listing.prefixIsFile) yield top;
+      isEmpty = false;
+      const item = this.#itemOf(entry);
+      if (this.#options.ignored?.(item) !== true) yield item;
+      else for (const directory of directoriesAbove(item.name)) this.occupied.add(directory);
+    }
+    if (isEmpty) {
+      if (this.#root !== ROOT && (await this.#current(markerOf(this.#root))) === undefined)
+        throw new QdfsError("NOT_FOUND", `there is nothing under ${this.#root}`, { path: this.#root });
+      yield top;
+    }
+    this.#incomplete ||= listing.incomplete;
+  }
+
+  isAlias(): boolean {
+    return false;
+  }
+
+  async claim(): Promise<void> {}
+
+  obstacle({ name }: TreeItem): Obstacle | undefined {
+    const found = name === "" || this.#isUnlisted ? undefined : this.#lookups.collision();
+    return found && { name: nameBelow(this.#root, found.path), failure: collision(found.path, found.what, SYNC_REPLACES) };
+  }
+
+  /** @throws QdfsError ALREADY_EXISTS for the top, if it is a file or below one */
+  async find({ name, kind }: TreeItem): Promise<TreeItem | undefined> {
+    const path = this.locationOf(name);
+    if (path === ROOT) return undefined;
+    if (name === "") return await this.#top();
+    const register = kind === "directory" ? markerOf(path) : path;
+    if (!this.#isUnlisted) {
+      try {
+        const entry = await this.#lookups.find(register);
+        return entry && this.#itemOf(entry);
+      } catch (error) {
+        if (codeOf(error) !== "CLUSTER_UNREACHABLE") throw error;
+        this.#isUnlisted = true;
+      }
+    }
+    const version = await this.#current(register);
+    return version && { ...version, name, kind: kindOf(kind === "directory", version.kind === Kind.LINK), location: path };
+  }
+
+  /** The marker of the directory itself, which its own listing does not include. */
+  async #top(): Promise<TreeItem | undefined> {
+    const marker = markerOf(this.#root);
+    if (this.#options.refusesCollisions) await refuseBelowFile(this.#client, marker);
+    const version = await this.#current(marker);
+    return version && { ...version, name: "", kind: "directory", location: this.#root };
+  }
+
+  #itemOf({ path, directory, link, sizeBytes, modifiedAtMs, version, checksum }: ListEntry): TreeItem {
+    const kind = kindOf(directory, link);
+    const location = unmarked(path);
+    const name = nameBelow(this.#root, location);
+    return { name, kind, location, sizeBytes, modifiedAtMs, version, checksum };
+  }
+
+  async read<Result>({ location, kind, version: found }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
+    const version = this.#options.atMs === undefined ? 0 : found;
+    if (kind === "directory") {
+      const attributes = location === ROOT ? undefined : await this.#current(markerOf(location), version);
+      return await work({ attributes, content: new Uint8Array() });
+    }
+    const result = await this.#client.get(location, { ...this.#options.get, version });
+    const large = largeFile(result, this.#options.get);
+    return await work({ attributes: result.version, content: result.passingBody, large, row: getRow(result) });
+  }
+
+  /** The current version of a file or marker, or another one. Undefined: there is none. */
+  async #current(register: Path, version = 0) {
+    return (await ifFound(this.#client.get(register, { ...this.#options.get, version })))?.version;
+  }
+
+  async write({ name, kind }: TreeItem, { attributes, content }: Read): Promise<object | undefined> {
+    const path = this.locationOf(name);
+    const options = { ...this.#options.put, ...(attributes === undefined ? {} : uploadOptions(attributes)), by: author() };
+    if (kind !== "directory") return putRow(await this.#client.put(path, content, { ...options, kind }));
+    if (path !== ROOT && attributes !== undefined) await this.#client.makeDirectory(path, { ...options, ifAbsent: false });
+    return undefined;
+  }
+
+  async touch({ location, version = 0 }: TreeItem, { modifiedAtMs, modifiedNs, mode }: FileAttributes): Promise<void> {
+    const [found] = await this.#client.versions(location, { below: version + 1, limit: 1 });
+    const operationId = found?.version === version ? found.operation.random : "";
+    await this.#client.touch(location, { version, random: operationId }, { modifiedAtMs, modifiedNs, mode });
+  }
+
+  async remove({ location, kind, version }: TreeItem): Promise<boolean> {
+    const ifVersion = version === undefined ? undefined : { version };
+    await this.#client.remove(kind === "directory" ? markerOf(location) : location, { ifVersion, by: author() });
+    return true;
+  }
+
+  async finish(): Promise<void> {}
+}
+
+function kindOf(isDirectory: boolean, isLink: boolean): TreeItem["kind"] {
+  return isDirectory ? "directory" : isLink ? "link" : "file";
+}

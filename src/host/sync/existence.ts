@@ -1,0 +1,60 @@
+/** What is at a path of the cluster: questions that commands ask in addition to their actual operation. */
+
+import type { Client } from "../../client/connect.ts";
+import { codeOf, type ErrorCode, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ifFound } from "../../core/base/if-found.ts";
+import { ROOT, typedName } from "../../core/base/path.ts";
+import { markerOf } from "../../core/base/register-name.ts";
+import type { Reporter } from "../../core/base/reporter.ts";
+import { PROBE_MS } from "../../core/limits.ts";
+
+/** Errors that say nothing about the path. */
+const UNKNOWN: readonly ErrorCode[] = [
+  "CLUSTER_UNREACHABLE",
+  "CLUSTER_WAITING",
+  "NODE_UNREACHABLE",
+  "NODE_SILENT",
+  "NOT_ALLOWED",
+  "DEADLINE",
+  "OVERLOADED",
+  "SHUTTING_DOWN",
+  "QUORUM_UNAVAILABLE",
+];
+
+/** As isDirectory. False, with a notice, if that cannot be found out now: files must remain writable while servers are down. */
+export async function looksLikeDirectory(client: Client, output: Reporter, path: Path): Promise<boolean> {
+  try {
+    return await isDirectory(client, path);
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === undefined || !UNKNOWN.includes(code)) throw error;
+    output.notice(`cannot check whether ${typedName(path)} is a directory (${code}); treating it as a file`);
+    return false;
+  }
+}
+
+/** True if something is below the path, or its marker exists. @throws what listing throws */
+export async function isDirectory(client: Client, path: Path): Promise<boolean> {
+  if (path === ROOT) return true;
+  // A SuperNode that is alive answers this question at once. Only then is it worth waiting for a complete listing, which shows
+  // directories that were created just now.
+  for await (const entry of client.list(path, { eventual: true, reachMs: PROBE_MS, limit: 1 }))
+    if (entry.path !== path) return true;
+  const marker = markerOf(path);
+  const { entries, incomplete } = await client.names(marker, { limit: 1 }); // the marker is among them
+  return entries.length > 0 || (incomplete !== "" && (await exists(client, marker)));
+}
+
+/** For commands that found nothing below a directory. @throws QdfsError NOT_FOUND: there is no such directory */
+export async function refuseMissing(client: Client, path: Path): Promise<void> {
+  if (!(await isDirectory(client, path))) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+}
+
+/**
+ * Whether a file or marker exists. One replica that has it is enough, so replicas that are down cause no delay.
+ * @throws QdfsError QUORUM_UNAVAILABLE: no replica answers
+ */
+export async function exists(client: Client, name: Path): Promise<boolean> {
+  return (await ifFound(client.get(name, { consistency: "eventual", timeoutMs: 2 * PROBE_MS }))) !== undefined;
+}

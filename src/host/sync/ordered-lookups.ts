@@ -1,0 +1,89 @@
+/**
+ * Looks up many names in a directory of a cluster, in byte order, by paging through its listing. That is much faster than a
+ * request for each name.
+ */
+
+import type { Client } from "../../client/connect.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { compareUtf8 } from "../../core/base/utf8-order.ts";
+import { LIST_PAGE_MAX } from "../../core/limits.ts";
+import type { ListEntry } from "../../core/wire/messages.ts";
+import { fileAbove } from "./collisions.ts";
+
+export class OrderedLookups {
+  /** What the listing may have missed so far; empty: nothing. */
+  incomplete = "";
+  readonly #client: Client;
+  readonly #root: Path;
+  readonly #findsCollisions: boolean;
+  /** The name that was last asked for. */
+  #asked = "";
+  /** The part of the listing that contained that name. */
+  #page: readonly ListEntry[] = [];
+  #at = 0;
+  #isLast = false;
+  /** Files already passed that a directory of the same name may still follow. */
+  #passed: readonly Path[] = [];
+
+  /** @param findsCollisions whether `collision` is used, which costs some requests */
+  constructor(client: Client, root: Path, findsCollisions: boolean) {
+    this.#client = client;
+    this.#root = root;
+    this.#findsCollisions = findsCollisions;
+  }
+
+  /**
+   * Finds a file, or the marker of a directory. If the name does not come after the last one, a new listing begins.
+   * @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the directory
+   */
+  async find(name: Path): Promise<ListEntry | undefined> {
+    if (compareUtf8(name, this.#asked) <= 0) [this.#page, this.#isLast, this.#passed] = [[], false, []];
+    this.#asked = name;
+    for (;;) {
+      for (; this.#at < this.#page.length; this.#at += 1) {
+        const entry = this.#page[this.#at];
+        const order = entry === undefined ? -1 : compareUtf8(entry.path, name);
+        if (order === 0) return entry;
+        if (order > 0) return undefined;
+        if (entry !== undefined) this.#pass(entry);
+      }
+      if (this.#isLast) return undefined;
+      await this.#nextPage(unmarked(name));
+    }
+  }
+
+  /** The file or directory that collides with the last name. Only the part of the listing read so far counts. */
+  collision(): { readonly path: Path; readonly what: "a file" | "a directory" } | undefined {
+    if (!this.#findsCollisions) return undefined;
+    const name = this.#asked;
+    const file = this.#passed.find((passed) => name.startsWith(markerOf(passed)));
+    if (file !== undefined) return { path: file, what: "a file" };
+    return !isMarker(name) && this.#isDirectoryAhead(name) ? { path: name, what: "a directory" } : undefined;
+  }
+
+  #pass({ path, directory }: ListEntry): void {
+    const open = this.#passed.filter((passed) => path.startsWith(passed));
+    this.#passed = directory ? open : [...open, path];
+  }
+
+  #isDirectoryAhead(path: Path): boolean {
+    for (let at = this.#at; this.#page[at]?.path.startsWith(path); at += 1)
+      if (this.#page[at]?.path.startsWith(markerOf(path))) return true;
+    return false;
+  }
+
+  /** Fetches the next page, starting after the last entry or shortly before `path`, since no lookup needs what lies between. */
+  async #nextPage(path: Path): Promise<void> {
+    const last = this.#page.at(-1)?.path ?? "";
+    const near = path.slice(0, -1);
+    const isAhead = compareUtf8(last, near) < 0;
+    const skipped = isAhead && this.#findsCollisions ? await fileAbove(this.#client, path) : undefined;
+    if (skipped !== undefined) this.#passed = [...this.#passed, skipped];
+    const listing = this.#client.list(this.#root, { recursive: true, after: isAhead ? near : last, limit: LIST_PAGE_MAX });
+    this.#page = await Array.fromAsync(listing);
+    this.incomplete ||= listing.incomplete;
+    this.#at = 0;
+    this.#isLast = this.#page.length < LIST_PAGE_MAX;
+  }
+}

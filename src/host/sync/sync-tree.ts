@@ -1,0 +1,221 @@
+/**
+ * Makes one tree like another: the work of `put -r`, `get -r` and `sync`. Files that are already identical are skipped, so the
+ * same command resumes after an interruption.
+ */
+
+import { inParallel } from "../../core/base/concurrency/parallel.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { ifFound } from "../../core/base/if-found.ts";
+import { typedName } from "../../core/base/path.ts";
+import { directoriesAbove } from "../../core/base/register-name.ts";
+import type { Batch } from "../../core/base/reporter.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../core/limits.ts";
+import { actionFor, isSameMode, type Pair, pairs, type Sameness } from "./compare.ts";
+import { extras } from "./extras.ts";
+import { withProgress } from "./large-file.ts";
+import { withLocalNames } from "./local-names.ts";
+import type { Progress } from "./progress.ts";
+import type { OnFailure, Sides, TreeItem, TreeSide } from "./side.ts";
+
+/** Bytes of files in flight. Even with the buffers of one large upload, the process then stays under 200 MiB. */
+const BYTES_IN_FLIGHT = 16 * 2 ** 20;
+const BOUNDS = { count: FILES_IN_FLIGHT, weight: BYTES_IN_FLIGHT };
+/** A transfer holds only a few chunks in memory, however large the file is. */
+const WEIGHT_MAX = 4 * CHUNK_BYTES_DEFAULT;
+
+export interface CopyTreeOptions {
+  /** Default: content. */
+  readonly same?: Sameness;
+  /** Also copy files that are already identical. */
+  readonly always?: boolean;
+  /** Delete what the source does not have. */
+  readonly delete?: boolean;
+  /** Rename files that have the same name as a local directory. By default, they are left out. */
+  readonly renames?: boolean;
+  /** Only report what would be done. */
+  readonly dryRun?: boolean;
+}
+
+/** Receives what a copy between trees does. */
+export interface TreeObserver {
+  /** Runs the work for each item, and collects the failures. */
+  readonly batch: Batch;
+  readonly onFailure: OnFailure;
+  /** A file was copied. `row` is the result of the cluster operation. */
+  copied(item: TreeItem, row: object, elapsedMs: number): void;
+  /** The target already had the content of a file. */
+  kept(action: "skip" | "touch", item: TreeItem, existing: TreeItem): void;
+  /** A directory was created. */
+  made(item: TreeItem): void;
+  deleted(item: TreeItem): void;
+  notice(text: string): void;
+  /** The source has been read to its end. */
+  sourceEnded(): void;
+}
+
+interface Job extends Sides {
+  readonly options: CopyTreeOptions;
+  readonly writer: TreeWriter;
+  readonly progress: Progress;
+  readonly report: TreeObserver;
+  /** The work on the items in flight. */
+  readonly running: Set<Promise<void>>;
+}
+
+/** A file that fails is reported, and the others continue; nothing is deleted then. */
+export async function syncTree(sides: Sides, options: CopyTreeOptions, report: TreeObserver, progress: Progress): Promise<void> {
+  const writer = options.dryRun ? DRY_RUN : writerOf(sides, progress);
+  const job = { ...sides, options, writer, progress, report, running: new Set<Promise<void>>() };
+  await (options.delete ? mirror(job) : copy(job, pairs(sourceItems(job), job.target, report.onFailure)));
+  report.sourceEnded();
+  await writer.finish(report.onFailure);
+}
+
+/** Everything in the source that the target can have. */
+function sourceItems(job: Job): AsyncIterable<TreeItem> {
+  const { source, target, options, progress, report } = job;
+  const items = progress.ahead(source.items(report.onFailure), ({ kind, sizeBytes }) => (kind === "directory" ? 0 : sizeBytes));
+  if (!target.isLocal) return items;
+  const renamed = ({ location }: TreeItem, name: string) =>
+    report.notice(`${typedName(location)} becomes ${target.locationOf(name)}, because a directory has the same name`);
+  return claimed(job, withLocalNames(items, report.onFailure, options.renames ? renamed : undefined));
+}
+
+/** Leaves out items that would overwrite an earlier one, because the target file system treats their names as equal. */
+async function* claimed({ target, options, report, running }: Job, items: AsyncIterable<TreeItem>): AsyncIterable<TreeItem> {
+  const claim = { written: () => Promise.allSettled(running), dryRun: options.dryRun === true };
+  for await (const item of items) {
+    try {
+      await target.claim(item.name, claim);
+      yield item;
+    } catch (error) {
+      if (!(error instanceof QdfsError)) throw error;
+      report.onFailure(item.location, error);
+    }
+  }
+}
+
+async function copy(job: Job, found: AsyncIterable<Pair>): Promise<void> {
+  const { batch } = job.report;
+  const weigh = ({ item }: Pair) => Math.min(item.sizeBytes, WEIGHT_MAX);
+  await inParallel(found, BOUNDS, weigh, async (pair) => {
+    const { kind, location } = pair.item;
+    const work =
+      kind === "directory"
+        ? batch.guard(location, () => copyDirectory(job, pair))
+        : batch.attempt(location, () => copyFile(job, pair));
+    job.running.add(work);
+    await work.finally(() => job.running.delete(work));
+  });
+}
+
+/** A local directory is always written, because copying into it changes its time. */
+async function copyDirectory({ source, target, options, writer, report }: Job, { item, existing }: Pair): Promise<void> {
+  const isUnchanged = !target.isLocal && item.modifiedAtMs === existing?.modifiedAtMs;
+  if (isUnchanged && (options.same !== "content and mode" || (await isSameMode(source, item, target, existing)))) return;
+  await writer.copyDirectory(item);
+  if (existing === undefined && item.name !== "") report.made(item);
+}
+
+async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
+  const { options, writer, progress, report } = job;
+  if (existing !== undefined && !options.always) {
+    const action = await actionFor(job, item, existing, options.same ?? "content");
+    if (action === "touch") await writer.touch(item, existing);
+    if (action !== "copy") {
+      progress.spare(item.sizeBytes);
+      return report.kept(action, item, existing);
+    }
+  }
+  const beganMs = performance.now();
+  const row = await writer.copyFile(item);
+  if (row === undefined) report.notice(`${oneLine(item.location)}: deleted since it was listed, skipped`);
+  else report.copied(item, row, performance.now() - beganMs);
+}
+
+/** Copies, then deletes. A file that replaces a directory, or the other way round, can only be copied after that. */
+async function mirror(job: Job): Promise<void> {
+  const { source, target, options, report } = job;
+  const obstacles = new Set<string>();
+  let isSourceEmpty = true;
+  async function* items(): AsyncIterable<TreeItem> {
+    for await (const item of sourceItems(job)) {
+      if (item.kind !== "directory") isSourceEmpty = false; // even a new disk has lost+found
+      yield item;
+    }
+  }
+  const unobstructed = pairs(items(), target, report.onFailure, (_, { name }) => obstacles.add(name));
+  await copy(job, unobstructed);
+  const deletes = report.batch.failed === 0 && source.incomplete === "";
+  if (deletes) await deleteExtras(job, isSourceEmpty);
+  else report.notice("nothing was deleted, because not everything could be copied");
+  if (obstacles.size === 0) return;
+  const behind = (names: readonly string[]) => claimed(job, obstructed(source.items(report.onFailure), new Set(names)));
+  // After a dry run, the obstacles that would have been deleted are still there.
+  const { spared = [], others = [] } = Object.groupBy(obstacles, (name) =>
+    options.dryRun && deletes && !target.occupied.has(name) ? "spared" : "others",
+  );
+  if (spared.length > 0) await copy(job, asNew(behind(spared)));
+  if (others.length > 0) await copy(job, pairs(behind(others), target, report.onFailure));
+}
+
+/** Deletes the target's items that the source lacks. Directories are deleted last, when they are empty. */
+async function deleteExtras(job: Job, wasSourceEmpty: boolean): Promise<void> {
+  const { target, options, writer, report } = job;
+  if (options.dryRun && !(await target.exists())) return; // a real run has created it by now
+  const remove = (item: TreeItem) =>
+    report.batch.guard(item.location, async () => {
+      if (await writer.remove(item)) report.deleted(item);
+    });
+  const directories: TreeItem[] = [];
+  const weigh = () => 1;
+  await inParallel(extras(job, wasSourceEmpty, report.onFailure), BOUNDS, weigh, async (item) => {
+    if (item.kind === "directory") directories.push(item);
+    else await remove(item);
+  });
+  for (const directory of directories.reverse()) if (!target.occupied.has(directory.name)) await remove(directory);
+}
+
+/** The items that have one of these names, or are below it. */
+async function* obstructed(items: AsyncIterable<TreeItem>, obstacles: ReadonlySet<string>): AsyncIterable<TreeItem> {
+  for await (const item of items) if ([...directoriesAbove(item.name), item.name].some((name) => obstacles.has(name))) yield item;
+}
+
+async function* asNew(items: AsyncIterable<TreeItem>): AsyncIterable<Pair> {
+  for await (const item of items) yield { item, existing: undefined };
+}
+
+/** A copy between trees makes all its changes through a writer. In a dry run, the writer does nothing. */
+interface TreeWriter extends Pick<TreeSide, "remove" | "finish"> {
+  copyDirectory(item: TreeItem): Promise<unknown>;
+  /** Copies a file. Resolves with the result for the or with undefined if the source no longer has the file. */
+  copyFile(item: TreeItem): Promise<object | undefined>;
+  /** Gives `existing` the mode and times of `item`. */
+  touch(item: TreeItem, existing: TreeItem): Promise<unknown>;
+}
+
+function writerOf({ source, target }: Sides, progress: Progress): TreeWriter {
+  return {
+    copyDirectory: (item) => source.read(item, (read) => target.write(item, read)),
+    copyFile: (item) =>
+      ifFound(
+        source.read(item, async (read) => {
+          const [content, large] = [progress.through(read.content), withProgress(read.large, progress)];
+          return (await target.write(item, { ...read, content, large })) ?? read.row ?? {};
+        }),
+      ),
+    touch: (item, existing) =>
+      ifFound(source.read(item, async ({ attributes }) => attributes && (await target.touch(existing, attributes)))),
+    remove: (item) => target.remove(item),
+    finish: (failed) => target.finish(failed),
+  };
+}
+
+const DRY_RUN: TreeWriter = {
+  copyDirectory: async () => {},
+  copyFile: async () => ({}),
+  touch: async () => {},
+  remove: async () => true,
+  finish: async () => {},
+};

@@ -1,0 +1,49 @@
+/** What the guard of an HTTP port knows of connections. */
+import { expect, test } from "bun:test";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { ConnectionGuard } from "../../../src/adapters/transport/connection-guard.ts";
+import { acceptedAt } from "../../../src/adapters/transport/descriptors.ts";
+
+test.if(process.platform === "linux")(
+  "connections are found under the address and port that the server sees, and can be ended",
+  async () => {
+    using server = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: (request, self) => Response.json(self.requestIP(request)),
+    });
+    const socket = connect({ host: "127.0.0.1", port: server.port });
+    socket.write("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
+    const answer = await new Promise<string>((resolve) => socket.once("data", (bytes) => resolve(String(bytes))));
+    const { address, port } = JSON.parse(answer.slice(answer.indexOf("{")));
+    const accepted = acceptedAt(server.port, 1024);
+    expect(accepted).toMatchObject([{ address, port }]);
+    accepted[0].end();
+    await new Promise((resolve) => socket.once("close", resolve));
+  },
+);
+
+test.if(process.platform === "linux")("when descriptors are scarce, only unauthenticated connections are closed", async () => {
+  using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
+  const sockets = Array.from({ length: 9 }, () => connect({ host: "127.0.0.1", port: server.port }).on("error", () => {}));
+  const answers = () =>
+    Promise.all(
+      sockets.map((socket) => {
+        socket.write("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
+        return Promise.race([once(socket, "data").then(() => true), once(socket, "close").then(() => false)]).catch(() => false);
+      }),
+    );
+  await answers();
+  const runtime = new FakeRuntime();
+  const guard = new ConnectionGuard(runtime, server.port, 4);
+  for (const { localPort } of sockets.slice(0, 3))
+    for (const address of ["127.0.0.1", "127.0.0.2"]) guard.proved(address, localPort);
+  for (const { localPort } of sockets.slice(3, 6)) guard.spare("127.0.0.1", localPort);
+  for (const { localPort } of sockets.slice(6)) guard.spare("127.0.0.1", localPort)();
+  runtime.advance(5_000);
+  const open = await answers();
+  expect(open.slice(0, 6)).not.toContain(false);
+  expect(open.slice(6)).toContain(false);
+});

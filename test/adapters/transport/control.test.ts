@@ -1,0 +1,117 @@
+import { expect, test } from "bun:test";
+import { createServer } from "node:net";
+import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { GrpcServer } from "../../../src/adapters/transport/grpc/server.ts";
+import { HttpControlDialer } from "../../../src/adapters/transport/http/control.ts";
+import { MemoryControlDialer } from "../../../src/adapters/transport/memory/control.ts";
+import { MemoryNetwork } from "../../../src/adapters/transport/memory/network.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import { CONNECT_MS, MIB, PARTITIONS } from "../../../src/core/limits.ts";
+import type { ControlDialer, Gate, Runtime } from "../../../src/core/ports.ts";
+import { codeFrom } from "../../support/refusal.ts";
+import { type ControlWorld, controlConformance, controlTimeoutConformance } from "../conformance/control.ts";
+import { MAP } from "../conformance/sample-map.ts";
+import { grpcControl } from "./grpc-dialers.ts";
+import { realServers } from "./real-servers.ts";
+import { SecureCluster } from "./secure-cluster.ts";
+
+function memoryWorld(): ControlWorld {
+  const runtime = new FakeRuntime();
+  const network = new MemoryNetwork(runtime);
+  return {
+    runtime,
+    serve: async (control, address = "server") => {
+      const listener = network.listen(address, { control });
+      return { address, kill: () => listener.close() };
+    },
+    dialer: () => new MemoryControlDialer(network, "client", runtime),
+    deadAddress: async () => "nobody",
+    until: (promise) => runtime.until(promise),
+    close: () => {},
+  };
+}
+
+function realWorld(dialer: (runtime: Runtime) => ControlDialer, gate?: Gate): ControlWorld {
+  const { start, ...world } = realServers(gate);
+  return { ...world, serve: (control, address) => start({ control }, address), dialer: () => dialer(world.runtime) };
+}
+
+const secure = await SecureCluster.make();
+const [gate, credentials] = [await secure.gate("sn-1"), secure.admit()];
+const WORLDS = Object.entries({
+  memory: memoryWorld,
+  HTTP: () => realWorld((runtime) => new HttpControlDialer(runtime)),
+  gRPC: () => realWorld(grpcControl),
+  HTTPS: () => realWorld((runtime) => new HttpControlDialer(runtime, credentials), gate),
+});
+for (const [name, makeWorld] of WORLDS) controlConformance(name, makeWorld);
+for (const [name, makeWorld] of WORLDS) controlTimeoutConformance(name, makeWorld);
+
+// With its neighbours above, because all of them only wait.
+test.concurrent("a host that accepts the connection and stays silent is given up after CONNECT_MS", async () => {
+  const mute = createServer().listen(0, "127.0.0.1");
+  await new Promise((resolve) => mute.once("listening", resolve));
+  const address = mute.address();
+  const port = typeof address === "object" ? address?.port : 0;
+  const startMs = performance.now();
+  const connection = new HttpControlDialer(realRuntime("quiet")).connect(`127.0.0.1:${port}`);
+  expect(await codeFrom(connection.getMap())).toBe("CLUSTER_UNREACHABLE");
+  expect(performance.now() - startMs).toBeGreaterThan(CONNECT_MS - 50);
+  mute.close();
+});
+
+test("a server that only speaks gRPC is called over gRPC", async () => {
+  const runtime = realRuntime("quiet");
+  const getMap = () => Promise.reject(new QdfsError("NOT_FOUND", "here I am"));
+  const server = new GrpcServer(runtime, { host: "127.0.0.1", port: 0, control: { getMap } });
+  const connection = new HttpControlDialer(runtime).connect(await server.start());
+  expect(await codeFrom(connection.getMap())).toBe("NOT_FOUND");
+  connection.close();
+  server.stop();
+});
+
+test("the leader's call has room for a map with 1,000 DataNodes and 1,000 large accounts, but other calls stay small", async () => {
+  const lead = async ({ proposed, inForce }) => {
+    throw new QdfsError("NOT_FOUND", `${proposed.nodes.length} and ${inForce.accounts.length}`);
+  };
+  const world = realWorld((runtime) => new HttpControlDialer(runtime));
+  const connection = world.dialer().connect((await world.serve({ lead, removeAccount: lead })).address);
+  const thousand = <T>(one: T) => Array.from({ length: 1_000 }, (_, at) => ({ ...one, number: at + 1 }));
+  const account = { name: "anna", key: new Uint8Array(44), role: "reader", prefixes: Array(32).fill("/x".repeat(50)) };
+  const partitions = Array(PARTITIONS).fill({ number: 1, sets: [1, 2].map((first) => ({ nodes: [first, 3, 4], w: 2, r: 2 })) });
+  const map = { ...MAP, nodes: thousand(MAP.nodes[0]), accounts: thousand(account), partitions };
+  await expect(connection.lead({ sender: {}, term: {}, proposed: map, inForce: map })).rejects.toThrow("1000 and 1000");
+  await expect(connection.removeAccount({ name: "x".repeat(2 * MIB) })).rejects.toThrow("too large");
+  connection.close();
+  await world.close();
+});
+
+test("a host that accepts connections and breaks them is described in a few words", async () => {
+  const rude = createServer((socket) => socket.resetAndDestroy()).listen(0, "127.0.0.1");
+  await new Promise((resolve) => rude.once("listening", resolve));
+  const address = rude.address();
+  const at = `127.0.0.1:${typeof address === "object" ? address?.port : 0}`;
+  const connection = new HttpControlDialer(realRuntime("quiet")).connect(at);
+  for (let attempt = 0; attempt < 3; attempt++) {
+    const error = await connection.getMap().catch((failure) => failure);
+    expect(error.code).toBe("CLUSTER_UNREACHABLE");
+    expect(error.message).toMatch(/: (connection lost|could not connect)$/);
+  }
+  connection.close();
+  rude.close();
+});
+
+test("a wall clock that jumps in either direction does not keep a call from being answered", async () => {
+  const real = realRuntime("quiet");
+  const never = () => Promise.reject(new QdfsError("NOT_FOUND", "here I am"));
+  const server = new GrpcServer(real, { host: "127.0.0.1", port: 0, control: { getMap: never } });
+  const address = await server.start();
+  for (const shiftMs of [-86_400_000, 86_400_000]) {
+    const clock = { monotonicMs: real.clock.monotonicMs, wallMs: () => real.clock.wallMs() + shiftMs };
+    const connection = new HttpControlDialer({ ...real, clock }).connect(address);
+    expect(await codeFrom(connection.getMap())).toBe("NOT_FOUND");
+    connection.close();
+  }
+  server.stop();
+});

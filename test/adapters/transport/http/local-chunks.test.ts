@@ -1,0 +1,201 @@
+/** A client that uses the chunk files of its DataNode, against a real HTTP server and real files. */
+import { expect, test } from "bun:test";
+import { randomBytes, randomUUID } from "node:crypto";
+import { readdirSync, readFileSync, rmSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
+import { chunkPath, DiskChunkFiles, stagingDirectory } from "../../../../src/adapters/storage/datanode/chunk-files.ts";
+import { localChunkFiles } from "../../../../src/adapters/storage/datanode/local-chunk-files.ts";
+import { KEY_BYTES, SealingKey } from "../../../../src/adapters/storage/files/sealing-key.ts";
+import { HttpBulkClient } from "../../../../src/adapters/transport/http/bulk-client.ts";
+import { LocalChunkConnections } from "../../../../src/adapters/transport/http/local-chunks.ts";
+import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
+import { checksumOf } from "../../../../src/core/base/checksum.ts";
+import { QdfsError } from "../../../../src/core/base/errors.ts";
+import { CHUNK_BYTES_MAX } from "../../../../src/core/limits.ts";
+import type { BulkHandler, LocalChunkFiles, ReadCached } from "../../../../src/core/ports.ts";
+import { until } from "../../../support/patience.ts";
+import { codeFrom } from "../../../support/refusal.ts";
+import { temporaryDirs } from "../../../support/temporary-dirs.ts";
+
+const temporary = temporaryDirs();
+const runtime = realRuntime("quiet");
+const BYTES = randomBytes(300_001);
+const SUM = checksumOf(BYTES);
+const DISK = "disk-1";
+const idOf = (index: number) => `0123456789abcdef-${index}`;
+
+/** A DataNode's files behind a server, and a client that has stored chunk 0. `change` injects faults into the client's files. */
+async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFiles> = () => ({}), key?: SealingKey) {
+  const directory = temporary();
+  const files = DiskChunkFiles.open(directory, key, DISK);
+  /** How the bytes of each request arrived, and the results of reads from files. */
+  const seen = { puts: [] as string[], reads: [] as boolean[], refusal: undefined as QdfsError | undefined };
+  const bulk: BulkHandler = {
+    putChunk: async (chunk, _, body, checksum) => {
+      seen.puts.push(body.staged ? "file" : "socket");
+      if (seen.refusal) throw seen.refusal;
+      return { chunk, diskId: DISK, checksum, sizeBytes: await files.write(chunk, body, checksum, CHUNK_BYTES_MAX, false) };
+    },
+    openChunk: async (chunk) => {
+      if (seen.refusal) throw seen.refusal;
+      const blob = files.blob(chunk);
+      return blob && { blob, owners: ["/a"], checksum: SUM, sizeBytes: blob.size };
+    },
+    reportChunk: async () => {},
+  };
+  const server = startHttpServer(runtime, { host: "127.0.0.1", port: 0, bulk, metrics: () => "" });
+  const find = (): LocalChunkFiles | undefined => {
+    const real = localChunkFiles(directory, DISK, runtime.log);
+    if (real === undefined) return undefined;
+    const { stage, read, readCached } = { ...real, ...change(real) };
+    const noted = async (chunk: string, target: Uint8Array, start?: number) => {
+      seen.reads.push(await read(chunk, target, start));
+      return seen.reads.at(-1) === true;
+    };
+    return { stage, read: noted, readCached };
+  };
+  const client = new HttpBulkClient(runtime, undefined, new LocalChunkConnections(find));
+  const put = (index: number, checksum = SUM, signal?: AbortSignal) =>
+    client.putChunk(server.address, idOf(index), "/a", BYTES, checksum, signal);
+  await put(0);
+  const staging = stagingDirectory(directory, DISK);
+  return {
+    ...{ directory, staging, seen, put, client, http: server.address },
+    isWhole: async (index: number) => BYTES.equals(await client.getChunk(server.address, idOf(index))),
+    emptied: () => until(() => readdirSync(staging).length === 0),
+    [Symbol.dispose]: () => {
+      client.close();
+      server.stop();
+    },
+  };
+}
+
+test("after the first receipt, bytes go through files in both directions, also for ranges", async () => {
+  using node = await started();
+  expect(await node.put(1)).toEqual({ chunk: idOf(1), diskId: DISK, sizeBytes: BYTES.length, checksum: SUM });
+  expect(BYTES.equals(readFileSync(chunkPath(node.directory, idOf(1))))).toBe(true);
+  expect(await node.isWhole(1)).toBe(true);
+  const range = await node.client.getChunk(node.http, idOf(1), { range: { start: 1, end: 299_000 } });
+  expect(BYTES.subarray(1, 299_001).equals(range)).toBe(true);
+  expect(node.seen).toMatchObject({ puts: ["socket", "file"], reads: [true, true] });
+  expect(readdirSync(node.staging)).toEqual([]);
+});
+
+test("a chunk in the page cache is left to be read later, but only with the DataNode's permission", async () => {
+  let isCached = true;
+  using node = await started(() => ({ readCached: (_, target, start) => isCached && BYTES.copy(target, 0, start) > 0 }));
+  const reads: ReadCached[] = [];
+  const get = () => node.client.getChunk(node.http, idOf(0), { onCached: (read) => reads.push(read) });
+  expect(await get()).toHaveLength(0);
+  const target = new Uint8Array(BYTES.length);
+  expect([reads[0]?.(target), BYTES.equals(target)]).toEqual([true, true]);
+  node.seen.refusal = new QdfsError("ACCESS_DENIED", "refused");
+  expect(await codeFrom(get())).toBe("ACCESS_DENIED");
+  node.seen.refusal = undefined;
+  isCached = false;
+  expect(BYTES.equals(await get())).toBe(true);
+  expect(reads).toHaveLength(1);
+});
+
+test.each(["STORAGE_FULL", "ACCESS_DENIED"] as const)("%s holds, and nothing is staged until the next receipt", async (code) => {
+  using node = await started();
+  node.seen.refusal = new QdfsError(code, "refused");
+  expect([await codeFrom(node.put(1)), await codeFrom(node.put(2)), await codeFrom(node.isWhole(0))]).toEqual([code, code, code]);
+  await node.emptied();
+  node.seen.refusal = undefined;
+  await node.put(3);
+  await node.put(4);
+  expect(node.seen).toMatchObject({ puts: ["socket", "file", "socket", "socket", "socket", "file"], reads: [] });
+  expect(readdirSync(join(node.directory, "chunks", "01")).sort()).toEqual([0, 3, 4].map(idOf));
+});
+
+test.each([
+  ["removed", (path: string) => rmSync(path)],
+  ["truncated", (path: string) => truncateSync(path, 4096)],
+])("if a staged file is %s, the bytes are sent instead", async (_, damage) => {
+  let staging = "";
+  using node = await started((real) => ({
+    stage: async (bytes) => {
+      const file = await real.stage(bytes);
+      damage(join(staging, file?.name ?? ""));
+      return file;
+    },
+  }));
+  staging = node.staging;
+  await node.put(1);
+  expect(node.seen.puts).toEqual(["socket", "file", "socket"]);
+  expect(await node.isWhole(1)).toBe(true);
+  expect(readdirSync(join(node.directory, "chunks", "incoming"), { recursive: true })).toHaveLength(1);
+});
+
+test("if files cannot be written or read, the bytes go through the socket", async () => {
+  using node = await started((real) => ({ read: (_, target) => real.read(idOf(9), target) }));
+  rmSync(node.staging, { recursive: true });
+  writeFileSync(node.staging, "not a directory");
+  await node.put(1);
+  expect(await node.isWhole(1)).toBe(true);
+  writeFileSync(chunkPath(node.directory, idOf(9)), "too short");
+  expect(await node.isWhole(1)).toBe(true);
+  expect(node.seen).toMatchObject({ puts: ["socket", "socket"], reads: [false, false] });
+});
+
+test("bytes that do not match their checksum are not stored", async () => {
+  using node = await started();
+  expect(await codeFrom(node.put(1, "xxh3:0000000000000000"))).toBe("CORRUPT");
+  expect(node.seen.puts).toEqual(["socket", "file", "socket"]);
+  expect(await codeFrom(node.isWhole(1))).toBe("NOT_FOUND");
+});
+
+test("a put can be cancelled while the disk hangs, and its file is removed later", async () => {
+  const [written, disk] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  using node = await started((real) => ({
+    stage: async (bytes) => {
+      const file = await real.stage(bytes);
+      written.resolve();
+      await disk.promise;
+      return file;
+    },
+  }));
+  const abort = new AbortController();
+  const ended = codeFrom(node.put(1, SUM, abort.signal));
+  await written.promise;
+  abort.abort();
+  expect(await ended).toBe("NODE_SILENT");
+  expect(readdirSync(node.staging)).toHaveLength(1);
+  disk.resolve();
+  await node.emptied();
+});
+
+test("files that a dead gateway has left are removed when they are old, and at a restart", async () => {
+  using node = await started();
+  for (const name of ["old", "new"]) writeFileSync(join(node.staging, name), "half");
+  utimesSync(join(node.staging, "old"), 1000, 1000);
+  await node.put(1);
+  expect(readdirSync(node.staging)).toEqual(["new"]);
+  DiskChunkFiles.open(node.directory, undefined, DISK);
+  expect(readdirSync(node.staging)).toEqual([]);
+});
+
+test("the files of an encrypted DataNode, or of another one, are never used", async () => {
+  using node = await started(undefined, new SealingKey(Buffer.alloc(KEY_BYTES, 7)));
+  await node.put(1);
+  expect(await node.isWhole(1)).toBe(true);
+  expect(node.seen).toMatchObject({ puts: ["socket", "socket"], reads: [] });
+  expect(readdirSync(join(node.directory, "chunks", "incoming"))).toEqual([]);
+  using plain = await started();
+  expect(localChunkFiles(plain.directory, "disk-2", runtime.log)).toBeUndefined();
+});
+
+test("a request can name only a file in the staging directory, and cannot have a body as well", async () => {
+  using node = await started();
+  const codeFor = async (name: string, body = "") => {
+    const headers = { "x-qdfs-owner": "%2Fa", "x-qdfs-checksum": SUM, "x-qdfs-staged": `${name} ${BYTES.length} ${SUM}` };
+    const reply = await fetch(`http://${node.http}/chunks/${idOf(1)}`, { method: "PUT", headers, body, proxy: false });
+    return (await reply.json()).code;
+  };
+  expect(await codeFor(`../../01/${idOf(0)}`)).toBe("BAD_REQUEST");
+  expect(await codeFor(randomUUID(), "body")).toBe("BAD_REQUEST");
+  expect(await codeFor(randomUUID())).toBe("NOT_FOUND");
+  expect(await node.isWhole(0)).toBe(true);
+});

@@ -1,0 +1,97 @@
+/** When a machine may be retired, which accounts are its own, and when it knows that it has left. */
+import { expect, test } from "bun:test";
+import { formatSecretsLeft } from "../../../src/cli/machines/departure.ts";
+import { accountsOf } from "../../../src/core/cluster/membership/machines.ts";
+import { planRetirement } from "../../../src/core/cluster/membership/retirement.ts";
+import { hasTakenOver, refuseIfLeft } from "../../../src/host/supervisor/machines/leaving-plan.ts";
+import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
+import { formerNameOf, mergeRenames } from "../../../src/host/supervisor/machines/renames.ts";
+import { mayBeRetired } from "../../../src/host/supervisor/machines/start-plan.ts";
+import { testMap, testNode } from "../../client/fakes.ts";
+
+/** A DataNode on each of these hosts, with the disks d1, d2 …. The only SuperNode is on `a`. */
+function mapOf(hosts, more = {}) {
+  const nodes = [...hosts].map((hostId, at) => ({
+    ...testNode(at + 1),
+    hostId,
+    grpc: `${hostId}:710${at}`,
+    diskId: `d${at + 1}`,
+  }));
+  return testMap({ nodes, supernodes: ["a:7000"], ...more });
+}
+
+/** The machine `b`, with a directory for each disk ID. Undefined stands for an empty one. */
+function machineWith(diskIds, disks = {}) {
+  const directories = diskIds.map((diskId) => ({
+    superNode: {},
+    dataNodes: [{ identity: diskId && { diskId, clusterId: "c1" } }],
+  }));
+  return { record: { name: "b", clusterId: "c1", disks }, directories };
+}
+
+test("a machine is retired only if the cluster can do without all its servers", () => {
+  expect(planRetirement(mapOf("abcdd"), "d", false)).toMatchObject({ nodes: [4, 5], superNodes: [], machinesLeft: 3 });
+  expect(() => planRetirement(mapOf("abcc"), "c", false)).toThrow(
+    expect.objectContaining({ details: { hint: expect.stringContaining("qdfs quorum set majority,n=2") } }),
+  );
+  expect(() => planRetirement(mapOf("abcd"), "a", false)).toThrow("the only SuperNode");
+  expect(() => planRetirement(mapOf("abcd"), "d", true)).toThrow("dn-4 is running");
+  expect(() => planRetirement(mapOf("abcd"), "e", false)).toThrow("its machines are a, b, c and d");
+});
+
+test("the advice to wipe a replaced disk does not include the machine's other disks", () => {
+  const advice = formatSecretsLeft({ machine: "b", nodes: [2], hadSuperNode: false, keepsAccounts: true });
+  expect(advice).toStartWith("wipe or destroy the disk that held dn-2 on b.");
+});
+
+test("after an accepted loss, the advice is to keep the old disks", () => {
+  const advice = formatSecretsLeft({ machine: "b", hadSuperNode: false, keepsAccounts: false, mayHoldLostData: true });
+  expect(advice).toStartWith("lock away the old disks of b, which may have the only copies");
+});
+
+test("accounts with similar names, or with a name that two machines share, are not a machine's", () => {
+  const long = "x".repeat(40);
+  const names = ["machine-b-0a1b2c", "join-b-0a1b2c-3", "machine-b-2-0a1b2c", "machine-b", `machine-${long}-0a1b2c`];
+  const map = mapOf(["b", `${long}1`, `${long}2`], { accounts: names.map((name) => ({ name, role: "admin" })) });
+  expect(accountsOf(map, "b").map(({ name }) => name)).toEqual(names.slice(0, 2));
+  expect(accountsOf(map, `${long}1`)).toEqual([]);
+});
+
+test.each([
+  ["all its disks were removed", machineWith(["old"]), false, true],
+  ["it has a new disk, but a revoked token", machineWith(["old", undefined]), true, true],
+  ["it has a new disk, and a valid token", machineWith(["old", undefined]), false, false],
+  ["one disk is still a member", machineWith(["old", "d2"]), true, false],
+  ["a member's disk is only unmounted", machineWith(["old", undefined], { place: "d2" }), true, false],
+  ["its disks were emptied", machineWith([undefined], { place: "old" }), true, false],
+])("whether a machine has left if %s", (_, machine, isRevoked, hasLeft) => {
+  const check = expect(() => refuseIfLeft(mapOf("abc", { gone: [{ number: 9, diskId: "old" }] }), machine, isRevoked));
+  if (hasLeft) check.toThrow("b has left cluster c1");
+  else check.not.toThrow();
+});
+
+test("a machine revokes earlier accounts only once it has all the disks at its name", () => {
+  const answers = [[undefined], ["d2"], ["d2", "d3"]].map((disks) => hasTakenOver(mapOf("abb"), machineWith(disks)));
+  expect(answers).toEqual([false, false, true]);
+});
+
+test("a machine counts as renamed only if the list no longer has its old name", () => {
+  const list = parseMachineList(["http://{a...c}/data"]);
+  const former = (...names) =>
+    formerNameOf(
+      names.map((name) => ({ record: { name, revision: 1 } })),
+      list,
+      "b",
+    );
+  expect([former("x"), former("a"), former("x", "b"), former("127.0.0.1")]).toEqual(["x", undefined, undefined, undefined]);
+  expect(mergeRenames(list, { b: "x" }, { x: "b", a: "c" })).toEqual({ x: "b" });
+});
+
+test("an empty machine waits only if nobody lists it, it has no DataNode, and some DataNode was removed", () => {
+  const listing = (names: string) => new Map([["a", { name: "a", member: {}, machines: [...names] }]]);
+  const gone = [{ number: 9, diskId: "d9" }];
+  expect(mayBeRetired("d", listing("abc"), mapOf("abc", { gone }))).toBe(true);
+  expect(mayBeRetired("d", listing("abcd"), mapOf("abc", { gone }))).toBe(false);
+  expect(mayBeRetired("d", listing("abc"), mapOf("abcd", { gone }))).toBe(false);
+  expect(mayBeRetired("d", listing("abc"), mapOf("abc"))).toBe(false);
+});

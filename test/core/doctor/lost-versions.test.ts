@@ -1,0 +1,61 @@
+/** When every copy of a version is damaged, the commands that the doctor prints end the alarm. */
+import { beforeAll, expect, test } from "bun:test";
+import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { statusWithoutNames } from "../../../src/supernode/without-names.ts";
+import { someBytes } from "../../client/fakes.ts";
+import { MemoryCluster } from "../../datanode/memory-cluster.ts";
+
+beforeAll(() => warmUpChecksums(8));
+
+/** A cluster with the file /f. */
+async function start(n: number, kind: string) {
+  const cluster = new MemoryCluster({ n, w: Math.min(n, 2), r: Math.min(n, 2) });
+  const client = await cluster.client();
+  await cluster.until(client.put("/f", someBytes(kind === "small" ? 100 : 4096, 1)));
+  if (kind === "coded") await cluster.until(client.setStorage({ k: 2, m: 1, dropCopiesAfterMs: 0, acceptRisk: true }));
+  cluster.runtime.advance(kind === "coded" ? 15_000 : 500);
+  const problems = async () => diagnose(await cluster.until(client.examine(10))).filter(({ severity }) => severity !== "note");
+  const damage = (...numbers: number[]) => {
+    for (const { files, store } of numbers.map((number) => cluster.disk(number))) {
+      for (const name of files.names()) files.flipBit(name, 0);
+      for (const operation of store.rows.contents("/f")) store.rows.flipBit("/f", operation, 0);
+    }
+    for (const number of numbers) cluster.member(number).node.repairs.scrub.force();
+    cluster.runtime.advance(15_000);
+  };
+  return { cluster, client, problems, damage };
+}
+
+test.each([
+  ["small", 1, "left alone"],
+  ["small", 1, "put again"],
+  ["large", 1, "put again"],
+  ["large", 1, "deleted"],
+  ["large", 3, "left alone"],
+  ["coded", 3, "put again"],
+])("a lost %s file with n=%d that was %s can be discarded", async (kind, n, after) => {
+  const { cluster, client, problems, damage } = await start(n, kind);
+  damage(...cluster.members.map(({ number }) => number));
+  if (after === "put again") await cluster.until(client.put("/f", someBytes(50, 2)));
+  if (after === "deleted") await cluster.until(client.remove("/f"));
+  const found = (await problems()).find(({ kind }) => kind === (after === "left alone" ? "lost-chunks" : "lost-versions"));
+  expect(found?.fix).toEqual([expect.stringMatching(/^qdfs scrub /), expect.stringMatching(/^qdfs rm --discard 1 \/f /)]);
+  const status = statusWithoutNames(await cluster.until(client.status()), { role: "reader", prefixes: ["/other"] });
+  expect(JSON.stringify(status)).not.toContain("/f");
+
+  const [{ operation }] = await cluster.until(client.versions("/f", { below: 2, limit: 1 }));
+  await cluster.until(client.removeVersion("/f", { version: 1, random: operation.random }));
+  for (const { node } of cluster.members) await cluster.until(node.scrub({ start: true }));
+  cluster.runtime.advance(kind === "coded" ? 40_000 : 2_000);
+  expect([await problems(), cluster.fatal]).toEqual([[], []]);
+});
+
+test.each(["small", "large"])("a %s file is not called lost while a replica that may have it is down", async (kind) => {
+  const { cluster, problems, damage } = await start(3, kind);
+  cluster.crash(3);
+  damage(1, 2);
+  const found = await problems();
+  expect(found.map(({ kind }) => kind)).toContain("corrupt");
+  expect(found.flatMap(({ fix }) => fix).join()).not.toContain("--discard");
+});

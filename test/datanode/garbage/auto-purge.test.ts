@@ -1,0 +1,302 @@
+/** Automatic purging (P60): what gives way on a low disk, and in which order. The recipe `low-disks` checks the exemptions. */
+import { afterEach, beforeAll, expect, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import { retentionOf, retentionOfNewServer } from "../../../src/cli/flags/retention-flags.ts";
+import type { Client } from "../../../src/client/client.ts";
+import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { FREE_INODES_MIN } from "../../../src/core/base/inodes.ts";
+import { bucketName } from "../../../src/core/base/register-name.ts";
+import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
+import { partsOfId } from "../../../src/core/wire/extents.ts";
+import { LONG } from "../../support/long.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
+
+const CHUNK = new Uint8Array(4096).fill(7);
+const GRACE_MS = 31_000;
+const NAMES = Array.from({ length: 12 }, (_, at) => `/b/${99 - at}`);
+
+let cluster: MemoryCluster;
+let client: Client;
+beforeAll(() => warmUpChecksums(8));
+afterEach(() => expect(cluster.fatal).toEqual([]));
+
+async function start(shape = {}): Promise<void> {
+  cluster = new MemoryCluster({ n: 1, w: 1, r: 1, autoPurge: true, ...shape });
+  client = await cluster.client();
+}
+
+const put = (path: string, content = randomBytes(CHUNK.length)) => cluster.until(client.put(path, content));
+const codeOfPut = (path: string) => put(path).catch(({ code }) => code);
+const reachMs = async () => (await cluster.until(client.status())).garbage?.trashReachMs;
+
+async function putAndDelete(paths: readonly string[], content = CHUNK): Promise<void> {
+  for (const path of paths) {
+    await put(path, content);
+    await cluster.until(client.remove(path));
+    cluster.runtime.advance(10);
+  }
+}
+
+function fill(node = 1): void {
+  const { files, store } = cluster.disk(node);
+  files.bytesMax = FREE_BYTES_MIN + store.copyBytes() + store.shardUsage().sizeBytes - 1;
+}
+
+/** The files whose first version is gone. */
+async function purgedOf(paths: readonly string[]): Promise<string[]> {
+  const read = (path: string) => client.read(path, { version: 1 }).catch(({ code }) => code);
+  const found = await cluster.until(Promise.all(paths.map(read)));
+  return paths.filter((_, at) => found[at] === "NOT_FOUND");
+}
+
+test("the oldest files give way, no more than needed, and the reports say so, also after a restart", async () => {
+  await start();
+  await putAndDelete(["/b/small"], new Uint8Array(10));
+  await putAndDelete(NAMES);
+  cluster.runtime.advance(GRACE_MS);
+  expect(await reachMs()).toBe(0);
+  fill();
+  cluster.runtime.advance(2_000);
+  expect(await purgedOf(["/b/small", ...NAMES])).toEqual(NAMES.slice(0, 4));
+  cluster.crash(1);
+  cluster.restart(1);
+  cluster.runtime.advance(1_000);
+  expect(await reachMs()).toBeWithin(GRACE_MS, GRACE_MS + 5_000);
+  expect(cluster.superNode.metrics()).toMatch(/^qdfs_trash_reach_seconds 3\d\b/m);
+  const events = (await cluster.until(client.events())).filter(({ kind }) => kind === "trash-shortened");
+  expect(events).toHaveLength(1);
+});
+
+test("without free inodes, the disk counts as full for chunks only, and the oldest deleted files give way", async () => {
+  await start();
+  for (const path of NAMES) await put(path);
+  cluster.disk(1).files.filesMax = FREE_INODES_MIN + NAMES.length - 1;
+  cluster.runtime.advance(2_000);
+  expect((await cluster.until(client.status())).nodes).toMatchObject([{ lacksInodes: true, node: { full: true } }]);
+  expect(await put("/b/new").catch(String)).toContain("inodes");
+  await put("/b/small", randomBytes(10));
+  for (const path of NAMES) {
+    await cluster.until(client.remove(path));
+    cluster.runtime.advance(10);
+  }
+  cluster.runtime.advance(1_000);
+  await put("/b/new");
+  cluster.runtime.advance(2_000);
+  expect(await purgedOf(NAMES)).toEqual(NAMES.slice(0, 8));
+});
+
+test.if(LONG)("without the setting, nothing gives way", async () => {
+  await start({ autoPurge: false });
+  await putAndDelete(NAMES);
+  fill();
+  cluster.runtime.advance(GRACE_MS + 2_000);
+  expect([await codeOfPut("/b/new"), await purgedOf(NAMES)]).toEqual(["STORAGE_FULL", []]);
+});
+
+test.if(LONG)(
+  "a disk that is full of current versions refuses a write without a long wait, and takes it after a delete",
+  async () => {
+    await start();
+    for (const path of NAMES) await put(path);
+    fill();
+    cluster.runtime.advance(5_000);
+    const beganMs = cluster.runtime.clock.monotonicMs();
+    expect(await codeOfPut("/b/new")).toBe("STORAGE_FULL");
+    expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(1_000);
+    await cluster.until(client.remove(NAMES[0]));
+    cluster.runtime.advance(1_000);
+    expect(await codeOfPut("/b/new")).toMatchObject({ version: 1 });
+  },
+);
+
+test.each(LONG ? [false, true] : [false])("dropped versions make room (after a restart: %p)", async (restarts) => {
+  await start({ keepVersions: 0 });
+  for (const _ of NAMES) await put("/b/hot");
+  if (restarts) {
+    cluster.crash(1);
+    cluster.restart(1);
+  }
+  fill();
+  cluster.runtime.advance(restarts ? 15_000 : 0);
+  await put("/b/new");
+  cluster.runtime.advance(2_000);
+  expect([cluster.disk(1).files.names().length, await reachMs()]).toEqual([2, 0]);
+});
+
+test.if(LONG)("dropped versions go before the trash, although it is older", async () => {
+  await start();
+  await putAndDelete(["/b/deleted"]);
+  for (const _ of NAMES) await put("/b/hot");
+  cluster.runtime.advance(GRACE_MS);
+  fill();
+  cluster.runtime.advance(3_000);
+  expect([cluster.disk(1).files.names().length, await purgedOf(["/b/deleted"])]).toEqual([5, []]);
+});
+
+test.if(LONG)("a chunk that two dropped versions share stays for the downloads of the later one", async () => {
+  await start({ keepVersions: 0 });
+  for (const content of [CHUNK, CHUNK]) await put("/b/hot", content);
+  cluster.runtime.advance(GRACE_MS);
+  expect(cluster.disk(1).files.names()).toHaveLength(1);
+  await put("/b/hot");
+  fill();
+  cluster.runtime.advance(GRACE_MS - 5_000);
+  expect(cluster.disk(1).files.names()).toHaveLength(2);
+  cluster.runtime.advance(5_000);
+  expect(cluster.disk(1).files.names()).toHaveLength(1);
+});
+
+test.if(LONG)("only files with a chunk on the low disk are purged, wherever their heads are", async () => {
+  await start({ nodes: 3 });
+  await putAndDelete(NAMES);
+  cluster.runtime.advance(GRACE_MS);
+  const there = cluster.disk(2).store.chunksAfter("", 100);
+  cluster.disk(2).files.bytesMax = 0;
+  cluster.runtime.advance(3_000);
+  expect(there.length).toBeWithin(1, NAMES.length);
+  expect((await purgedOf(NAMES)).sort()).toEqual(there.map(({ owner }) => owner).sort());
+});
+
+test.if(LONG)("shards give way on a disk that is not their chunk's replica, but not while that would free nothing", async () => {
+  await start({ n: 3, w: 2, r: 2, nodes: 6 });
+  await cluster.until(cluster.superNode.setStorage({ k: 4, m: 2, dropCopiesAfterMs: 0, acceptRisk: true }));
+  await putAndDelete(NAMES);
+  cluster.runtime.advance(2 * GRACE_MS);
+  const { store, files } = cluster.disk(1);
+  expect([store.copyBytes(), store.shardUsage().shards]).toEqual([0, NAMES.length]);
+  const heldUp = cluster.disk(2).store.chunksAfter("", 100).length;
+  expect(heldUp).toBeGreaterThan(0);
+  cluster.crash(2);
+  cluster.runtime.advance(2_000);
+  files.bytesMax = 0;
+  cluster.runtime.advance(5_000);
+  expect([store.shardUsage().shards, (await purgedOf(NAMES)).length]).toEqual([heldUp, NAMES.length - heldUp]);
+  cluster.restart(2);
+  cluster.runtime.advance(2 * GRACE_MS);
+  expect(store.shardUsage().shards).toBe(0);
+});
+
+test.if(LONG)("the parts of an unfinished multipart upload stay, and give way once its object is deleted", async () => {
+  await start();
+  const upload = await cluster.until(client.uploads.begin("/b/parts", {}, "test"));
+  const part = await cluster.until(client.uploads.put(upload, 1, CHUNK, { headers: () => ({}), by: "test" }));
+  fill();
+  cluster.runtime.advance(3 * GRACE_MS);
+  expect(cluster.disk(1).files.names()).toHaveLength(1);
+  await cluster.until(client.uploads.complete(upload, [part], {}, { by: "test" }));
+  await cluster.until(client.remove("/b/parts"));
+  cluster.runtime.advance(GRACE_MS + 2_000);
+  expect(cluster.disk(1).files.names()).toEqual([]);
+});
+
+test.if(LONG)("the trash is not emptied just because purged files stay long for their downloads", async () => {
+  await start({ chunkSizeBytes: 4 * MIB });
+  await putAndDelete(NAMES, new Uint8Array(30 * MIB).fill(7));
+  cluster.runtime.advance(2 * GRACE_MS);
+  for (const path of NAMES) await cluster.until(client.get(path, { version: 1 }));
+  fill();
+  cluster.runtime.advance(3 * GRACE_MS);
+  expect(await purgedOf(NAMES)).toEqual(NAMES.slice(0, 6));
+  expect(await codeOfPut("/b/new")).toMatchObject({ version: 1 });
+});
+
+test.if(LONG).each(["unread", "read", "read before a restart"])(
+  "a large deleted file stays long only if it may be read: %s",
+  async (kind) => {
+    await start({ chunkSizeBytes: 4 * MIB });
+    await put("/b/backup", Buffer.alloc(40 * MIB, 7));
+    if (kind !== "unread") await cluster.until(client.get("/b/backup"));
+    if (kind === "read before a restart") {
+      cluster.crash(1);
+      cluster.restart(1);
+    }
+    await cluster.until(client.remove("/b/backup"));
+    fill();
+    if (kind !== "unread") {
+      cluster.runtime.advance(2 * GRACE_MS);
+      expect(cluster.disk(1).files.names()).toHaveLength(10);
+    }
+    expect(await codeOfPut("/b/next")).toMatchObject({ version: 1 });
+  },
+);
+
+/** Begins a put that pauses after two chunks. The returned function fills the disk for a while, and then finishes the put. */
+function pausedPut(path: string): () => Promise<unknown> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  async function* content(): AsyncGenerator<Uint8Array> {
+    yield randomBytes(2 * client.map.policy.chunkSizeBytes);
+    await promise;
+  }
+  const outcome = client.put(path, content()).catch(({ code }) => code);
+  cluster.runtime.advance(5_000);
+  return () => {
+    fill();
+    cluster.runtime.advance(3 * GRACE_MS);
+    cluster.disk(1).files.bytesMax = 2 ** 40;
+    cluster.runtime.advance(2_000);
+    resolve();
+    return cluster.until(outcome);
+  };
+}
+
+test.if(LONG)("a paused put keeps its chunks on a low disk, although the DataNode restarts twice", async () => {
+  await start({ keepVersions: 0 });
+  for (const _ of [1, 2]) await put("/b/hot");
+  const finish = pausedPut("/b/hot");
+  for (const path of NAMES.slice(0, 2)) {
+    await put(path);
+    cluster.crash(1);
+    cluster.restart(1);
+  }
+  expect(await finish()).toMatchObject({ version: 3 });
+});
+
+test.if(LONG)("a paused put does not count as finished because another replica asks for its stripes", async () => {
+  await start();
+  const finish = pausedPut("/b/slow");
+  const { node, store } = cluster.member(1);
+  const { upload } = partsOfId(store.chunksAfter("", 1)[0].chunk);
+  node.chunks.missing({ path: "/b/slow", upload, indexes: [], configurations: [], stripes: true });
+  expect(await finish()).toMatchObject({ version: 1 });
+});
+
+test("on a full disk, the chunks of a put give way once its writer has gone, but not while it only pauses", async () => {
+  await start();
+  pausedPut("/b/failed");
+  await cluster.until(client.close());
+  client = await cluster.client();
+  const remains = cluster.disk(1).files.names();
+  expect(remains).toHaveLength(2);
+  expect(await pausedPut("/b/slow")()).toMatchObject({ version: 1 });
+  expect(cluster.disk(1).files.names()).not.toContainAnyValues(remains);
+});
+
+test("with suspended versioning, exactly the versions that S3 does not list give way", async () => {
+  await start();
+  const fromMs = cluster.runtime.clock.wallMs() + 1_000;
+  await put(bucketName("/b"), Buffer.from(JSON.stringify({ versioned: [{ fromMs, toMs: fromMs + 1_000 }] })));
+  const phases = [
+    ["/b/null", "/b/mixed"],
+    ["/b/null", "/b/mixed"],
+    ["/b/mixed", "/b/mixed"],
+  ];
+  for (const paths of phases) {
+    for (const path of paths) await put(path);
+    cluster.runtime.advance(1_100);
+  }
+  await putAndDelete(["/b/marked"]);
+  cluster.disk(1).files.bytesMax = 0;
+  cluster.runtime.advance(3 * GRACE_MS);
+  const kept = await cluster.until(Promise.all(["/b/null", "/b/mixed", "/b/marked"].map((path) => client.versions(path))));
+  expect(kept.map((versions) => versions.map(({ version }) => version))).toEqual([[2, 1], [4, 2], [2]]);
+  expect(cluster.disk(1).files.names()).toHaveLength(4);
+});
+
+test("a new server purges automatically and says so, unless any retention is set", () => {
+  const said: string[] = [];
+  const settingWith = (flags) => retentionOfNewServer(retentionOf(flags), (text) => said.push(text)).autoPurge;
+  const explicit = [{ keepVersions: "10" }, { tombstoneGrace: "7d" }, { autoPurge: "off" }, { keepFor: "1d", autoPurge: "on" }];
+  expect([explicit.map(settingWith), said]).toEqual([[undefined, undefined, false, true], []]);
+  expect([settingWith({}), said]).toEqual([true, [expect.stringContaining("--auto-purge off")]]);
+  expect(() => settingWith({ autoPurge: "maybe" })).toThrow("takes on or off");
+});

@@ -1,0 +1,110 @@
+/** Lifecycle rules of buckets. */
+
+import { expect, test } from "bun:test";
+import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { bucketName } from "../../../src/core/base/register-name.ts";
+import type { LifecycleRule } from "../../../src/core/cluster/retention/lifecycle.ts";
+import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
+import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
+import { LONG } from "../../support/long.ts";
+import { codeFrom } from "../../support/refusal.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
+
+const HOUR_MS = 3_600_000;
+/** The day of a rule ends at the midnight after it. */
+const A_DAY_LATER_MS = 49 * HOUR_MS;
+const BYTES = new Uint8Array(3);
+
+const RULES: readonly LifecycleRule[] = [
+  { id: "temporary", prefix: "tmp/", tags: {}, expireAfterMs: 24 * HOUR_MS, expireMarkers: true },
+  { id: "tagged", prefix: "", tags: { keep: "no" }, expireAfterMs: 24 * HOUR_MS },
+  { id: "old", prefix: "doc/", tags: {}, discardAfterMs: 24 * HOUR_MS, keepOld: 2 },
+  { id: "uploads", prefix: "", tags: {}, abortAfterMs: 24 * HOUR_MS },
+  { id: "marker", prefix: "gone/", tags: {}, expireAfterMs: 24 * HOUR_MS },
+  { id: "off", isOff: true, prefix: "", tags: {}, expireAfterMs: HOUR_MS },
+];
+
+test("a bucket's rules delete files, discard old versions that are not locked, and abort uploads in time", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
+  const client = await cluster.client();
+  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+  const settings = { versioned: [{ fromMs: 0 }], lifecycle: RULES };
+  await until(client.put(bucketName("/b"), new TextEncoder().encode(JSON.stringify(settings))));
+
+  for (const path of ["/b/tmp/a", "/b/other", "/a/tmp/a", "/top"]) await until(client.put(path, BYTES));
+  await until(client.put("/b/tagged", BYTES, { headers: () => ({ "x-amz-tagging": "keep=no&x=y" }) }));
+  const held = { headers: () => ({ [LOCK.HOLD]: "ON" }) };
+  for (let version = 1; version <= 30; version += 1)
+    await until(client.put("/b/doc/d", BYTES, version === 7 || version === 25 ? held : {}));
+  for (const path of ["/b/tmp/none", "/b/gone/none"]) await until(client.remove(path, { always: true }));
+  const upload = await until(client.uploads.begin("/b/big", {}, ""));
+  const found = async (path: string) => (await until(codeFrom(client.stat(path)))) !== "NOT_FOUND";
+  const all = ["/b/tmp/a", "/b/tagged", "/b/other", "/a/tmp/a", "/top", "/b/doc/d"];
+
+  cluster.runtime.advance(HOUR_MS / 5); // a round begins every ten minutes
+  for (const path of all) expect([path, await found(path)]).toEqual([path, true]);
+  expect(await until(client.versions("/b/doc/d"))).toHaveLength(30);
+  expect(await until(codeFrom(client.versions("/b/tmp/none")))).toBe("NOT_FOUND");
+  expect(await until(client.versions("/b/gone/none"))).toHaveLength(1);
+
+  cluster.skewAllClocks(A_DAY_LATER_MS);
+  cluster.runtime.advance(HOUR_MS / 5);
+  expect(await Promise.all(all.map(found))).toEqual([false, false, true, true, true, true]);
+  expect((await until(client.versions("/b/doc/d"))).map(({ version }) => version)).toEqual([30, 29, 28, 25, 7]); // two are locked
+  expect(await until(codeFrom(client.versions("/b/gone/none")))).toBe("NOT_FOUND");
+  expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
+}, 60_000);
+
+test.if(LONG)("an old version that is current again is not discarded", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
+  const client = await cluster.client();
+  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+  const lifecycle = [{ id: "old", prefix: "", tags: {}, discardAfterMs: 24 * HOUR_MS }];
+  await until(client.put(bucketName("/b"), new TextEncoder().encode(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle }))));
+  for (let version = 1; version <= 10; version += 1) await until(client.put("/b/f", BYTES));
+  await until(client.remove("/b/f"));
+  const [deletion] = await until(client.versions("/b/f"));
+  cluster.skewAllClocks(A_DAY_LATER_MS);
+  const before = cluster.accepts.length;
+  cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
+  await until(client.removeVersion("/b/f", { version: 11, random: deletion?.operation.random ?? "" }));
+  cluster.runtime.advance(HOUR_MS / 5);
+  expect((await until(client.versions("/b/f"))).map(({ version }) => version)).toEqual([10]);
+});
+
+test("a file with the highest name in its bucket does not stop the search", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1 });
+  const client = await cluster.client();
+  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+  const lifecycle = [{ id: "all", prefix: "", tags: {}, expireAfterMs: HOUR_MS }];
+  await until(client.put(bucketName("/c"), new TextEncoder().encode(JSON.stringify({ lifecycle }))));
+  await until(client.put("/b/\u{10FFFF}x", BYTES));
+  await until(client.put("/c/f", BYTES));
+  cluster.skewClock(1, 2 * HOUR_MS);
+  await until(client.confirmClock(cluster.runtime.clock.wallMs()));
+  cluster.runtime.advance(HOUR_MS / 5);
+  expect(await until(codeFrom(client.stat("/c/f")))).toBe("NOT_FOUND");
+}, 60_000);
+
+test.if(LONG)("a rule that was removed discards nothing more", async () => {
+  await warmUpChecksums(8);
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
+  const client = await cluster.client();
+  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
+  const set = (lifecycle: readonly object[]) =>
+    until(client.put(bucketName("/b"), new TextEncoder().encode(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle }))));
+  await set([{ id: "old", prefix: "", tags: {}, discardAfterMs: 24 * HOUR_MS }]);
+  for (let version = 1; version <= 900; version += 1) await until(client.put("/b/f", BYTES));
+  cluster.runtime.advance(1_000); // the last accepts arrive
+  cluster.skewAllClocks(A_DAY_LATER_MS);
+  const before = cluster.accepts.length;
+  cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
+  await set([]);
+  cluster.runtime.advance(SETTINGS_KNOWN_MS);
+  const kept = (await until(client.versions("/b/f"))).length;
+  cluster.runtime.advance(HOUR_MS / 60);
+  expect([(await until(client.versions("/b/f"))).length, kept > 1]).toEqual([kept, true]);
+});

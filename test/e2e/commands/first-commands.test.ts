@@ -1,0 +1,98 @@
+/** The commands that a new user types first, word for word. They use default ports, so they run in a network namespace. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { ROOT } from "../../../src/tools/repository.ts";
+import { OWN_NAMESPACES, withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
+import { LONG } from "../../support/long.ts";
+import { BINARY, PATIENCE_MS, scratch } from "../harness.ts";
+
+setDefaultTimeout(PATIENCE_MS);
+
+/** The PID namespace ends the servers with the shell. */
+const IN_NAMESPACES = ["unshare", ...OWN_NAMESPACES, "--pid", "--mount-proc", "--kill-child", "--", "sh", "-exc"];
+const env = withAdminPath({ PATH: process.env.PATH });
+const canRun = Bun.which("unshare") !== null && Bun.spawnSync([...IN_NAMESPACES, "ip link set lo up"], { env }).success;
+if (!canRun) process.stderr.write("\n*** SKIPPED: cannot create network namespaces here\n");
+
+const README_SERVERS = /```sh design\n(.*?)\n```/s.exec(readFileSync(join(ROOT, "README.md"), "utf8"))?.[1]?.split("\n") ?? [];
+
+const FUNCTIONS = `ip link set lo up
+await() { for _ in $(seq 1200); do grep -qs "$1" ../servers && return; sleep 0.1; done; cat ../servers; return 1; } 2>/dev/null
+start() { "$@" >>../servers 2>&1 & pids="$pids $!"; }
+stop() { kill $pids; wait; pids=; }
+exits() { wanted=$1; shift; code=0; "$@" || code=$?; test $code = $wanted; }`;
+
+/** Runs a script in an empty directory. `$TREE` is a real directory tree: the manual, with its pictures. */
+async function typed(script: string): Promise<{ said: string; servers: string; directories: string[] }> {
+  using top = scratch();
+  const cwd = join(top.path, "empty");
+  mkdirSync(cwd);
+  symlinkSync(BINARY, join(top.path, "qdfs"));
+  await using shell = Bun.spawn([...IN_NAMESPACES, `exec 2>&1\n${FUNCTIONS}\n${script}`], {
+    cwd,
+    env: { PATH: `${top.path}:${env.PATH}`, HOME: top.path, TREE: join(ROOT, "docs") },
+    stderr: "ignore",
+  });
+  const said = await shell.stdout.text();
+  expect(await shell.exited, said).toBe(0);
+  return {
+    said,
+    servers: readFileSync(join(top.path, "servers"), "utf8"),
+    directories: readdirSync(join(cwd, "qdfs-data")).sort(),
+  };
+}
+
+test.if(canRun)("servers without further flags store a file and a directory tree, and give them back", async () => {
+  const { said, servers, directories } = await typed(`
+    start qdfs supernode
+    await "0 of 3 have joined"
+    start qdfs datanode --port 5001
+    start qdfs datanode --port 5002
+    start qdfs datanode --port 5003
+    await "the cluster is ready"
+    echo stored >a.txt
+    qdfs put a.txt
+    echo local >a.txt
+    exits 7 qdfs get a.txt
+    grep -x local a.txt
+    rm a.txt
+    qdfs get a.txt
+    grep -x stored a.txt
+    qdfs put -r "$TREE"
+    qdfs get -r docs
+    diff -r "$TREE" docs
+    touch b.txt
+    exits 2 qdfs put *.txt
+    test "$(qdfs ls . | xargs)" = "/a.txt /docs/"`);
+  expect(directories).toEqual(["datanode-5001", "datanode-5002", "datanode-5003", "supernode-7000"]);
+  for (const name of directories) expect(servers).toContain(`/empty/qdfs-data/${name},`);
+  expect(servers.match(/dn-\d has joined from 127.0.0.1:500\d/g)).toHaveLength(3);
+  expect(said).toContain("downloading to ./a.txt");
+});
+
+test.if(canRun && LONG)("the README's servers start in reverse order, run the benchmark, and keep their data", async () => {
+  const starts = README_SERVERS.toReversed().map((line) => `start ${line}`);
+  const { said, servers } = await typed(`
+    ${starts.slice(0, -1).join("\n")}
+    await 127.0.0.1:7000
+    ${starts.at(-1)}
+    await "the cluster is ready"
+    qdfs put -r "$TREE" .
+    qdfs bench --mix balanced
+    stop
+    ${starts.join("\n").replace("--quorum 2", "--quorum w=2,r=2")}
+    await "the cluster has 3 DataNodes"
+    until test "$(grep -c 'is running' ../servers)" = 8; do kill -0 $pids; sleep 0.1; done
+    qdfs ls
+    mkdir start
+    exits 7 qdfs get -r start
+    qdfs get -r start --force
+    diff -r "$TREE/start" start
+    ln -s elsewhere README.md
+    exits 7 qdfs get README.md
+    exits 2 qdfs get -r /
+    qdfs quorum set 3 --dry-run`);
+  expect(servers.match(/the quorum is n=3,w=2,r=2/g)).toHaveLength(2);
+  expect(said).toContain("n=3,w=3,r=3");
+});

@@ -1,0 +1,60 @@
+/** Moves with the commands, and beside the servers and clients of the release that knows no claims (P47). */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { connect } from "../../../src/client/connect.ts";
+import { Exit } from "../../../src/core/base/errors.ts";
+import { storeLevelOf } from "../../../src/core/cluster/levels/store-level.ts";
+import { restoreStepsAfterEach, stopAfter, WATCHED } from "../../datanode/movers.ts";
+import { LONG } from "../../support/long.ts";
+import { codeFrom } from "../../support/refusal.ts";
+import { BINARY, putText, startCluster, textOf } from "../harness.ts";
+import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
+
+setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+restoreStepsAfterEach();
+
+test.if(LONG)("of two `qdfs mv` of one file, one wins; `qdfs stat` shows the owner, which has moved along", async () => {
+  await using cluster = await startCluster();
+  const client = await connect({ addresses: [cluster.address], cacheDir: null });
+  try {
+    for (let race = 0; race < 5; race += 1) {
+      await client.put(`/${race}/a`, Buffer.from("a"), { owner: { uid: 1000, gid: 100 } });
+      const runs = await Promise.all(["x", "y"].map((name) => cluster.run(["mv", `/${race}/a`, `/${race}/${name}`])));
+      expect(runs.map(({ exit }) => exit).sort()).toEqual([Exit.DONE, Exit.NOT_FOUND]);
+      const [{ path }, ...others] = await Array.fromAsync(client.list(`/${race}`));
+      expect(others).toEqual([]);
+      expect((await cluster.ok(["stat", path])).stdout.toString()).toMatch(/^ {2}owner +1000:100$/m);
+    }
+  } finally {
+    await client.close();
+  }
+});
+
+test.if(LONG)("files are moved beside old servers, and old clients can use a claimed file", async () => {
+  await using cluster = await startCluster({ binary: releaseOf(SECOND_RELEASE.commit) }); // the commands stay old
+  const client = await connect({ addresses: [cluster.address], cacheDir: null });
+  try {
+    await putText(cluster, "/0", "text");
+    for (const [index, server] of [cluster.supernode, ...cluster.nodes].entries()) {
+      await client.move(`/${index}`, `/${index + 1}`, { ifAbsent: true });
+      expect(await codeFrom(client.remove(`/${index + 1}`, { trash: false }))).toBe("WRONG_STATE");
+      await server.stop("SIGTERM");
+      server.binary = BINARY;
+      await server.start();
+      await cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.every((node) => node.state === "up"));
+    }
+    expect(storeLevelOf(await client.refreshMap())).toBe(0);
+
+    const path = `/${cluster.nodes.length + 1}`;
+    const { stopped, resume } = stopAfter(1);
+    const moved = codeFrom(client.move(path, "/late", WATCHED));
+    await stopped;
+    expect((await client.head(path))?.claim).toBeTruthy();
+    expect(await textOf(cluster, path)).toBe("text");
+    await cluster.ok(["mv", path, "/by-old"]);
+    expect(await client.head("/by-old")).toMatchObject({ claim: null, sizeBytes: 4 });
+    resume();
+    expect([await moved, await client.head("/late")]).toEqual(["NOT_FOUND", undefined]);
+  } finally {
+    await client.close();
+  }
+});

@@ -1,0 +1,92 @@
+/** An administrator gives access without writing a policy, and a user works with it, in a real browser. */
+import { expect, test } from "bun:test";
+import type { Page } from "playwright-core";
+import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
+import { ROOT_KEY, SharedConsole, secretOf } from "../../frontends/console/shared-console.ts";
+import { LONG } from "../../support/long.ts";
+
+const LONG_NAME = "long".repeat(50);
+
+async function signIn(page: Page, name: string, secret = secretOf(name)): Promise<void> {
+  await page.getByLabel("Access key").fill(name);
+  await page.getByLabel("Secret key").fill(secret);
+  await page.keyboard.press("Enter");
+  await page.getByRole("button", { name: "Sign out", exact: true }).waitFor();
+}
+
+async function inspect(page: Page): Promise<void> {
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ width, height: 800 });
+    expect(await isTooWide(page)).toBe(false);
+  }
+  expect(await flawsOf(page)).toEqual([]);
+}
+
+test.if(LONG && BROWSER !== undefined)(
+  "a folder is given to a user and made public, and the user finds it",
+  async () => {
+    await using served = await SharedConsole.start("open");
+    await served.buckets.create("team", "test");
+    for (const key of ["press kit/logo #1.txt", `press kit/${LONG_NAME}`, "plans/2030/q1.txt"])
+      await served.s3.client.put(`/team/${key}`, Buffer.from("hello"));
+    await using browser = await TestBrowser.start();
+    const page = await browser.open(new URL(served.link).host, "users", { shows: "form" });
+    const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
+    const go = (place: string) => page.goto(`${served.link}/#/${place}`);
+    await signIn(page, ROOT_KEY.accessKey);
+    await page.getByLabel("Name", { exact: true }).fill("anna");
+    await page.getByLabel("Secret key").fill(secretOf("anna"));
+    await page.getByLabel("Bucket or folder").fill("s3://team/plans/2030/*");
+    await press("Create user");
+    await page.getByRole("link", { name: "anna" }).click();
+    await page.getByText("team/plans/2030").waitFor();
+    await inspect(page);
+
+    await go("files/team/press%20kit");
+    await press("Access to team/press kit");
+    await page.getByLabel("Permission").selectOption("write");
+    await press("Give access");
+    await page.getByText("May read and write").waitFor();
+    await press("Make public team/press kit");
+    await press("Make public");
+    await page.getByRole("button", { name: "Make private" }).waitFor();
+    await inspect(page);
+    await press("Close");
+    const row = page.getByRole("row", { name: LONG_NAME });
+    const [badge, size] = [await row.locator(".badge").boundingBox(), await row.locator(".number").boundingBox()];
+    expect(badge && badge.x + badge.width).toBeLessThan(size?.x ?? 0);
+    await page.getByRole("link", { name: "logo #1.txt" }).click();
+    const url = await page.locator(".public-url code", { hasText: "logo" }).innerText();
+    expect(await (await fetch(url)).text()).toBe("hello");
+    await inspect(page);
+    await go("files/");
+    await page.getByText("Partly public").waitFor();
+
+    await press("Sign out");
+    await signIn(page, "anna");
+    await page.getByRole("link", { name: "team" }).click();
+    await page.getByText("You have access to these folders").waitFor();
+    await inspect(page);
+    await page.getByRole("link", { name: "plans/2030/" }).click();
+    await page.getByRole("link", { name: "q1.txt" }).waitFor();
+
+    await go("keys");
+    await press("Add service account");
+    await page.getByLabel("Name", { exact: true }).fill("backup");
+    await page.getByLabel("Bucket or folder").fill("team/press kit");
+    await press("Create service account");
+    await press("Done");
+    await press("Access of backup");
+    await press("Remove the access to team/press kit");
+    await press("Remove");
+    await page.getByText("is removed").waitFor();
+    await press("Close");
+    await page.getByLabel("Current secret").fill(secretOf("anna"));
+    for (const field of await page.getByLabel("New secret").all()) await field.fill("a-new-secret");
+    await inspect(page);
+    await press("Change secret key");
+    await page.waitForEvent("load");
+    await signIn(page, "anna", "a-new-secret");
+  },
+  300_000,
+);

@@ -1,0 +1,90 @@
+/**
+ * A DataNode's disk that exists twice, or goes back in time, is refused, and no strong read is ever stale (disk-copies.ts).
+ *
+ * QDFS_LONG=1 runs thirty variants from a random seed. QDFS_SEED=N runs variant N alone, with the same mistake and the same
+ * faults. The timing of the processes may differ.
+ */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { cpSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { LONG } from "../../support/long.ts";
+import { play, type Variant, variantOf } from "../disk-copies.ts";
+import { putText, startCluster, textOf, until } from "../harness.ts";
+
+setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
+
+const { QDFS_SEED } = process.env;
+const VARIANTS = 30;
+
+/** disks.test.ts covers an older copy that is put back. */
+const USUAL: Readonly<Record<string, Variant>> = {
+  "a copy takes the place of a paused DataNode, which ends when it wakes": {
+    ...{
+      kind: "copied",
+      node: 0,
+      dies: "nobody",
+      isSecure: false,
+      original: "is paused",
+      copyStarts: "at once",
+      winnerRestarts: true,
+    },
+    wakes: { since: "serving", afterMs: 500 },
+  },
+  "the cluster recovers if the original serves while only a dead SuperNode knows of the copy": {
+    ...{ kind: "copied", node: 1, dies: "the SuperNode", isSecure: true, original: "is killed", winnerRestarts: false },
+    ...{ copyStarts: "when the original is down", wakes: { since: "fence", afterMs: 0 } },
+  },
+  "a DataNode that has moved waits for replicas that are away, until an operator vouches for it": {
+    ...{ kind: "moved", node: 2, dies: "nobody", isSecure: false, signal: "SIGTERM", anotherDiesMs: 0 },
+  },
+  "the DataNodes of a secure cluster find out without a SuperNode that a disk was put back to an older state": {
+    ...{ kind: "put back", node: 1, dies: "nobody", isSecure: true, ageMs: 500, isSuperNodeUp: false, hasPresent: true },
+  },
+};
+
+function playSeed(seed: number): void {
+  const variant = variantOf(seed);
+  test(`variant ${seed}: ${JSON.stringify(variant)}`, async () => {
+    try {
+      await play(variant);
+    } catch (error) {
+      throw new Error(`again: QDFS_SEED=${seed} bun test test/e2e/disks/disk-copies.test.ts`, { cause: error });
+    }
+  });
+}
+
+if (QDFS_SEED !== undefined) playSeed(Number(QDFS_SEED));
+else {
+  const first = Math.floor(Math.random() * 1e6);
+  for (let at = 0; LONG && at < VARIANTS; at++) playSeed(first + at);
+  for (const [name, variant] of Object.entries(USUAL).slice(0, LONG ? undefined : 1)) test.concurrent(name, () => play(variant));
+}
+
+test.concurrent.if(LONG)(
+  "an older disk is refused by a SuperNode that was away, however much it has written meanwhile",
+  async () => {
+    await using cluster = await startCluster();
+    const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
+    const [disk, backup] = [join(cluster.dir, "dn1"), join(cluster.dir, "backup")];
+    await putText(cluster, "/f", "one");
+    await third.stop();
+    first.signal("SIGSTOP");
+    cpSync(disk, backup, { recursive: true });
+    first.signal("SIGCONT");
+    for (const text of ["two", "three"]) await putText(cluster, "/f", text);
+    await cluster.ok(["ls", "/"]);
+    await Promise.all([cluster.supernode, first, second].map((server) => server.stop()));
+    rmSync(disk, { recursive: true });
+    renameSync(backup, disk);
+
+    // Nobody who knows better runs now.
+    await Promise.all([first.start(), third.start()]);
+    for (let file = 0; file < 8; file += 1)
+      await cluster.ok(["put", "-", `/other-${file}`, "--supernode", third.ready.grpc], { stdin: "x" });
+    await cluster.supernode.start();
+    await until(() => !first.running, "the older disk is refused");
+    expect(first.stderr()).toContain("put back to an older copy");
+    await second.start();
+    expect(await textOf(cluster, "/f")).toBe("three");
+  },
+);

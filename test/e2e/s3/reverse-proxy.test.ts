@@ -1,0 +1,113 @@
+/** Runs nginx and Caddy with the configurations of the manual, and uses S3 and the web console through them. */
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { endWithThisProcess } from "../../../src/tools/children.ts";
+import { run } from "../../../src/tools/run-command.ts";
+import { installClients } from "../../frontends/s3/clients/install.ts";
+import { LONG } from "../../support/long.ts";
+import { scratch } from "../harness.ts";
+import { TypedDocument } from "../typed.ts";
+
+setDefaultTimeout(600_000);
+
+const UNPACKED = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "qdfs-proxies");
+
+/** Returns the path of a program from its Debian package. The package is only unpacked, so that no service starts. */
+function install(name: string, path: string): string {
+  if (!existsSync(join(UNPACKED, path))) {
+    mkdirSync(UNPACKED, { recursive: true });
+    const download = `apt-get download ${name} || { flock /var/lib/apt apt-get update && apt-get download ${name}; }`;
+    run(["bash", "-euc", `cd "$0"; ${download}; dpkg-deb -x ${name}_*.deb .; rm ${name}_*.deb`, UNPACKED]);
+  }
+  return join(UNPACKED, path);
+}
+
+function freePort(): number {
+  using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
+  return listener.port;
+}
+
+/** Each function writes the manual's configuration into `dir`, moved to a port of loopback, and returns the command to run. */
+const PROXIES = {
+  nginx(config: string, dir: string, port: number): string[] {
+    const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${dir}/${kind};`);
+    const servers = config.replaceAll("listen 443", `listen 127.0.0.1:${port}`);
+    const http = `http { access_log off; ${temporary.join(" ")}\n${servers} }`;
+    writeFileSync(join(dir, "config"), `daemon off; master_process off; pid ${dir}/pid; events {} ${http}`);
+    return [install("nginx", "usr/sbin/nginx"), "-e", "stderr", "-c", join(dir, "config")];
+  },
+  caddyfile(config: string, dir: string, port: number): string[] {
+    const options = ["admin off", "auto_https disable_redirects", "default_bind 127.0.0.1", `https_port ${port}`];
+    writeFileSync(join(dir, "config"), `{\n${options.join("\n")}\nlog {\nlevel ERROR\n}\n}\n${config}`);
+    return [install("caddy", "usr/bin/caddy"), "run", "--adapter", "caddyfile", "--config", join(dir, "config")];
+  },
+};
+
+const POLICY = {
+  Version: "2012-10-17",
+  Statement: {
+    Effect: "Allow",
+    Principal: "*",
+    Action: "s3:GetObject",
+    Resource: "arn:aws:s3:::photos/*",
+    Condition: { Bool: { "aws:SecureTransport": "true" }, IpAddress: { "aws:SourceIp": "127.0.0.9/32" } },
+  },
+};
+
+for (const language of ["nginx", "caddyfile"] as const) {
+  test.if(LONG)(`S3 and the web console work behind the manual's ${language} configuration`, async () => {
+    await installClients();
+    using dir = scratch();
+    await using guide = await TypedDocument.open("docs/operations/reverse-proxy.md");
+    const [s3Port, consolePort, port] = [freePort(), freePort(), freePort()];
+    await guide.type("server", { "/data": "./data --port 7000", ":9000": `:${s3Port} --console-port ${consolePort}` });
+    const certificate = `${dir.path}/example.crt`;
+    await guide.run(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -out ${certificate} -keyout ${dir.path}/example.key \\
+      -addext subjectAltName=DNS:localhost,DNS:console.example.com,DNS:tools.example.com`);
+    const config = guide
+      .program(language)
+      .replaceAll("/etc/tls", dir.path)
+      .replace("s3.example.com", "localhost") // The AWS CLI has no option to resolve a name.
+      .replace(":9000", `:${s3Port}`)
+      .replaceAll(":9001", `:${consolePort}`);
+    await using proxy = Bun.spawn(PROXIES[language](config, dir.path, port), { env: { HOME: dir.path } });
+    endWithThisProcess(proxy);
+
+    const [s3, web] = [`https://localhost:${port}`, `https://console.example.com:${port}`];
+    const client = (commands: string) =>
+      guide.run(`export AWS_ACCESS_KEY_ID=my-key AWS_SECRET_ACCESS_KEY=my-secret AWS_REGION=us-east-1
+        export AWS_ENDPOINT_URL=${s3} AWS_CA_BUNDLE=${certificate} AWS_EC2_METADATA_DISABLED=true
+        curl() { command curl -4 -sS --cacert ${certificate} --resolve '*:${port}:127.0.0.1' "$@"; }
+        ${commands}`);
+    await client(`curl -f --retry 30 --retry-delay 1 --retry-connrefused ${s3}/minio/health/ready`);
+
+    // A multipart upload, with a key and metadata that a proxy could normalize or drop.
+    const object = "s3://photos/a//b +ü%2F.bin";
+    const metadata = await client(`head -c 20000000 /dev/urandom > large
+      aws s3 cp --quiet large '${object}' --metadata with_underscore=kept,long=${"x".repeat(1_900)}
+      curl -f "$(aws s3 presign '${object}')" -D headers | cmp - large
+      cat headers`);
+    expect(metadata.toLowerCase()).toContain("x-amz-meta-with_underscore: kept");
+
+    // A policy sees the client's protocol and address, and the client cannot forge the address.
+    const statuses = await client(`echo hello | qdfs put -q - /photos/small
+      aws s3api put-bucket-policy --bucket photos --policy '${JSON.stringify(POLICY)}'
+      status() { curl -o /dev/null -w '%{http_code} ' "$@" ${s3}/photos/small; }
+      status --interface 127.0.0.9
+      status --interface 127.0.0.8 -H 'X-Forwarded-For: 127.0.0.9'`);
+    expect(statuses.trim()).toBe("200 403");
+
+    const signIn = `-H 'Origin: ${web}' -d 'accessKey=my-key&secretKey=my-secret' ${web}/api/sign-in`;
+    expect(await client(`curl -f --compressed ${web}/`)).toContain("<title>qdfs");
+    expect(await client(`curl -f -i -c cookies ${signIn}`)).toMatch(/set-cookie: .*; Secure/i);
+    await client(`curl -f -b cookies -H 'Origin: ${web}' -T large '${web}/api/content?path=/photos/uploaded'
+      qdfs cat /photos/uploaded | cmp - large`);
+
+    const tools = `https://tools.example.com:${port}`;
+    expect(await client(`curl -f -L --compressed ${tools}/console`)).toContain('src="./page/');
+    await client(`curl -f -c cookies -H 'Origin: ${tools}' -d 'accessKey=my-key&secretKey=my-secret' ${tools}/console/api/sign-in
+      curl -f -b cookies '${tools}/console/api/content?path=/photos/uploaded' | cmp - large`);
+  });
+}

@@ -1,0 +1,102 @@
+/** What the page says about made-up clusters. */
+import { expect, test } from "bun:test";
+import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
+import { observationsOf } from "../../core/doctor/fakes.ts";
+
+test("a dead DataNode: what is wrong once, what it costs, and the commands without their comments", () => {
+  const status = statusOf(observationsOf({ dead: [2] }));
+  expect(status.headline.sentence).toBe("All files can be read and written, but dn-2 does not answer.");
+  expect(status.findings).toMatchObject([
+    {
+      severity: "warning",
+      what: "dn-2 does not answer: down, no heartbeat for 9 s",
+      fixes: [
+        {
+          command: "qdfs datanode --host h2 --port 72 --data DIR --existing --supernode s:7000",
+          remark: "Starts dn-2 again; add any other flags that it had",
+        },
+        { command: "qdfs ls -r --node dn-2", remark: "Names the files that should have a copy there" },
+        { command: "qdfs remove --dead dn-2", remark: "Only if it never comes back" },
+      ],
+    },
+  ]);
+  expect(status.findings[0]?.details).toEqual([
+    "Some copies of 3 partitions (30 files) are unavailable: dn-2 does not answer",
+    "One more failure could make files unavailable, or lose them",
+  ]);
+  expect(status.partitions).toEqual({ all: 4, short: 3 });
+  expect(status.spare).toMatchObject({ nodes: 0, need: 2 });
+  expect(status.spare.copies.map(({ state }) => state)).toEqual(["current", "current", "unreachable"]);
+  const [first, second] = status.nodes;
+  expect(first).toMatchObject({ id: "dn-1", severity: "note", state: "up", ifItDied: "2 partitions would be unavailable" });
+  expect(second).toMatchObject({ severity: "warning", state: "down, no heartbeat for 9 s", opsPerSec: null, ifItDied: null });
+});
+
+test("what only a SuperNode knows is unknown without one, and never zero", () => {
+  const { stored, backedUpAtMs, nodes } = statusOf(observationsOf({ headless: true }));
+  expect([stored, backedUpAtMs]).toEqual([null, null]);
+  expect(nodes[0]).toMatchObject({ severity: "note", opsPerSec: null, behind: null, usedBytes: null, leads: null });
+});
+
+test("all is well only if nothing is wrong", () => {
+  expect(statusOf(observationsOf()).headline).toMatchObject({ severity: "note", short: "All well" });
+  const raised = [{ node: 2, alarm: { kind: "unreadable", count: 1, words: ["disk I/O error"] } }];
+  const { headline } = statusOf(observationsOf({ status: { raised } }));
+  expect(headline).toEqual({ severity: "critical", short: "1 problem", sentence: "All files can be read and written." });
+});
+
+test("what would stop includes files that cannot be written now, and could not be read then", () => {
+  expect(statusOf(observationsOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe("3 partitions would be unavailable");
+});
+
+test("the failure of the only DataNode that is left is described without partitions", () => {
+  expect(statusOf(observationsOf({ nodes: 3, dead: [2, 3] })).nodes[0]?.ifItDied).toBe("no copy of any file would be left");
+});
+
+test("names of machines are not changed", () => {
+  const [finding] = statusOf(observationsOf({ nodes: 4, hosts: ["alpha", "alpha", "beta", "beta"] })).findings;
+  expect(finding?.details[0]).toStartWith("alpha (dn-1 and dn-2): ");
+});
+
+const GIB = 2 ** 30;
+
+test("the capacity is that of the DataNodes that are up, and the room for files allows for their copies", () => {
+  const disk = { usedBytes: GIB, capacityBytes: 10 * GIB, freeBytes: 100 * GIB };
+  const statuses = { 1: disk, 2: disk, 3: disk, 4: disk };
+  expect(statusOf(observationsOf({ statuses, dead: [2] })).capacity).toEqual({
+    nodes: 3,
+    usedBytes: 3 * GIB,
+    capacityBytes: 30 * GIB,
+    roomBytes: 9 * GIB,
+    mayShareDisks: false,
+  });
+  expect(statusOf(observationsOf({ hosts: ["a", "a", "b", "c"] })).capacity?.mayShareDisks).toBe(true);
+  expect(statusOf(observationsOf({ headless: true })).capacity).toBeNull();
+});
+
+test("a mirror that is behind or does not run is a problem of the cluster", () => {
+  const healthy = {
+    ...{ bucket: "copy", source: "https://s3.example.com/photos", state: "running", problem: undefined, everyMs: undefined },
+    ...{ completeAtMs: 1, ageMs: 4_000, ageMsMax: 9_000, comparedAtMs: 1, hasVersions: true, failedCount: 0, failed: [] },
+    unreadable: [],
+  } as const;
+  const seen = (change: object) => {
+    const { headline, mirrors } = statusOf({ ...observationsOf(), mirrors: [{ ...healthy, ...change }] });
+    return [headline.short, mirrors?.[0]?.state, mirrors?.[0]?.behindMs];
+  };
+  expect(seen({})).toEqual(["All well", "running", 4_000]);
+  expect(seen({ ageMs: 10_000 })).toEqual(["1 problem", "behind", 10_000]);
+  expect(seen({ unreadable: ["locks"] })).toEqual(["1 problem", "lacks permissions", 4_000]);
+  expect(seen({ failedCount: 2 })).toEqual(["1 problem", "cannot copy 2 objects", 4_000]);
+  expect(seen({ state: "not running", completeAtMs: 0 })).toEqual(["1 problem", "not running", null]);
+  expect(statusOf(observationsOf()).mirrors).toBeNull();
+});
+
+test.each([
+  [{ dead: [1] }, "Stopped"],
+  [{ full: [1] }, "Writes stopped"],
+])("the outage of a single DataNode is described without partitions or replicas: %j", (fault, short) => {
+  const { headline, findings } = statusOf(observationsOf({ nodes: 1, n: 1, w: 1, r: 1, ...fault }));
+  expect([headline.short, findings[0]?.severity]).toEqual([short, "critical"]);
+  expect(JSON.stringify([headline, findings])).not.toMatch(/partition|replica|quorum|cop(y|ies)|--dead/i);
+});

@@ -1,0 +1,68 @@
+/** Prometheus reads the metrics of all servers from a gateway, at MinIO's URL. */
+import { expect, test } from "bun:test";
+import { createHmac } from "node:crypto";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
+import { mergeExpositions } from "../../../src/core/base/metrics/exposition.ts";
+import { ServedS3 } from "./served.ts";
+
+const scrape = ({ gateway }, bearer?) =>
+  fetch(`${gateway.endpoint}/minio/v2/metrics/cluster`, { headers: bearer ? { authorization: `Bearer ${bearer}` } : {} });
+
+function webToken(secret, claims) {
+  const signed = [{ alg: "HS512", typ: "JWT" }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
+  return [...signed, createHmac("sha512", secret).update(signed.join(".")).digest("base64url")].join(".");
+}
+
+async function expectAllServers(answer) {
+  const text = await answer.text();
+  for (const server of ["sn-1", "dn-1"]) expect(text).toContain(`qdfs_server_scraped{server="${server}"} 1\n`);
+  for (const server of ["sn-1", "dn-1", "gateway"]) expect(text).toContain(`\nprocess_cpu_seconds_total{server="${server}"} `);
+  expect(text).toContain('qdfs_node_up{server="sn-1",node="dn-1"');
+  expect(text.match(/^# TYPE process_cpu_seconds_total/gm)).toHaveLength(1);
+}
+
+test("the metrics need a token that was signed with a secret key", async () => {
+  await using s3 = await ServedS3.start();
+  const { accessKey, secretKey } = s3.gateway;
+  const claims = { sub: accessKey, iss: "prometheus", exp: Date.now() / 1000 + 3600 };
+  await expectAllServers(await scrape(s3, webToken(secretKey, claims)));
+  const wrong = [{ exp: 1 }, { iss: "other" }, { sub: "nobody" }].map((change) => webToken(secretKey, { ...claims, ...change }));
+  for (const bearer of [undefined, "x", "..", webToken("another secret", claims), ...wrong])
+    expect([bearer, (await scrape(s3, bearer)).status]).toEqual([bearer, 403]);
+});
+
+test("a scrape of MinIO's other groups of metrics is told the right URL", async () => {
+  await using s3 = await ServedS3.start();
+  for (const path of ["v2/metrics/bucket", "v2/metrics/resource", "metrics/v3", "metrics/v3/system"]) {
+    const answer = await fetch(`${s3.gateway.endpoint}/minio/${path}`, { headers: { authorization: "Bearer token" } });
+    expect([answer.status, await answer.text()]).toEqual([404, expect.stringContaining("/minio/v2/metrics/cluster")]);
+  }
+});
+
+test("public metrics need no token, and a bucket called minio still works", async () => {
+  await using s3 = await ServedS3.start({ metricsAccess: { isPublic: true } });
+  await expectAllServers(await scrape(s3));
+  await s3.send("PUT", "/minio");
+  await s3.send("PUT", "/minio/v2/metrics/cluster", "an object");
+  expect((await s3.send("GET", "/minio/v2/metrics/cluster")).text).toBe("an object");
+});
+
+test("in a secure cluster, the gateway's own token opens the metrics", async () => {
+  const metricsAccess = { token: "a-long-token" };
+  await using s3 = await ServedS3.start({}, (admin) => serveUpS3(realRuntime("warn"), admin, 0, { metricsAccess }));
+  await expectAllServers(await scrape(s3, "a-long-token"));
+  expect((await scrape(s3, "a-long-tokem")).status).toBe(403);
+});
+
+test("merged metrics keep each family together", () => {
+  const text = (value) => `# HELP a A.\n# TYPE a gauge\na ${value}\n# HELP b B.\n# TYPE b histogram\nb_bucket{le="1"} ${value}\n`;
+  expect(
+    mergeExpositions([
+      ['s="x"', text(1)],
+      ['s="y"', text(2)],
+    ]),
+  ).toBe(
+    '# HELP a A.\n# TYPE a gauge\na{s="x"} 1\na{s="y"} 2\n# HELP b B.\n# TYPE b histogram\nb_bucket{s="x",le="1"} 1\nb_bucket{s="y",le="1"} 2\n',
+  );
+});

@@ -1,0 +1,60 @@
+/** The gateway's limits leave clients alone that do not exceed them. */
+import { afterAll, expect, spyOn, test } from "bun:test";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { sign } from "aws4";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { ConnectionGuard } from "../../../src/adapters/transport/connection-guard.ts";
+import { MIB } from "../../../src/core/limits.ts";
+import { requestMemory } from "../../../src/frontends/s3/request-memory.ts";
+import { LONG } from "../../support/long.ts";
+import { ServedS3 } from "./served.ts";
+
+const s3 = await ServedS3.start();
+afterAll(() => s3[Symbol.asyncDispose]());
+await s3.send("PUT", "/photos");
+
+/** Sends the head of a signed request, and waits for the start of the answer. Nothing more is read. */
+async function begin(method: string, more: Record<string, string> = {}, secretAccessKey = s3.gateway.secretKey): Promise<Socket> {
+  const { endpoint, accessKey: accessKeyId, region } = s3.gateway;
+  const { host, hostname, port } = new URL(endpoint);
+  const headers = { "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD", ...more };
+  const signed = sign({ service: "s3", region, method, host, path: "/photos/a", headers }, { accessKeyId, secretAccessKey });
+  const lines = Object.entries(signed.headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  const socket = connect({ host: hostname, port: Number(port) }).on("error", () => {});
+  socket.write(`${method} /photos/a HTTP/1.1\r\n${lines.join("")}\r\n`);
+  await once(socket, "data");
+  return socket.pause();
+}
+
+test("a valid signature authenticates the connection before the body is sent", async () => {
+  using proved = spyOn(ConnectionGuard.prototype, "proved");
+  const upload = { "Content-Length": "100", Expect: "100-continue" };
+  (await begin("PUT", upload, "another secret")).destroy();
+  expect(proved).not.toHaveBeenCalled();
+  const socket = await begin("PUT", upload);
+  expect(proved).toHaveBeenCalledWith("127.0.0.1", socket.localPort);
+  socket.destroy();
+});
+
+test.if(LONG)(
+  "a download that is not read gives its memory to a waiting request",
+  async () => {
+    await s3.client.put("/photos/a", randomBytes(32 * MIB));
+    const stalled = await begin("GET");
+    const memory = requestMemory();
+    const others = [1, 2].map(() => memory.reserve(realRuntime("warn").timers));
+    try {
+      for (const { add } of others) await add(memory.bytesMax - memory.usedBytes);
+      const statuses: number[] = [];
+      while (statuses.length < 6 && !statuses.includes(200)) statuses.push((await s3.send("PUT", "/photos/b", "b")).status);
+      expect(statuses).toContain(200);
+      expect(memory.metrics()).toContain("qdfs_s3_stalled_responses_total 1");
+    } finally {
+      for (const { release } of others) release();
+      stalled.destroy();
+    }
+  },
+  120_000,
+);

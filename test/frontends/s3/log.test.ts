@@ -1,0 +1,72 @@
+/** What a gateway logs, and how often. Time is virtual. */
+import { beforeEach, expect, spyOn, test } from "bun:test";
+import type { Client } from "../../../src/client/client.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import { arnOf } from "../../../src/core/bucket-settings/notification-rules.ts";
+import { defaultSettings } from "../../../src/core/bucket-settings/settings.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
+import { AccessKeys } from "../../../src/frontends/iam/access-keys.ts";
+import { Gateway } from "../../../src/frontends/s3/gateway/gateway.ts";
+import { Notifier } from "../../../src/frontends/s3/webhooks/notifier.ts";
+import { Webhook } from "../../../src/frontends/s3/webhooks/webhook.ts";
+import { S3Error } from "../../../src/frontends/s3-protocol/s3-error.ts";
+import { MemoryCluster } from "../../datanode/memory-cluster.ts";
+
+let cluster: MemoryCluster;
+let client: Client;
+
+beforeEach(async () => {
+  cluster = new MemoryCluster();
+  client = await cluster.client();
+});
+
+/** A gateway that fails as it is told to. */
+function failingGateway(): (error: Error) => Promise<void> {
+  const { runtime } = cluster;
+  const keys = new AccessKeys(async () => new Map(), new Map(), runtime.clock);
+  const gateway = new Gateway({ client, runtime, keys, region: "", webhooks: new Set() });
+  return async (error) => {
+    spyOn(keys, "refresh").mockRejectedValueOnce(error);
+    await gateway.answer({
+      method: "GET",
+      target: "/",
+      address: "127.0.0.1",
+      rawHeaders: ["host", "a"],
+      body: (async function* () {})(),
+    });
+  };
+}
+
+test("what a client does wrong, or what qdfs cannot do, is not in the log", async () => {
+  const fail = failingGateway();
+  for (const code of ["NoSuchKey", "NotImplemented"] as const) await fail(new S3Error(code, "no"));
+  expect(cluster.runtime.lines).toEqual([]);
+});
+
+test("after many failures, a line says how many were left out, although a bug was logged in between", async () => {
+  const { runtime } = cluster;
+  const fail = failingGateway();
+  const outage = new QdfsError("QUORUM_UNAVAILABLE", "too few");
+  for (let count = 0; count < 12; count += 1) await fail(outage);
+  expect(runtime.lines.filter((line) => line.includes("a request failed"))).toHaveLength(10);
+  runtime.advance(1_000);
+  await fail(new TypeError("not a function"));
+  expect(runtime.lines.at(-1)).toContain("a request failed because of a bug");
+  await fail(outage);
+  expect(runtime.lines.at(-1)).toEndWith('why="too few" omitted=2');
+});
+
+test("if too many buckets want to notify a webhook, there is one line, and not one for each", async () => {
+  const { runtime } = cluster;
+  await cluster.until(Promise.all(Array.from({ length: 405 }, (_, at) => client.put(`/bucket-${at}/a`, Buffer.of(1)))));
+  const buckets = new Buckets(client, runtime);
+  const rule = { id: "all", arn: arnOf("index"), events: [], prefix: "", suffix: "", since: "" };
+  spyOn(buckets, "settings").mockResolvedValue({ ...defaultSettings(0), notifications: [rule] });
+  spyOn(client, "watch").mockReturnValue((async function* () {})());
+  const webhook = new Webhook({ name: "index", url: "http://127.0.0.1:1" }, runtime);
+  new Notifier({ client, buckets, runtime, region: "", webhook });
+  const lines = () => runtime.lines.filter((line) => line.includes("a webhook can be notified of at most 400 buckets"));
+  runtime.advanceUntil(() => lines().length > 0, 120_000);
+  runtime.advance(10_000);
+  expect(lines()).toHaveLength(1);
+});

@@ -1,0 +1,169 @@
+/** The retention guarantee of `qdfs mirror --keep`. */
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { mirrorsIfAny } from "../../../../src/cli/mirrors-if-any.ts";
+import { DAY_MS } from "../../../../src/core/cluster/retention/lifecycle.ts";
+import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
+import { Mirrors, mirrorRegister } from "../../../../src/frontends/buckets/mirrors.ts";
+import { LONG } from "../../../support/long.ts";
+import { BUCKET, openSite } from "./site.ts";
+
+setDefaultTimeout(120_000); // for busy machines
+
+const DISCARD_ALL = [{ id: "all", prefix: "", tags: {}, discardAfterMs: 1 }];
+
+async function open(options = {}) {
+  const site = await openSite({ hasVersions: false, shape: { keepVersions: 1, autoPurge: true }, ...options });
+  return {
+    ...site,
+    /** Writes the contents one by one, so that the mirror receives each. Undefined stands for a deletion. */
+    async receive(key: string, contents: readonly (string | undefined)[]) {
+      for (const content of contents) {
+        site.source.write(key, content);
+        await site.caughtUp();
+      }
+    },
+    /** Moves the cluster time forward, and lets the lifecycle collector work. */
+    async passDays(days: number) {
+      site.runtime.wallSkewMs += days * DAY_MS;
+      await site.until(site.client.confirmClock(site.runtime.clock.wallMs()));
+      site.wait(11 * 60_000);
+    },
+    findings: async () => mirrorFindings({ mirrors: [await site.status()] }).map(({ kind }) => kind),
+  };
+}
+
+test.if(LONG)("every content stays for 30 days, whatever the retention says, and then the usual retention applies", async () => {
+  const site = await open({ shape: { keepVersions: 1, garbage: { tombstoneGraceMs: 20_000, orphanAgeMs: 0 } } });
+  const contents = Array.from({ length: 14 }, (_, at) => `text ${at}`);
+  await site.start();
+  await site.receive("deleted", ["text", undefined]);
+  const beforeMs = site.runtime.clock.wallMs() - 1;
+  await site.receive("a", contents);
+  await site.passDays(29);
+  expect([await site.contents("a"), await site.contents("deleted")]).toEqual([contents, ["text", undefined]]);
+  expect(await site.until(site.client.versionAtTime(`/${BUCKET}/a`, beforeMs))).toEqual({ version: undefined, isDropped: false });
+  expect(await site.status()).toMatchObject({ hasVersions: false, keepMs: 30 * DAY_MS });
+  await site.passDays(2);
+  expect([await site.contents("a"), await site.contents("deleted")]).toEqual([contents.slice(-2), []]);
+});
+
+test.if(LONG)("lifecycle rules wait for --keep, which counts from the arrival of the next version", async () => {
+  const site = await open({ hasVersions: true });
+  const contents = Array.from({ length: 14 }, (_, at) => `text ${at}`);
+  for (const content of contents) site.source.write("a", content);
+  await site.passDays(100);
+  await site.start({ keepMs: 3 * DAY_MS });
+  await site.caughtUp();
+  await site.until(site.buckets.change(BUCKET, () => ({ lifecycle: DISCARD_ALL }), ""));
+  site.source.discard("a", 0);
+  await site.passDays(2);
+  expect(await site.contents("a")).toEqual(contents);
+  await site.passDays(2);
+  expect(await site.contents("a")).toEqual(contents.slice(-1));
+});
+
+test("a copy with versioning keeps its versions beyond --keep", async () => {
+  const site = await open({ hasVersions: true });
+  await site.start();
+  await site.receive("a", ["one", "two", undefined]);
+  await site.until(site.mirrors.end(BUCKET, ""));
+  await site.until(site.buckets.setVersioning(BUCKET, false, ""));
+  await site.passDays(40);
+  expect(await site.contents("a")).toEqual(["one", "two", undefined]);
+});
+
+test("the guarantee outlasts the end of the mirror, but does not cover later writes", async () => {
+  const site = await open({ shape: { keepVersions: 1, garbage: { tombstoneGraceMs: 20_000, orphanAgeMs: 0 } } });
+  const { client, buckets, until } = site;
+  const codeOf = (work) => until(work).catch(({ code }) => code);
+  await site.start();
+  await site.receive("a", ["one", "two"]);
+  await until(site.mirrors.end(BUCKET, ""));
+  for (const content of ["three", "four"]) await until(client.put(`/${BUCKET}/a`, Buffer.from(content)));
+  await until(client.remove(`/${BUCKET}/a`));
+  await site.passDays(29);
+  expect(await codeOf(buckets.change(BUCKET, () => ({ hasNoTrash: true }), ""))).toBe("InvalidBucketState");
+  expect(await codeOf(buckets.remove(BUCKET, ""))).toBe("BucketNotEmpty");
+  expect(await site.contents("a")).toEqual(["one", "two", "four", undefined]);
+  await site.passDays(2);
+  site.wait(60_000);
+  expect([await site.contents("a"), await codeOf(buckets.remove(BUCKET, ""))]).toEqual([[], undefined]);
+});
+
+test("a full copy stops its mirror, drops nothing, and goes on when there is room", async () => {
+  const site = await open();
+  await site.start();
+  await site.receive("a", ["one", "two", "three"]);
+  const { files } = site.cluster.disk(1);
+  const { bytesMax } = files;
+  files.bytesMax = 1;
+  site.wait(2_000);
+  site.source.write("a", "four");
+  site.wait(40_000);
+  expect(await site.status()).toMatchObject({ state: "stopped", failedCount: 0, problem: expect.stringContaining("free space") });
+  expect(await site.findings()).toEqual(["mirror-full"]);
+  // `qdfs status` and `qdfs doctor` skip the mirrors during other outages.
+  const status = await site.until(site.client.status());
+  const ask = spyOn(Mirrors.prototype, "listIfPossible").mockResolvedValue([await site.status()]);
+  const shown = await mirrorsIfAny(site.client, status).finally(() => ask.mockRestore());
+  expect([status.state, shown]).toMatchObject(["unavailable", [{ bucket: BUCKET }]]);
+  files.bytesMax = bytesMax;
+  await site.caughtUp();
+  site.wait(5_000);
+  expect([await site.contents("a"), await site.findings()]).toEqual([["one", "two", "three", "four"], []]);
+});
+
+test("a mirror of an earlier release keeps its retention and store level until --keep is set, which is remembered", async () => {
+  const site = await open();
+  const { address: source } = site.source;
+  const state = { source, beganAtMs: 1, owner: "", beatAtMs: 0, reachedAtMs: 0, comparedAtMs: 0, failed: [] };
+  await site.until(site.client.requireFeature("mirrors", ""));
+  await site.until(site.buckets.create(BUCKET, "", false, { copyOf: source }));
+  await site.until(mirrorRegister(site.client, BUCKET).replace(undefined, state));
+  await site.start();
+  await site.receive("a", ["one", "two", "three"]);
+  expect([await site.findings(), site.cluster.superNode.map.storeLevel]).toEqual([["mirror-without-keep"], 2]);
+  for (const keepMs of [DAY_MS, undefined]) {
+    await site.start({ keepMs });
+    site.wait(3_000);
+  }
+  await site.receive("a", ["four"]);
+  expect(await site.contents("a")).toEqual(["two", "three", "four"]);
+  expect([await site.findings(), (await site.status()).keepMs, site.cluster.superNode.map.storeLevel]).toEqual([[], DAY_MS, 3]);
+});
+
+test.each([
+  [false, undefined, 2],
+  [true, 30 * DAY_MS, 3],
+])("a new bucket of a source that an earlier release has mirrored; named: %p", async (beginsAgain, keepMs, level) => {
+  const site = await open();
+  await site.until(site.client.requireFeature("mirrors", ""));
+  await site.until(site.buckets.create("older", "", false, { copyOf: "http://source.test/older" }));
+  await site.start({ beginsAgain });
+  await site.caughtUp();
+  expect([(await site.status()).keepMs, site.cluster.superNode.map.storeLevel]).toEqual([keepMs, level]);
+});
+
+test("a copy that is deleted while its mirror runs gets its --keep again", async () => {
+  const site = await open();
+  await site.start({ keepMs: DAY_MS });
+  await site.caughtUp();
+  await site.until(site.buckets.remove(BUCKET, ""));
+  site.wait(65_000);
+  await site.receive("a", ["one", "two", "three"]);
+  expect([await site.contents("a"), (await site.status()).keepMs]).toEqual([["one", "two", "three"], DAY_MS]);
+});
+
+test("an overwrite that the source backdates does not change what the copy had at an earlier time", async () => {
+  const site = await open();
+  await site.start();
+  await site.receive("a", ["good"]);
+  const [{ atMs }] = site.source.objects.get("a");
+  site.wait(10_000);
+  const beforeMs = site.runtime.clock.wallMs() - 1;
+  site.source.write("a", "bad");
+  site.source.objects.get("a")[0].atMs = atMs + 1;
+  await site.caughtUp();
+  expect(await site.until(site.client.versionAt(`/${BUCKET}/a`, beforeMs))).toMatchObject({ version: 1 });
+  expect([await site.contents("a"), await site.differences()]).toEqual([["good", "bad"], {}]);
+});

@@ -1,0 +1,98 @@
+/** A whole cluster with an S3 gateway in this process: real sockets and files, but no executable. */
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { sign } from "aws4";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { type Client, connect } from "../../../src/client/connect.ts";
+import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
+import { serveDataNode } from "../../../src/datanode/serve.ts";
+import { type S3Options, type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
+import { parseXml, type XmlNode } from "../../../src/frontends/s3-protocol/parse-xml.ts";
+import { serveSuperNode } from "../../../src/supernode/serve.ts";
+
+interface Answer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly text: string;
+  /** Of an answer in XML. */
+  readonly xml: XmlNode | undefined;
+}
+
+export class ServedS3 {
+  /** The directory with the data of the servers. */
+  readonly root: string;
+  readonly client: Client;
+  gateway: S3Server;
+  /** Starts another gateway like the first one. */
+  readonly serve: () => Promise<S3Server>;
+  readonly #close: () => Promise<void>;
+
+  private constructor(
+    root: string,
+    client: Client,
+    gateway: S3Server,
+    serve: () => Promise<S3Server>,
+    close: () => Promise<void>,
+  ) {
+    this.root = root;
+    this.client = client;
+    this.gateway = gateway;
+    this.serve = serve;
+    this.#close = close;
+  }
+
+  /** `more`: options of the gateway. `serve`: starts the gateway of a secure cluster, with the token of its administrator. */
+  static async start(
+    more: Partial<S3Options> = {},
+    serve?: (admin: string) => Promise<S3Server>,
+    { isEncrypted = false } = {},
+  ): Promise<ServedS3> {
+    const root = mkdtempSync(join(tmpdir(), "qdfs-s3-"));
+    const runtime = realRuntime("warn");
+    const common = { host: "127.0.0.1", port: 0, httpPort: 0, runtime };
+    const quorum = { n: 1, w: 1, r: 1, name: "custom" };
+    const superNode = await serveSuperNode({ ...common, dataDir: join(root, "sn"), quorum, secure: serve !== undefined });
+    const { admin = superNode.grpc, join: entrance = superNode.grpc } = superNode.founded ?? {};
+    const addresses = [admin];
+    const keyFiles = isEncrypted ? { current: join(root, "key") } : undefined;
+    if (keyFiles) writeFileSync(keyFiles.current, randomBytes(32), { mode: 0o600 });
+    const node = await serveDataNode({
+      keyFiles,
+      ...common,
+      dataDir: join(root, "dn1"),
+      supernodes: [entrance],
+      zone: "",
+      weight: 100,
+      capacityBytes: 0,
+      scrubPeriodMs: SCRUB_PERIOD_MS,
+    });
+    const client = await connect({ addresses, cacheDir: null });
+    const options = { host: "127.0.0.1", port: 0, addresses, region: "us-east-1", runtime, ...more };
+    const start = async () => await (serve?.(admin) ?? serveS3(options));
+    return new ServedS3(root, client, await start(), start, async () => {
+      await client.close();
+      await node.drain();
+      await superNode.drain();
+      rmSync(root, { recursive: true, force: true });
+    });
+  }
+
+  /** Signs and sends a request, such as PUT to `/photos/a?tagging`. */
+  async send(method: string, path: string, body = "", headers: Readonly<Record<string, string>> = {}): Promise<Answer> {
+    const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey, region } = this.gateway;
+    const all = { "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD", ...headers };
+    const options = { service: "s3", region, method, host: new URL(endpoint).host, path, headers: all };
+    const signed = sign(options, { accessKeyId, secretAccessKey });
+    const answer = await fetch(`${endpoint}${path}`, { method, headers: signed.headers, ...(body !== "" && { body }) });
+    const text = await answer.text();
+    const xml = text.startsWith("<?xml") ? parseXml(text) : undefined;
+    return { status: answer.status, headers: answer.headers, text, xml };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.gateway.drain();
+    await this.#close();
+  }
+}

@@ -1,0 +1,90 @@
+/** Which of several gateways notifies a webhook. Time is virtual. */
+import { beforeEach, expect, test } from "bun:test";
+import type { ProgressByBucket } from "../../../src/core/bucket-settings/webhook-progress.ts";
+import { encodeLease, WebhookLease } from "../../../src/frontends/s3/webhooks/lease.ts";
+import { MemoryCluster } from "../../datanode/memory-cluster.ts";
+
+const NEVER = new AbortController().signal;
+const at = (position: string): ProgressByBucket => ({ photos: { since: "log-1", position } });
+
+let cluster: MemoryCluster;
+let first: WebhookLease;
+let second: WebhookLease;
+
+beforeEach(async () => {
+  cluster = new MemoryCluster();
+  const [a, b] = [await cluster.client("a"), await cluster.client("b")];
+  [first, second] = [new WebhookLease(a, cluster.runtime, "index"), new WebhookLease(b, cluster.runtime, "index")];
+  expect(await cluster.until(first.take(NEVER))).toEqual({});
+});
+
+/** Lets the second gateway wait for the lease. */
+function waitForLease(): { places: ProgressByBucket | undefined } {
+  const waiting: { places: ProgressByBucket | undefined } = { places: undefined };
+  void second.take(NEVER).then((places) => {
+    waiting.places = places;
+  });
+  return waiting;
+}
+
+test("as long as one notifies, the others wait", async () => {
+  const waiting = waitForLease();
+  for (let beat = 1; beat <= 6; beat += 1) {
+    cluster.runtime.advance(5_000);
+    expect(await cluster.until(first.keep(at(`log-${beat}`)))).toBe(true);
+  }
+  expect(waiting.places).toBeUndefined();
+});
+
+test("if it falls silent, another one goes on at its last position, and it learns of that", async () => {
+  const waiting = waitForLease();
+  await cluster.until(first.keep(at("log-7")));
+  expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 12_000)).toBe(false);
+  expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 12_000)).toBe(true);
+  expect(waiting.places).toEqual(at("log-7"));
+  await cluster.until(second.keep(at("log-9")));
+  expect(await cluster.until(first.keep(at("log-8")))).toBe(false);
+  await cluster.until(second.leave(at("log-10")));
+  expect(await cluster.until(first.take(NEVER))).toEqual(at("log-10"));
+});
+
+test("if it stops in good order, another one goes on at once", async () => {
+  const waiting = waitForLease();
+  cluster.runtime.advance(100);
+  await cluster.until(first.leave(at("log-7")));
+  expect(cluster.runtime.advanceUntil(() => waiting.places !== undefined, 6_000)).toBe(true);
+  expect(waiting.places).toEqual(at("log-7"));
+});
+
+test("it goes on while the cluster cannot store anything, and keeps its lease afterwards", async () => {
+  for (const node of [1, 2]) cluster.crash(node);
+  expect(await cluster.until(first.keep(at("log-7")))).toBe(true);
+  for (const node of [1, 2]) cluster.restart(node);
+  await cluster.until(first.keep(at("log-8")));
+  expect(await cluster.until(first.keep(at("log-9")))).toBe(true);
+  await cluster.until(first.leave(at("log-9")));
+  expect(await cluster.until(second.take(NEVER))).toEqual(at("log-9"));
+});
+
+test("the positions of very many buckets give up as few bookmarks as they must to fit", () => {
+  const progress = { since: "a-1_b-2", position: "a-3_b-4" };
+  const cursors = { one: progress, two: progress };
+  const wholeBytes = encodeLease("g", cursors, Infinity).length;
+  const without = (bytes) => {
+    const { places } = JSON.parse(Buffer.from(encodeLease("g", cursors, wholeBytes - bytes)).toString());
+    return Object.values(places).flatMap(({ since, position }) => [since, position]);
+  };
+  expect(without(0)).toEqual(["a-1_b-2", "a-3_b-4", "a-1_b-2", "a-3_b-4"]);
+  expect(without(8)).toEqual(["a-1", "a-3_b-4", "a-1", "a-3_b-4"]);
+  expect(without(9)).toEqual(["a-1", "a-3", "a-1", "a-3_b-4"]);
+});
+
+test("refused objects that do not fit are left out, and the position before them stays", () => {
+  const mark = { writtenAtMs: 1, version: 1 };
+  const objects = Array.from({ length: 100 }, (_, at) => ({ key: `key-${at}`, status: 400, first: mark, last: mark }));
+  const cursors = { one: { since: "a-1", position: "a-3", refused: { position: "a-9", count: 100, objects } } };
+  const within = (bytes) => JSON.parse(Buffer.from(encodeLease("g", cursors, bytes)).toString()).places.one;
+  expect(within(65_536)).toEqual(cursors.one);
+  expect(within(1_000)).toEqual({ ...cursors.one, refused: { position: "a-9", count: 100, objects: objects.slice(0, 3) } });
+  expect(within(100)).toEqual({ since: "a-1", position: "a-3" });
+});

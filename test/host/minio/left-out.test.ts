@@ -1,0 +1,127 @@
+/** The record of the objects that a move has left out, and their fetch, with a cluster and a source in memory. */
+import { expect, test } from "bun:test";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import { LeftOutRecord } from "../../../src/frontends/buckets/left-out.ts";
+import { fetchLeftOut } from "../../../src/frontends/s3/import/left-out.ts";
+import { BUCKET, openSite } from "../../frontends/s3/mirror/site.ts";
+import { LONG } from "../../support/long.ts";
+import { codeFrom } from "../../support/refusal.ts";
+
+const DAY_MS = 86_400_000;
+const NEW = Buffer.from("new");
+const pathOf = (key: string) => `/${BUCKET}/${key}`;
+
+/** Each key has these versions at the source. */
+async function moved(keys: readonly string[], versions: readonly (string | undefined)[] = ["old"], settings = {}) {
+  const hasVersions = versions.length > 1;
+  const site = await openSite({ hasVersions });
+  const { client, runtime, source, until } = site;
+  for (const key of keys) for (const content of versions) source.write(key, content);
+  await until(client.requireFeature("leftOutObjects", "it works"));
+  const record = (hasList: boolean) =>
+    until(new LeftOutRecord(client, BUCKET).add(keys.map(pathOf), hasList, "", () => undefined));
+  await record(false);
+  await until(
+    site.buckets.create(BUCKET, "", false, { leftOut: "pending", versioned: hasVersions ? [{ fromMs: 0 }] : [], ...settings }),
+  );
+  const fetch = async (dryRun = false) => {
+    const failures = [];
+    const attempt = (path, work) =>
+      work().catch(({ code }) => {
+        report.failed = failures.push(`${path} ${code}`);
+      });
+    const report = { failed: 0, attempt };
+    const context = { report, output: { row() {} }, progress: { advance() {} }, by: "" };
+    return { ...(await fetchLeftOut({ client, runtime, remote: source, bucket: BUCKET, dryRun, ...context })), failures };
+  };
+  const passMonths = () => {
+    site.cluster.skewAllClocks(90 * DAY_MS);
+    site.wait(DAY_MS / 24);
+  };
+  const state = async () => (await until(site.buckets.readSettings(BUCKET))).leftOut;
+  return { ...site, record, fetch, passMonths, state };
+}
+
+test.if(LONG)("only recorded keys are fetched, and none that was written or deleted, even after a purge", async () => {
+  const many = Array.from({ length: 110 }, (_, index) => `many/ü\n${index}`);
+  const site = await moved(["written", "deleted", "both", "renamed", "dir/a", "dir2", ...many]);
+  const { client, until } = site;
+  site.source.write("unrecorded", "old");
+  expect((await until(client.names(pathOf(""), { deleted: true, after: pathOf("") }))).entries).toEqual([]);
+  for (const key of ["written", "both", "temporary"]) await until(client.put(pathOf(key), NEW));
+  for (const key of ["deleted", "both"]) await until(client.remove(pathOf(key)));
+  await until(client.move(pathOf("temporary"), pathOf("renamed")));
+  expect(await until(site.buckets.strikeLeftOut(pathOf("dir")))).toBe(1);
+  expect(await until(codeFrom(client.put(pathOf("dir2"), NEW, { ifVersion: { version: 1 } })))).toBe("VERSION_DIFFERS");
+  await until(client.purge("/", { trash: true, versions: true }));
+  site.cluster.crash(1);
+  site.cluster.restart(1);
+  site.passMonths();
+  expect(await site.versions("deleted")).toEqual([]);
+  await site.record(true);
+
+  expect(await until(site.fetch(true))).toMatchObject({ copied: 111, skipped: 5 });
+  expect([await site.state(), site.source.reads]).toEqual(["pending", 0]);
+  expect(await until(site.fetch())).toMatchObject({ copied: 111, skipped: 5, failures: [] });
+  for (const key of ["deleted", "both", "dir/a", "unrecorded"]) expect(await site.contents(key)).toEqual([]);
+  for (const key of ["written", "renamed"]) expect(await site.contents(key)).toEqual(["new"]);
+  for (const key of ["dir2", many[109]]) expect(await site.contents(key)).toEqual(["old"]);
+  expect([await site.state(), (await until(site.fetch())).copied]).toEqual(["fetched", 0]);
+});
+
+test.each([[["old"]], [["1", "2", "3"]]])("a write or delete at any moment of a fetch of %j wins", async (versions) => {
+  const keys = Array.from({ length: 30 }, (_, index) => `${index}`);
+  const site = await moved(keys, versions);
+  const changes = new Map();
+  const read = site.source.read.bind(site.source);
+  const change = async (key: string) => {
+    await sleep(site.runtime.timers, 3 * versions.length * Number(key));
+    await (Number(key) % 2 ? site.client.put(pathOf(key), NEW) : site.client.remove(pathOf(key)));
+  };
+  site.source.read = (object, work) => {
+    if (!changes.has(object.key)) changes.set(object.key, change(object.key));
+    return read(object, work);
+  };
+  const { copied, skipped, failures } = await site.until(site.fetch());
+  await site.until(Promise.all(changes.values()));
+  expect([copied > 0, skipped > 0, failures]).toEqual([true, true, []]);
+  for (const key of keys) expect((await site.contents(key)).at(-1)).toBe(Number(key) % 2 ? "new" : undefined);
+});
+
+test.if(LONG)("an interrupted fetch resumes despite lifecycle rules, and two fetches store nothing twice", async () => {
+  const versions = ["1", undefined, "2", "3", "4"];
+  const site = await moved(["a"], versions, { lifecycle: [{ id: "all", prefix: "", tags: {}, expireAfterMs: DAY_MS }] });
+  site.source.onRequest = async () => {
+    if ((await site.client.head(pathOf("a")))?.version === 3) throw new QdfsError("NODE_UNREACHABLE", "cut");
+  };
+  expect((await site.until(site.fetch())).failures).toEqual(["/photos/a NODE_UNREACHABLE"]);
+  await site.until(site.client.put(pathOf("expires"), NEW));
+  site.passMonths();
+  expect(await site.contents("expires")).toEqual(["new", undefined]);
+  site.source.onRequest = async () => {};
+  await site.until(Promise.all([site.fetch(), site.fetch()]));
+  expect(await site.contents("a")).toEqual(versions);
+});
+
+test("an object that is missing or has an unreadable version stays in the record, until its bucket is deleted", async () => {
+  const site = await moved(["damaged", "missing"], ["1", "22"]);
+  site.source.objects.delete("missing");
+  const read = site.source.read.bind(site.source);
+  site.source.read = (object, work) =>
+    object.sizeBytes === 2 ? Promise.reject(new QdfsError("CORRUPT", "")) : read(object, work);
+  expect((await site.until(site.fetch())).failures.sort()).toEqual(["/photos/damaged CORRUPT", "/photos/missing NOT_FOUND"]);
+  expect([await site.state(), await site.contents("damaged")]).toEqual(["pending", []]);
+  expect(await site.until(site.client.leftOut.read(pathOf("missing")))).toBeDefined();
+  await site.until(site.buckets.remove(BUCKET, ""));
+  expect(await site.until(site.client.leftOut.read(pathOf("missing")))).toBeUndefined();
+});
+
+test("an object that MinIO serves but does not list is fetched, too", async () => {
+  const site = await moved(["a", "a/b"], []);
+  for (const key of ["a", "a/b"])
+    site.source.write(key, "old", { "content-length": "3", "last-modified": new Date(1e12).toUTCString() });
+  site.source.unlisted.add("a/b");
+  expect(await site.until(site.fetch())).toMatchObject({ copied: 2, failures: [] });
+  expect(await site.versions("a/b")).toMatchObject([{ sizeBytes: 3, writtenAtMs: 1e12 }]);
+});
