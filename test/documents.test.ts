@@ -65,10 +65,9 @@ test("no document keeps a diary", () => {
   expect(written.flatMap((document) => diaryIn(read(document)).map((sign) => `${document}: ${sign}`))).toEqual([]);
 });
 
-test("dates of runs, commit ids and plans make a diary, but examples and released formats do not", () => {
+test("dates of runs, commit ids and plans make a diary, but examples do not", () => {
   expect(diaryIn("It took 3 s (2026-12-24, `e6531bb`). More is planned.")).toEqual(["2026-12-24", "e6531bb", "is planned"]);
   expect(diaryIn("```text\n2026-12-24 e6531bb\n```\n5242880 bytes were defaced")).toEqual([]);
-  expect(diaryIn("## Released formats\n\n| a6c85b6 | 1 |\n\n## Next\n\nc9786a70")).toEqual(["c9786a70"]);
 });
 
 test("the index links to every page", () => {

@@ -38,7 +38,7 @@ export class SnapshotAge {
   }
 }
 
-/** Alarms while a restored cluster waits for disks. */
+/** Returns the alarm text for DataNodes that have not returned since `--restored`. */
 export function formatMissingNodes(map: ClusterMap): readonly string[] {
   const names = map.nodes.filter((node) => isUntouched(map, node)).map(({ number }) => nodeName(number));
   if (names.length === 0) return [];

@@ -27,7 +27,7 @@ import type {
   StatusRequest,
 } from "../core/wire/messages.ts";
 import { type Node, NodeState, type WorkerReport } from "../core/wire/messages.ts";
-import type { Contact, Unreached } from "./catalogue/log-follower.ts";
+import type { NodeReachability, Unreached } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";
 import { storageStatus } from "./monitoring/storage-status.ts";
@@ -48,7 +48,7 @@ export interface StatusInput {
   readonly elsewhere: (number: NodeNumber) => string;
   readonly unreached: (number: NodeNumber) => Unreached | undefined;
   /** Set if this SuperNode does not lead a majority, when neither heartbeats nor the map say which DataNodes are up. */
-  readonly contact?: ((number: NodeNumber) => Contact | undefined) | undefined;
+  readonly reachability?: ((number: NodeNumber) => NodeReachability | undefined) | undefined;
   readonly formatWaiting: (number: NodeNumber) => string;
   readonly formatRefusal: (number: NodeNumber) => string;
   readonly adaptive: AdaptiveStatus | null;
@@ -121,7 +121,7 @@ export function statusReply(given: StatusInput, { partitions, peers, workers }: 
     clusterId: map.clusterId,
     mapVersion: map.version,
     policy: map.policy,
-    state: stateOf(asReported(map, { nodes, raised }), { raised, storage }, input.contact === undefined),
+    state: stateOf(asReported(map, { nodes, raised }), { raised, storage }, input.reachability === undefined),
     storage,
     files: sum.files,
     bytes: sum.sizeBytes,
@@ -164,16 +164,16 @@ function workersOf({ number, state }: Node, { liveness }: StatusInput): readonly
 }
 
 /** The map with what this SuperNode knows at first hand about the DataNodes. */
-function observedMap({ map, liveness, contact }: StatusInput): ObservedMap {
+function observedMap({ map, liveness, reachability }: StatusInput): ObservedMap {
   const nodes = map.nodes.map((node): Node => {
-    const asked = contact?.(node.number);
+    const asked = reachability?.(node.number);
     if (asked !== undefined) return { ...node, state: asked.answers ? NodeState.UP : NodeState.DOWN };
     // A node counts as up again only once the map says so, because clients do not use it before that.
     const { state = node.state, isFull = false } = liveness(node.number) ?? {};
     return { ...node, state: node.state === NodeState.UP ? state : node.state, full: node.full || isFull };
   });
   const health = nodes.flatMap(({ number, state }) => {
-    const said = contact === undefined ? liveness(number)?.heartbeat?.health : contact(number)?.health;
+    const said = reachability === undefined ? liveness(number)?.heartbeat?.health : reachability(number)?.health;
     return said && state === NodeState.UP ? [[number, said] as const] : [];
   });
   return withHealth({ ...map, nodes }, new Map(health));

@@ -315,7 +315,7 @@ export class SuperNode implements SuperNodeCalls {
         logAlarm: (number) => followers.alarm(number),
         elsewhere: (number) => followers.elsewhere(number),
         unreached: (number) => followers.unreached(number),
-        contact: this.leads && isMajority(map, peers.isUp) ? undefined : (number) => followers.contact(number),
+        reachability: this.leads && isMajority(map, peers.isUp) ? undefined : (number) => followers.reachability(number),
         backedUpAtMs: backups?.backedUpAtMs ?? 0,
         isExposed: isExposed === true && isOpen(map),
         own: [...(alarms?.() ?? []), ...formatMissingNodes(map)],

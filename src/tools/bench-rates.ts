@@ -8,7 +8,3 @@ export interface KindRates {
   readonly p99Ms: number;
   readonly maxMs: number;
 }
-
-export interface BenchRates {
-  readonly operations: { readonly put: KindRates; readonly get: KindRates };
-}

@@ -6,6 +6,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
+import { sumBy } from "../core/base/arithmetic.ts";
 import { sha256 } from "../core/base/checksum.ts";
 import { Exit } from "../core/base/errors.ts";
 import { ROOT } from "./repository.ts";
@@ -74,16 +75,15 @@ async function worker(): Promise<void> {
 }
 
 await Promise.all(Array.from({ length: availableParallelism() }, worker));
-const sum = (of: (piece: Piece) => number): number => pieces.reduce((total, piece) => total + of(piece), 0);
-const faults = sum((piece) => Object.values(piece.faults).reduce((total, count) => total + count, 0));
-const violations = sum((piece) => piece.violations);
+const faults = sumBy(pieces, (piece) => Object.values(piece.faults).reduce((total, count) => total + count, 0));
+const violations = sumBy(pieces, (piece) => piece.violations);
 const summary = {
   code,
   recipe: RECIPE,
   firstSeed: Number(start),
-  seeds: sum((piece) => piece.seeds),
+  seeds: sumBy(pieces, (piece) => piece.seeds),
   violations,
-  opsChecked: sum((piece) => piece.opsChecked),
+  opsChecked: sumBy(pieces, (piece) => piece.opsChecked),
   faults,
   failed: pieces.flatMap((piece) => piece.failed),
 };

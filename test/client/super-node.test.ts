@@ -3,7 +3,7 @@ import { LEADERLESS_MS, REACH_SUPERNODE_MS } from "../../src/client/cluster/supe
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { WATCH_WAIT_MS } from "../../src/core/limits.ts";
-import { SUPERNODE_HEDGE_MS } from "../../src/core/routing/inquiry.ts";
+import { SUPERNODE_HEDGE_MS } from "../../src/core/routing/hedged-request.ts";
 import { testCluster, testMap } from "./fakes.ts";
 
 const ALL = ["a:1", "b:1", "c:1"];

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { bucketName } from "../../src/core/base/register-name.ts";
-import { DAY_MS } from "../../src/core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../src/core/base/units.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { withClusterTime } from "../../src/core/cluster/time/running-time.ts";
 import { clockFindings } from "../../src/core/doctor/clocks.ts";

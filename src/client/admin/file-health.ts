@@ -4,7 +4,7 @@
  * write. Writes nothing.
  */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf } from "../../core/base/errors.ts";
@@ -164,7 +164,7 @@ export async function storesOf(
     const asked = confirmsOf(map, path, version).flatMap(({ node, confirm }) =>
       (!hasFeature(map, "erasureCoding") ? [confirm] : withStripes(confirm)).map((part) => ({ node, confirm: part })),
     );
-    await several(asked, CONFIRMS_IN_FLIGHT, async ({ node, confirm }) => {
+    await forEachConcurrently(asked, CONFIRMS_IN_FLIGHT, async ({ node, confirm }) => {
       const isAsked = live?.has(node) ?? true;
       const answer = isAsked ? await answerOf(ports.peers.session(node).call(0, { confirm }, QUORUM_TIMEOUT_MS)) : undefined;
       const missing = answer?.confirmed ? new Set(answer.confirmed.missing) : undefined;

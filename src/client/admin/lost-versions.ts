@@ -3,7 +3,7 @@
  * They may be old versions, or in the trash, so a check of the current files does not show them. Writes nothing.
  */
 import { checksumOf } from "../../core/base/checksum.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { fileOf, isArchivedName, isInternalName } from "../../core/base/register-name.ts";
@@ -29,7 +29,7 @@ export async function lostVersions(
   const named = new Set(raised.flatMap(({ alarm }) => (alarm.kind === "corrupt" ? (alarm.paths ?? []) : [])));
   const registers = [...named].filter((name) => !isInternalName(name) || isArchivedName(name)).slice(0, FILES_MAX);
   const lost: LostVersion[] = [];
-  await several(registers, FILES_IN_FLIGHT, async (register) => {
+  await forEachConcurrently(registers, FILES_IN_FLIGHT, async (register) => {
     const { held } = await headsOf(ports, register, live);
     const [newest] = [...held.values()].toSorted((a, b) => compareBallots(b.ballot, a.ballot));
     const head = newest && readableHead(newest.head);

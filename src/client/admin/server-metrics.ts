@@ -1,6 +1,6 @@
 /** Fetches the Prometheus metrics of every server. */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
@@ -20,7 +20,7 @@ export async function serverMetrics({ holder }: ReadPorts): Promise<ReadonlyMap<
       .map(({ number, grpc }) => [nodeName(number), grpc] as const),
   ];
   const texts = new Map<string, string | undefined>(servers.map(([name]) => [name, undefined]));
-  await several(servers, SERVERS_AT_A_TIME, async ([name, address]) => {
+  await forEachConcurrently(servers, SERVERS_AT_A_TIME, async ([name, address]) => {
     if (address !== NO_ADDRESS) texts.set(name, await holder.server(address).metrics?.());
   });
   return texts;

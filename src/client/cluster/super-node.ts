@@ -10,7 +10,7 @@ import { detailsOf, isUntrustedServer } from "../../core/base/error-details.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
-import { type Answered, Inquiry, SUPERNODE_HEDGE_MS } from "../../core/routing/inquiry.ts";
+import { type Answered, HedgedRequest, SUPERNODE_HEDGE_MS } from "../../core/routing/hedged-request.ts";
 import type { ControlServers } from "./control-servers.ts";
 import type { MapHolder } from "./map-holder.ts";
 
@@ -92,7 +92,7 @@ export class SuperNodes {
     const { reachMs } = options;
     const beganMs = clock.monotonicMs();
     const failures = new Failures();
-    const inquiry = new Inquiry({
+    const hedged = new HedgedRequest({
       runtime: this.#runtime,
       ask: (address) => ask(this.#servers.at(address)),
       onFailure: (error, address) => failures.add(error, address),
@@ -104,22 +104,22 @@ export class SuperNodes {
       const usualMs = Math.max(REACH_SUPERNODE_MS, this.#absentMs) + (isSeveral ? others * hedgeMs : 0);
       const deadlineMs = () => beganMs + (reachMs ?? Math.max(usualMs, isSeveral && failures.isLeaderless ? LEADERLESS_MS : 0));
       const addresses = this.#addresses();
-      let answered = await inquiry.round(addresses, hedgeMs, deadlineMs());
+      let answered = await hedged.round(addresses, hedgeMs, deadlineMs());
       if (answered === undefined) {
-        const isAbsent = inquiry.open.size === 0 && !failures.isPassing && !(isSeveral && failures.isLeaderless);
+        const isAbsent = hedged.open.size === 0 && !failures.isPassing && !(isSeveral && failures.isLeaderless);
         const endMs = isAbsent ? Math.min(deadlineMs(), beganMs + this.#absentMs) : deadlineMs();
         const isLast = clock.monotonicMs() + RETRY_MAX_MS > endMs;
         // The DataNodes may know of a SuperNode that was recovered elsewhere, has joined, or has taken over.
-        if (!isLast || inquiry.open.size > 0) void this.#holder.refresh();
+        if (!isLast || hedged.open.size > 0) void this.#holder.refresh();
         const pauseMs = () => backoffMs(random, RETRY_BASE_MS, tries, isSeveral ? TAKE_OVER_RETRY_MS : RETRY_MAX_MS);
-        answered = isLast ? await inquiry.wait(endMs) : await inquiry.wait(clock.monotonicMs() + pauseMs(), () => true);
-        if (answered === undefined && isLast) throw failures.error(inquiry.open, isSeveral);
+        answered = isLast ? await hedged.wait(endMs) : await hedged.wait(clock.monotonicMs() + pauseMs(), () => true);
+        if (answered === undefined && isLast) throw failures.error(hedged.open, isSeveral);
       }
       if (answered === undefined) continue;
       const { isIncomplete } = options;
       if (isSeveral && isIncomplete?.(answered.answer)) {
         const untilMs = Math.min(deadlineMs(), clock.monotonicMs() + SECOND_OPINION_MS);
-        answered = (await this.#complete(inquiry, answered.address, isIncomplete, untilMs)) ?? answered;
+        answered = (await this.#complete(hedged, answered.address, isIncomplete, untilMs)) ?? answered;
       }
       this.#preferred = answered.address;
       return answered.answer;
@@ -128,14 +128,14 @@ export class SuperNodes {
 
   /** Asks the other SuperNodes for an answer that is complete. */
   async #complete<Answer>(
-    inquiry: Inquiry<Answer>,
+    hedged: HedgedRequest<Answer>,
     asked: string,
     isIncomplete: (answer: Answer) => boolean,
     untilMs: number,
   ): Promise<Answered<Answer> | undefined> {
-    const left = new Set(this.#holder.map.supernodes.filter((address) => address !== asked && !inquiry.open.has(address)));
+    const left = new Set(this.#holder.map.supernodes.filter((address) => address !== asked && !hedged.open.has(address)));
     for (;;) {
-      const answered = (await inquiry.round([...left], 0, untilMs)) ?? (await inquiry.wait(untilMs));
+      const answered = (await hedged.round([...left], 0, untilMs)) ?? (await hedged.wait(untilMs));
       if (answered === undefined || !isIncomplete(answered.answer)) return answered;
       left.delete(answered.address);
     }

@@ -5,7 +5,7 @@
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { type DetailsOf, detailsOf } from "../../core/base/error-details.ts";
 import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -253,7 +253,7 @@ export class Draft {
     const stored = ({ kind, start, sizeBytes, chunk }: Span): NamedChunk | undefined =>
       chunk ?? (kind === "zeros" ? this.#zeros.get(sizeBytes) : this.#sent.get(`${start} ${sizeBytes}`));
     const unsent = [...layout.entries()].filter(([, span]) => stored(span) === undefined);
-    await several(unsent, UPLOADS_MAX, async ([index, { start, sizeBytes }]) => {
+    await forEachConcurrently(unsent, UPLOADS_MAX, async ([index, { start, sizeBytes }]) => {
       const pieces = await this.read(start, sizeBytes);
       const fill = (buffer: Uint8Array): void => {
         let at = 0;

@@ -8,7 +8,7 @@
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import type { DetailsOf } from "../../core/base/error-details.ts";
 import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
@@ -337,8 +337,8 @@ class DirectoryMove {
       if (await this.#waitForMovesBelow(names, keepAlive)) names = await list();
       const movable = names.filter((name) => isRegisterName(this.#targetOf(name)));
       const entries = movable.map((name) => new EntryMove(this.#steps, name, this.#targetOf(name), keepAlive));
-      await several(entries, FILES_IN_FLIGHT, (entry) => entry.copy());
-      await several(entries, FILES_IN_FLIGHT, (entry) => entry.remove());
+      await forEachConcurrently(entries, FILES_IN_FLIGHT, (entry) => entry.copy());
+      await forEachConcurrently(entries, FILES_IN_FLIGHT, (entry) => entry.remove());
       for (const copied of entries.flatMap((entry) => entry.copied ?? [])) {
         this.#copiedAtMs = Math.max(this.#copiedAtMs, copied.copy.writtenAtMs);
         if (isMarker(copied.from)) this.#markers.set(copied.from, copied);
@@ -353,7 +353,7 @@ class DirectoryMove {
     const steps = this.#steps;
     if (this.#copiedAtMs === 0) return;
     const headers = { [TIME_SET_AFTER]: String(endOfMs(this.#copiedAtMs)) };
-    await several([...this.#markers], FILES_IN_FLIGHT, async ([name, { source, copy }]) => {
+    await forEachConcurrently([...this.#markers], FILES_IN_FLIGHT, async ([name, { source, copy }]) => {
       const [path, changedAtUs] = [this.#targetOf(name), this.#changedAtUs.get(name) ?? 0];
       const amend = { version: copy.version, random: copy.operation.random, headers, bypass: false };
       const attributes = { modified: timeOfUs(changedAtUs), metadata: {}, removed: [] };
@@ -368,7 +368,7 @@ class DirectoryMove {
   async #waitForMovesBelow(names: readonly Path[], keepAlive: () => Promise<void>): Promise<boolean> {
     const steps = this.#steps;
     let hasWaited = false;
-    await several(names.filter(isMarker), FILES_IN_FLIGHT, async (name) => {
+    await forEachConcurrently(names.filter(isMarker), FILES_IN_FLIGHT, async (name) => {
       await keepAlive();
       const marker = await steps.read(name);
       if (marker === undefined || !isMoving(marker)) return;

@@ -4,7 +4,7 @@ import { backoff, NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { RETRY_BASE_MS, WATCH_WAIT_MS } from "../../core/limits.ts";
-import { SUPERNODE_HEDGE_MS } from "../../core/routing/inquiry.ts";
+import { SUPERNODE_HEDGE_MS } from "../../core/routing/hedged-request.ts";
 import type { WatchedFile } from "../../core/wire/messages.ts";
 import { Kind } from "../../core/wire/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";

@@ -7,12 +7,12 @@
 
 import { createHmac, hkdfSync, type KeyObject } from "node:crypto";
 import { assert } from "../base/errors.ts";
+import { DAY_MS } from "../base/units.ts";
 import { validUntilMs } from "../cluster/time/expired-accounts.ts";
 import type { Random } from "../ports.ts";
 import type { Account, S3Key, SigningKey } from "../wire/messages.ts";
 import { NONCE_BYTES, sealed, unsealed } from "./sealing.ts";
 
-const DAY_MS = 24 * 3_600_000;
 /** A presigned URL is valid for up to seven days, and signed with the key of the day on which it was made. */
 const PAST_DAYS = 7;
 /** Keys for the next day are included, so that gateways keep working for a day without a SuperNode. */

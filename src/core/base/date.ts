@@ -1,5 +1,6 @@
 /** Dates as people type them. `Date.parse` takes 30 February for 2 March, and some forms for UTC but others for local time. */
 import { QdfsError } from "./errors.ts";
+import { DAY_MS } from "./units.ts";
 
 const DAY = /^(\d{4})[-/.](\d\d?|[a-z]{3,9})(?:[-/.](\d\d?))?(?=$|[t\s_z])/;
 const TIME = /^(?:(?:t|_|\s+)(\d\d?)(?::(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?\s*([ap]m)?)?\s*(.*)$/s;
@@ -8,7 +9,6 @@ const MONTHS = "january february march april may june july august september octo
 /** The zones that mail and JavaScript know by name, in hours behind UTC. */
 const ZONES = new Map(Object.entries({ edt: 4, est: 5, cdt: 5, cst: 6, mdt: 6, mst: 7, pdt: 7, pst: 8 }));
 const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
 
 /**
  * `2026-12-01`, `2026/12/01 9:00 pm`, `2026-12` or `2026-12-01T09:00:30+01:00`, in ms since the Unix epoch. Without a zone it is

@@ -14,7 +14,7 @@ const SIZES: ReadonlyMap<string, number> = new Map([
   ]),
 ]);
 
-const DAY_MS = 86_400e3;
+export const DAY_MS = 86_400e3;
 
 const DURATIONS: ReadonlyMap<string, number> = new Map(
   Object.entries({

@@ -82,8 +82,8 @@ export function chunkAt(
 }
 
 /**
- * The extents of a version with these chunks, in order. They may have any sizes. An extent of a single chunk says that its chunks
- * have at least `chunkSizeBytes`.
+ * The extents of a version with these chunks, in order. They may have any sizes. A one-chunk extent records the larger of its
+ * size and `chunkSizeBytes` as its chunk size.
  */
 export function extentsOf(chunks: readonly NamedChunk[], chunkSizeBytes: number): readonly Extent[] {
   const runs: { upload: string; first: number; checksums: string[]; fullBytes: number; sizeBytes: number }[] = [];

@@ -5,7 +5,7 @@
  * (reclaim-service.ts). Chunks are deleted by P22.
  */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { FREE_INODES_MIN, inodeGoalOf } from "../../core/base/inodes.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -297,7 +297,7 @@ export class AutoPurge {
     const { replica, runtime, store } = this.#parts;
     const undelivered = new Undelivered(this.#parts);
     let purgedThroughMs = 0;
-    await several(batch, PURGES_AT_ONCE, async (candidate) => {
+    await forEachConcurrently(batch, PURGES_AT_ONCE, async (candidate) => {
       for (const { path, successor } of candidate.targets) if (await undelivered.has(path, successor)) return;
       let [isPurged, afterMs] = [false, 0];
       for (const target of candidate.targets) {

@@ -1,6 +1,6 @@
 /** Scans a low disk once for the old versions whose purge would free space on it (P60). */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
@@ -139,7 +139,7 @@ export class CandidateScan {
 
   /** An item that cannot be examined now is not purged. The pause lets requests of clients in. */
   async #each<Item>(items: Iterable<Item>, work: (item: Item) => Promise<void>): Promise<void> {
-    await several(items, OWNERS_AT_ONCE, (item) => work(item).catch(ignoreFailure));
+    await forEachConcurrently(items, OWNERS_AT_ONCE, (item) => work(item).catch(ignoreFailure));
     await this.#worker.pause(1);
   }
 

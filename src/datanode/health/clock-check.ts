@@ -1,8 +1,7 @@
 /** Reads the clocks of the other machines for the cluster time (P59), stores that time, and raises the alarms about clocks. */
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
-import { formatDuration, isoTime } from "../../core/base/units.ts";
+import { DAY_MS, formatDuration, isoTime } from "../../core/base/units.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
-import { DAY_MS } from "../../core/cluster/retention/lifecycle.ts";
 import {
   isPossibleTime,
   looksLikePauses,

@@ -10,7 +10,7 @@ import { isNewerMap } from "../../core/cluster/map/map.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../core/limits.ts";
 import type { ControlConnection, ControlDialer, Runtime, SuperNodeApi } from "../../core/ports.ts";
-import { Inquiry } from "../../core/routing/inquiry.ts";
+import { HedgedRequest } from "../../core/routing/hedged-request.ts";
 import type { ClusterMap, MapReply, Node } from "../../core/wire/messages.ts";
 import { isAhead } from "./adopted-map.ts";
 
@@ -89,7 +89,7 @@ export class SuperNodes {
     const endMs = this.#runtime.clock.monotonicMs() + limitMs;
     const connections = this.#connections;
     const failures: unknown[] = [];
-    const inquiry = new Inquiry({
+    const hedged = new HedgedRequest({
       runtime: this.#runtime,
       ask: (address) => this.#callAt(address, run),
       onFailure: (error) => {
@@ -100,8 +100,8 @@ export class SuperNodes {
     const isLeaderless = (): boolean => failures.some((error) => codeOf(error) === "SUPERSEDED");
     // While no SuperNode leads, do not wait for an unresponsive one, because it is probably the former leader.
     const answered =
-      (await inquiry.round(addresses, hedgeMs, endMs)) ??
-      (await inquiry.wait(endMs, () => inquiry.open.size > 0 && !isLeaderless()));
+      (await hedged.round(addresses, hedgeMs, endMs)) ??
+      (await hedged.wait(endMs, () => hedged.open.size > 0 && !isLeaderless()));
     if (answered === undefined) {
       const decided = failures.find(isAwaitingFence);
       throw (

@@ -27,7 +27,7 @@
  * cluster has no bursts of CPU time. A failed repair is retried up to ten times, and then with each whole comparison.
  */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
@@ -301,7 +301,7 @@ export class AntiEntropy {
 
   async #repairAll(peer: NodeNumber, found: readonly Difference[]): Promise<void> {
     await this.worker.pause(COMPARE_AGAIN_MS);
-    await several(found, COMPARE_REPAIRS_IN_FLIGHT, async (one) => {
+    await forEachConcurrently(found, COMPARE_REPAIRS_IN_FLIGHT, async (one) => {
       if (this.worker.isStopped) return;
       try {
         const repaired = await this.#repairOne(peer, one);

@@ -10,7 +10,7 @@
  * bytes between DataNodes for a write of 100 bytes (catch-up-cost.test.ts).
  */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
@@ -248,7 +248,7 @@ export class CatchUp {
       await sleep(this.#runtime.timers, CATCH_UP_GRACE_MS);
     }
     let taken = Number.POSITIVE_INFINITY;
-    await several(missed, this.#worker.hasClients ? CATCH_UP_BUSY_IN_FLIGHT : CATCH_UP_IN_FLIGHT, async (change) => {
+    await forEachConcurrently(missed, this.#worker.hasClients ? CATCH_UP_BUSY_IN_FLIGHT : CATCH_UP_IN_FLIGHT, async (change) => {
       if (this.#worker.isStopped || !this.#missed(change)) return;
       try {
         await this.#take(peer, change.path);

@@ -5,7 +5,7 @@
  * returns, with `qdfs scrub`, and every hour.
  */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import type { NodeStore, StripeRow } from "../../core/datanode-ports.ts";
@@ -113,7 +113,7 @@ export class StripeAudit {
   }
 
   async #check(chunks: readonly ChunkId[]): Promise<void> {
-    await several(chunks, CHECKS_IN_FLIGHT, async (chunk) => {
+    await forEachConcurrently(chunks, CHECKS_IN_FLIGHT, async (chunk) => {
       try {
         if (!this.worker.isStopped) await this.#parts.stripeSteps.check(chunk, false);
       } catch (error) {

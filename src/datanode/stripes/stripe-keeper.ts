@@ -8,7 +8,7 @@
  */
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { roomToKeepBytes } from "../../core/cluster/capacity/storage.ts";
@@ -236,7 +236,7 @@ export class StripeKeeper {
       .values()
       .filter((task) => this.#isDue(task, isYielding))
       .toArray();
-    await several(due, STEPS_IN_FLIGHT, async (task) => {
+    await forEachConcurrently(due, STEPS_IN_FLIGHT, async (task) => {
       // Clients may have become active since the tasks were chosen.
       const isStillDue = clock.monotonicMs() < endMs && this.#isDue(task, this.worker.share < 1);
       if (isStillDue && !this.worker.isStopped) await this.#run(task);

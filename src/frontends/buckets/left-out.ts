@@ -7,7 +7,7 @@
  */
 
 import type { Client } from "../../client/client.ts";
-import { inParallel, several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently, inParallel } from "../../core/base/concurrency/parallel.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { parseJson } from "../../core/base/json.ts";
@@ -35,7 +35,7 @@ export class LeftOutRecord {
     const listed = new Set<string>();
     if (hasList) for await (const path of this.paths()) listed.add(path);
     const added = paths.filter((path) => !listed.has(path));
-    await several(added, FILES_IN_FLIGHT, async (path) => {
+    await forEachConcurrently(added, FILES_IN_FLIGHT, async (path) => {
       await pace();
       await this.#client.leftOut.add(path).catch((error: unknown) => {
         if (codeOf(error) !== "ALREADY_EXISTS") throw error;

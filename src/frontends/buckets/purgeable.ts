@@ -1,7 +1,7 @@
 /** Estimates for `qdfs doctor` how much space automatic purging could free. */
 
 import type { Client } from "../../client/client.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { isExpected } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "./buckets.ts";
@@ -19,7 +19,7 @@ export async function purgeableBytes(client: Client, runtime: Runtime): Promise<
   const [buckets, mirrors] = [new Buckets(client, runtime), new Mirrors(client, runtime)];
   try {
     let exemptBytes = 0;
-    await several(await buckets.list(), BUCKETS_AT_ONCE, async ({ name }) => {
+    await forEachConcurrently(await buckets.list(), BUCKETS_AT_ONCE, async ({ name }) => {
       if ((await buckets.versioned(name)).length === 0 && (await mirrors.state(name)) === undefined) return;
       const sizeBytes = await bytesBelow(`/${name}`);
       exemptBytes += sizeBytes;

@@ -1,7 +1,7 @@
 /** Splits the bytes of a directory into current data, old versions and the trash. */
 
 import type { Client } from "../../client/client.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
@@ -45,7 +45,7 @@ export async function usageOf(
   if (plain.sizes.trashBytes === 0 || plain.reply.incomplete !== "") return plain;
   const top = path === ROOT ? await Array.fromAsync(client.list(ROOT)) : [{ path, directory: true }];
   let behindMarkersBytes = 0;
-  await several(
+  await forEachConcurrently(
     top.filter(({ directory }) => directory),
     FILES_IN_FLIGHT,
     async (entry) => {

@@ -172,8 +172,8 @@ export class Authorizer {
   }
 
   /** An authorizer for a sub-request of this request, such as one delete of a batch. */
-  asIf(asked: OperationRequest): Authorizer {
-    return new Authorizer(this.#owners, { ...this.#conditionContext, ...asked });
+  asIf(call: OperationRequest): Authorizer {
+    return new Authorizer(this.#owners, { ...this.#conditionContext, ...call });
   }
 
   /** Checks a permission that turns out to be required only while the request runs. @throws S3Error AccessDenied */

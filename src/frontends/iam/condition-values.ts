@@ -5,7 +5,7 @@
  */
 
 import type { FileVersion } from "../../client/types.ts";
-import { DAY_MS } from "../../core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../core/base/units.ts";
 import { LOCK } from "../../core/cluster/retention/locks.ts";
 import { TAGGING, type Tags, tagsIn, tagsOf } from "../s3-protocol/attributes.ts";
 import { cannedAclIn } from "../s3-protocol/canned-acl.ts";
@@ -55,7 +55,7 @@ export function contextFor(caller: CallerContext, need: RequiredPermission, pref
   return { ...caller, request, operation, document: undefined };
 }
 
-type Reader = (circumstances: ConditionContext, need: RequiredPermission) => string | readonly string[] | undefined;
+type Reader = (context: ConditionContext, need: RequiredPermission) => string | readonly string[] | undefined;
 
 /** These operations add to an upload, whose object was described and authorized when the upload began. */
 const CONTINUING = ["UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
@@ -65,12 +65,12 @@ const DESCRIBING = /^s3:(?:x-amz-(?!copy-source|content-sha256)|object-lock-|req
 
 const header =
   (name: string): Reader =>
-  (asked) =>
-    usedHeader(asked, name);
+  (context) =>
+    usedHeader(context, name);
 const parameter =
   (name: string): Reader =>
-  (asked) =>
-    usedParameter(asked, name);
+  (context) =>
+    usedParameter(context, name);
 
 const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "aws:currenttime": ({ nowMs }) => new Date(nowMs).toISOString(),
@@ -98,15 +98,15 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "s3:if-match": header("if-match"),
   "s3:if-none-match": header("if-none-match"),
   "s3:max-keys": parameter("max-keys"),
-  "s3:object-lock-legal-hold": (asked) => asked.document?.textOf("Status") ?? usedHeader(asked, LOCK.HOLD),
-  "s3:object-lock-mode": (asked) => asked.document?.textOf("Mode") ?? usedHeader(asked, LOCK.MODE),
+  "s3:object-lock-legal-hold": (context) => context.document?.textOf("Status") ?? usedHeader(context, LOCK.HOLD),
+  "s3:object-lock-mode": (context) => context.document?.textOf("Mode") ?? usedHeader(context, LOCK.MODE),
   "s3:object-lock-remaining-retention-days": retainUntil((untilMs, nowMs) => String(Math.ceil((untilMs - nowMs) / DAY_MS))),
   "s3:object-lock-retain-until-date": retainUntil((untilMs) => new Date(untilMs).toISOString()),
   "s3:objectcreationoperation": ({ operation }) => String(CREATING.includes(operation.name)),
   // A listing without a prefix is equivalent to one with an empty prefix. So is the change feed, which cannot have one.
-  "s3:prefix": (asked) =>
-    usedParameter(asked, "prefix") ??
-    (asked.operation.query.has("prefix") || asked.operation.name === "GetBucketChanges" ? "" : undefined),
+  "s3:prefix": (context) =>
+    usedParameter(context, "prefix") ??
+    (context.operation.query.has("prefix") || context.operation.name === "GetBucketChanges" ? "" : undefined),
   "s3:requestobjecttagkeys": (circumstances) => requestTags(circumstances).map(([name]) => name),
   "s3:versionid": (_, { versionId }) => versionId,
   "s3:x-amz-grant-full-control": header("x-amz-grant-full-control"),
@@ -120,11 +120,11 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
   "s3:x-amz-server-side-encryption-customer-algorithm": header("x-amz-server-side-encryption-customer-algorithm"),
   "s3:x-amz-website-redirect-location": header("x-amz-website-redirect-location"),
   // A request can spell each of these values in several ways. They are normalized, so that a Deny matches every spelling.
-  "s3:x-amz-acl": (asked) =>
-    asked.document?.first("AccessControlList") ? cannedAclIn(asked.document) : usedHeader(asked, "x-amz-acl"),
-  "s3:x-amz-copy-source": (asked) => usedHeader(asked, "x-amz-copy-source") && nameOf(copySource(asked)).slice(1),
-  "s3:x-amz-metadata-directive": (asked) => usedHeader(asked, "x-amz-metadata-directive")?.trim().toUpperCase(),
-  "s3:x-amz-storage-class": (asked) => usedHeader(asked, "x-amz-storage-class")?.toUpperCase(),
+  "s3:x-amz-acl": (context) =>
+    context.document?.first("AccessControlList") ? cannedAclIn(context.document) : usedHeader(context, "x-amz-acl"),
+  "s3:x-amz-copy-source": (context) => usedHeader(context, "x-amz-copy-source") && nameOf(copySource(context)).slice(1),
+  "s3:x-amz-metadata-directive": (context) => usedHeader(context, "x-amz-metadata-directive")?.trim().toUpperCase(),
+  "s3:x-amz-storage-class": (context) => usedHeader(context, "x-amz-storage-class")?.toUpperCase(),
 };
 const READER_OF: ReadonlyMap<string, Reader> = new Map(Object.entries(READERS));
 
@@ -155,9 +155,9 @@ function isCheckedElsewhere(key: string, circumstances: ConditionContext): boole
 
 /** Reads the retain-until date and normalizes it with `format`, because requests allow more time formats than policies. */
 function retainUntil(format: (untilMs: number, nowMs: number) => string): Reader {
-  return (asked) => {
-    const text = asked.document?.textOf("RetainUntilDate") ?? usedHeader(asked, LOCK.UNTIL);
-    return text ? format(parseTime(LOCK.UNTIL, text), asked.nowMs) : undefined;
+  return (context) => {
+    const text = context.document?.textOf("RetainUntilDate") ?? usedHeader(context, LOCK.UNTIL);
+    return text ? format(parseTime(LOCK.UNTIL, text), context.nowMs) : undefined;
   };
 }
 

@@ -6,9 +6,9 @@
 import { LOCK } from "../../core/cluster/retention/locks.ts";
 import { TAGGING } from "../s3-protocol/attributes.ts";
 import { PUBLIC_READ } from "../s3-protocol/canned-acl.ts";
-import type { SupportedOptions } from "../s3-protocol/demands.ts";
 import type { S3Request } from "../s3-protocol/request.ts";
 import { copySource, type Target } from "../s3-protocol/target.ts";
+import type { SupportedOptions } from "../s3-protocol/unsupported-input.ts";
 import { isTrue, oneOf } from "../s3-protocol/values.ts";
 import { type Action, OF_VERSION } from "./policy/actions.ts";
 
@@ -34,31 +34,31 @@ export function usedParameter({ request, operation }: OperationRequest, name: st
 }
 
 /** Whether the request is a copy that keeps the tags of its source, and therefore ignores `x-amz-tagging`. */
-export function inheritsTags(asked: OperationRequest): boolean {
+export function inheritsTags(call: OperationRequest): boolean {
   const name = "x-amz-tagging-directive";
-  return asked.operation.headers.has(name) && oneOf(name, usedHeader(asked, name), ["COPY", "REPLACE"]) !== "REPLACE";
+  return call.operation.headers.has(name) && oneOf(name, usedHeader(call, name), ["COPY", "REPLACE"]) !== "REPLACE";
 }
 
 export function permissionFor(action: Action, target: Target): RequiredPermission {
   return { ...target, action: target.versionId === undefined ? action : (OF_VERSION[action] ?? action) };
 }
 
-export function requiredPermissions(asked: OperationRequest): readonly RequiredPermission[] {
-  const { request, operation } = asked;
+export function requiredPermissions(call: OperationRequest): readonly RequiredPermission[] {
+  const { request, operation } = call;
   const { action } = operation;
-  const target = { bucket: request.bucket, key: request.key, versionId: usedParameter(asked, "versionId") };
-  const needs = [action, ...impliedActions(asked)].map((one) => permissionFor(one, target));
-  return operation.headers.has("x-amz-copy-source") ? [...needs, permissionFor("GetObject", copySource(asked))] : needs;
+  const target = { bucket: request.bucket, key: request.key, versionId: usedParameter(call, "versionId") };
+  const needs = [action, ...impliedActions(call)].map((one) => permissionFor(one, target));
+  return operation.headers.has("x-amz-copy-source") ? [...needs, permissionFor("GetObject", copySource(call))] : needs;
 }
 
-function impliedActions(asked: OperationRequest): readonly Action[] {
-  const sent = (name: string): string => usedHeader(asked, name) ?? "";
+function impliedActions(call: OperationRequest): readonly Action[] {
+  const sent = (name: string): string => usedHeader(call, name) ?? "";
   const isOn = (name: string): boolean => isTrue(name, sent(name));
   // The result of a write that is conditional on an ETag reveals the ETag, so it also requires GetObject.
   const comparesEtag = (): boolean => ["if-match", "if-none-match"].some((name) => !["", "*"].includes(sent(name).trim()));
   const bypass = () => isOn("x-amz-bypass-governance-retention") && "BypassGovernanceRetention";
   const only = (...actions: readonly (Action | false)[]) => actions.filter((one) => one !== false);
-  switch (asked.operation.action) {
+  switch (call.operation.action) {
     case "GetObjectAttributes":
       return ["GetObject"];
     case "DeleteObject":
@@ -66,7 +66,7 @@ function impliedActions(asked: OperationRequest): readonly Action[] {
     case "PutObject":
       return only(
         sent("x-amz-acl") === PUBLIC_READ && "PutObjectAcl",
-        sent(TAGGING) !== "" && !inheritsTags(asked) && "PutObjectTagging",
+        sent(TAGGING) !== "" && !inheritsTags(call) && "PutObjectTagging",
         sent(LOCK.MODE) !== "" && "PutObjectRetention",
         sent(LOCK.HOLD) !== "" && "PutObjectLegalHold",
         comparesEtag() && "GetObject",

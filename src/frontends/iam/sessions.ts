@@ -119,16 +119,16 @@ function parseSessionPolicy(text: string, { kind }: Identity["caller"]): Policy 
  */
 export function stsResult(
   identity: Identity,
-  asked: ReadonlyMap<string, string>,
+  parameters: ReadonlyMap<string, string>,
   nowMs: number,
   random: Random,
 ): { readonly action: string; readonly result: XmlElements } {
   const { caller: key, session } = identity;
-  const action = asked.get("Action");
+  const action = parameters.get("Action");
   if (action !== "AssumeRole" && action !== "GetCallerIdentity")
     throw refused(`the action ${action} of STS`, " It has only AssumeRole and GetCallerIdentity.");
   if (key.kind !== "user" && hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
-  if (action === "AssumeRole") return { action, result: assumeRole(identity, asked, nowMs, random) };
+  if (action === "AssumeRole") return { action, result: assumeRole(identity, parameters, nowMs, random) };
   const { Arn, id } = session === undefined ? { Arn: userArn(key.name), id: key.name } : assumedRole(key, session.name);
   return { action, result: { Arn, UserId: id, Account: ACCOUNT } };
 }
@@ -137,10 +137,10 @@ function assumedRole(key: Identity["caller"], sessionName: string): Record<"Arn"
   return { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${key.name}/${sessionName}`, id: `${key.name}:${sessionName}` };
 }
 
-function assumeRole(identity: Identity, asked: ReadonlyMap<string, string>, nowMs: number, random: Random): XmlElements {
+function assumeRole(identity: Identity, parameters: ReadonlyMap<string, string>, nowMs: number, random: Random): XmlElements {
   const { caller: key, session } = identity;
   if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
-  const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(asked);
+  const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(parameters);
   const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
   if (unknown !== undefined) throw refused(`${unknown[0]} in AssumeRole`);
   if (!/^\d+$/.test(duration)) throw invalidValue("DurationSeconds", duration);
@@ -152,7 +152,7 @@ function assumeRole(identity: Identity, asked: ReadonlyMap<string, string>, nowM
     throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
   const untilMs = Math.floor(nowMs / 1_000 + Number(duration)) * 1_000;
   const day = new Date(nowMs).toISOString().slice(0, 10).replaceAll("-", "");
-  const name = asked.get("RoleSessionName")?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;
+  const name = parameters.get("RoleSessionName")?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;
   const parent =
     key.kind === "user" ? { key: key.serviceAccount?.accessKey ?? key.name, user: key.sessionBinding } : { key: key.accessKey };
   const said: v.InferOutput<typeof Token> = { ...parent, day, untilMs, nonce: random.hex(16), name, policy };

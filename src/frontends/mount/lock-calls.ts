@@ -3,7 +3,7 @@
  * them, and falls back to local locks where the cluster cannot keep leases.
  */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { Pauses, pause } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -116,7 +116,9 @@ export class Locks implements LockCalls {
   async stop(): Promise<void> {
     this.#pauses.end();
     const ended = new AbortController();
-    const released = several([...this.#files.values()], FILES_IN_FLIGHT, (file) => file.stop()).finally(() => ended.abort());
+    const released = forEachConcurrently([...this.#files.values()], FILES_IN_FLIGHT, (file) => file.stop()).finally(() =>
+      ended.abort(),
+    );
     await Promise.race([released, pause(this.#ports.runtime.timers, STOP_MS, ended.signal)]);
   }
 

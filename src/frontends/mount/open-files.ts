@@ -1,7 +1,7 @@
 /** Opening, reading, writing and closing. An open reads the file's head, and a close commits. */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { assert, codeOf } from "../../core/base/errors.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
@@ -322,7 +322,7 @@ export class OpenFiles {
     // A change may be in progress, and so may the commit of a release. Both get the lock first.
     const nodes = [...tree.open];
     const files = nodes.flatMap(({ file, isDirty }) => (file !== undefined && (isDirty || !hasFailed(file)) ? [file] : []));
-    await several(nodes, FILES_IN_FLIGHT, (node) => tree.locked(node, () => this.#commitUnattended(node)));
+    await forEachConcurrently(nodes, FILES_IN_FLIGHT, (node) => tree.locked(node, () => this.#commitUnattended(node)));
     await this.#fetchMappedPages();
     for (const { file, path } of tree.open)
       if (file !== undefined && this.#tooLate.has(file))

@@ -3,7 +3,7 @@
 import { isLostToRival } from "../../client/files/one-winner.ts";
 import type { ObjectMoveOptions } from "../../client/objects.ts";
 import type { ChangeResult } from "../../client/types.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { assert, codeOf, ignoreFailure, messageOf } from "../../core/base/errors.ts";
@@ -76,7 +76,7 @@ class Renaming {
     const replaced = this.#to.parent.children?.get(this.#to.name);
     if (replaced !== undefined) tree.writable(replaced);
     // Commit open files first, because the chunks that they have already uploaded belong to the old path.
-    await several(tree.dirtyWithin(this.#fromPath), FILES_IN_FLIGHT, (node) => commit(tree, node));
+    await forEachConcurrently(tree.dirtyWithin(this.#fromPath), FILES_IN_FLIGHT, (node) => commit(tree, node));
 
     try {
       await this.#moveUntilDone(replaced, hasAllBelow);
@@ -205,7 +205,7 @@ class Renaming {
     }
     this.#moved(node);
     // Refresh the open files below the directory. Other nodes are refreshed when they are next used.
-    await several(this.#tree.openWithin(this.#toPath), FILES_IN_FLIGHT, (one) => this.#catchUp(one));
+    await forEachConcurrently(this.#tree.openWithin(this.#toPath), FILES_IN_FLIGHT, (one) => this.#catchUp(one));
   }
 
   #moved(node: Node): void {

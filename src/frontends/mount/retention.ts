@@ -6,7 +6,7 @@
 import type { Client } from "../../client/client.ts";
 import type { VersionId } from "../../client/objects.ts";
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { codeOf, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
@@ -75,7 +75,7 @@ export class Retention {
   async stop(): Promise<number> {
     await Promise.all(this.#running);
     let failed = 0;
-    await several([...this.#waiting], FILES_IN_FLIGHT, async ([node, waiting]) => {
+    await forEachConcurrently([...this.#waiting], FILES_IN_FLIGHT, async ([node, waiting]) => {
       waiting.tries = TRIES_MAX;
       if (!(await this.#begin(node))) failed += 1;
     });
@@ -99,7 +99,7 @@ export class Retention {
     if (waiting === undefined) return true;
     this.forget(node);
     try {
-      await several(waiting.versions, FILES_IN_FLIGHT, (made) => this.#lock(made));
+      await forEachConcurrently(waiting.versions, FILES_IN_FLIGHT, (made) => this.#lock(made));
       return true;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;

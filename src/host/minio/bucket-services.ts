@@ -1,7 +1,7 @@
 /** Moves the settings of a bucket that depend on how the servers were started: notification rules and default encryption. */
 
 import type { Client } from "../../client/client.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { EVENTS, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
 import type { Buckets } from "../../frontends/buckets/buckets.ts";
 import { type NewRule, presentPosition, requireSupportFor, rulesIn } from "../../frontends/s3/gateway/notification-rules.ts";
@@ -78,7 +78,7 @@ export async function storeServiceSettings(
   { client, buckets, by }: { readonly client: Client; readonly buckets: Buckets; readonly by: string },
 ): Promise<void> {
   if (moved.some(({ record }) => record.encryption !== undefined)) await client.requireEncryption();
-  await several(moved, BUCKETS_IN_FLIGHT, async ({ name, record: { notifications: rules = [], encryption } }) => {
+  await forEachConcurrently(moved, BUCKETS_IN_FLIGHT, async ({ name, record: { notifications: rules = [], encryption } }) => {
     if (encryption !== undefined) await buckets.change(name, (own) => ({ encryption: own.encryption ?? encryption }), by);
     if (rules.length === 0) return;
     await requireSupportFor(client, rules);

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { renameSync, statSync } from "node:fs";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { checkedName } from "../../core/base/register-name.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
@@ -252,7 +252,7 @@ async function verifyBucket(parts: SurveyParts, bucket: SurveyedBucket, inventor
   const startBytes = inventory.flush();
   let rest = bucket;
   const verifyBatch = async (batch: Set<Item>): Promise<void> => {
-    await several([...batch], READERS, async (item) => {
+    await forEachConcurrently([...batch], READERS, async (item) => {
       const [path, checksum, partTimesMs] = item;
       if (partTimesMs.length === 0) return;
       const object = readObject(parts.root, path);

@@ -30,7 +30,7 @@ export interface Unreached {
 const ANSWERS_MS = 2 * (CHANGES_WAIT_MS + QUORUM_TIMEOUT_MS);
 
 /** What the requests for its change log show about a DataNode. Every SuperNode knows this, whether it leads or not. */
-export interface Contact {
+export interface NodeReachability {
   readonly answers: boolean;
   /** The health that the DataNode reported in its last answer. */
   readonly health: NodeHealth | undefined;
@@ -80,7 +80,7 @@ export class LogFollower {
     this.#answeredMs = runtime.clock.monotonicMs();
   }
 
-  get contact(): Contact {
+  get reachability(): NodeReachability {
     return { answers: this.#runtime.clock.monotonicMs() - this.#answeredMs < ANSWERS_MS, health: this.#health };
   }
 

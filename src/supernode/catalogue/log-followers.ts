@@ -6,7 +6,7 @@ import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { ListingWait } from "./listing-wait.ts";
-import { type Contact, LogFollower, type Unreached } from "./log-follower.ts";
+import { LogFollower, type NodeReachability, type Unreached } from "./log-follower.ts";
 
 export interface LogFollowersParts {
   readonly runtime: Runtime;
@@ -76,8 +76,8 @@ export class LogFollowers {
     return this.#followers.get(number)?.unreached;
   }
 
-  contact(number: NodeNumber): Contact | undefined {
-    return this.#followers.get(number)?.contact;
+  reachability(number: NodeNumber): NodeReachability | undefined {
+    return this.#followers.get(number)?.reachability;
   }
 
   stop(): void {

@@ -1,4 +1,6 @@
 /** `qdfs du --reclaimable`: bytes of all copies that are only kept for a while or are about to be freed, and why. Pure. */
+
+import { sumBy } from "../../core/base/arithmetic.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { orphanAgeMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { UPLOAD_KEPT_MS } from "../../core/limits.ts";
@@ -36,23 +38,22 @@ export function reclaimable({ policy, live, trash, garbage }: ReclaimableInput):
     },
   ];
   if (garbage === undefined) return rows;
-  const sum = (of: (one: Garbage) => number): number => garbage.reduce((total, one) => total + of(one), 0);
-  const orphans = sum(({ orphanBytes }) => orphanBytes);
-  const doomed = sum(({ doomedBytes }) => doomedBytes);
+  const orphans = sumBy(garbage, ({ orphanBytes }) => orphanBytes);
+  const doomed = sumBy(garbage, ({ doomedBytes }) => doomedBytes);
   rows.push(
     {
       why: "unfinished-uploads",
-      count: sum(({ uploadChunks }) => uploadChunks),
-      sizeBytes: sum(({ uploadBytes }) => uploadBytes),
+      count: sumBy(garbage, ({ uploadChunks }) => uploadChunks),
+      sizeBytes: sumBy(garbage, ({ uploadBytes }) => uploadBytes),
       when: `${formatDuration(UPLOAD_KEPT_MS)} after they began, unless they are finished by then`,
     },
     {
       why: "orphan-chunks",
-      count: sum(({ orphanChunks }) => orphanChunks),
+      count: sumBy(garbage, ({ orphanChunks }) => orphanChunks),
       sizeBytes: orphans,
       when: `${formatDuration(orphanAgeMs(policy))} after they were found`,
     },
-    { why: "chunks-being-deleted", count: sum(({ doomedChunks }) => doomedChunks), sizeBytes: doomed, when: "now" },
+    { why: "chunks-being-deleted", count: sumBy(garbage, ({ doomedChunks }) => doomedChunks), sizeBytes: doomed, when: "now" },
   );
   return rows;
 }

@@ -1,9 +1,8 @@
 /** Records events for changes in a DataNode's reports: its alarms, and the number of copies that it has repaired. */
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
-import { formatCount, formatDuration } from "../../core/base/units.ts";
+import { DAY_MS, formatCount, formatDuration } from "../../core/base/units.ts";
 import { hasLittleSpace } from "../../core/cluster/capacity/space-warning.ts";
 import { ALARM_KINDS, type AlarmKind } from "../../core/cluster/health/alarm.ts";
-import { DAY_MS } from "../../core/cluster/retention/lifecycle.ts";
 import type { Clock } from "../../core/ports.ts";
 import type { HeartbeatRequest, Policy } from "../../core/wire/messages.ts";
 import type { EventLog } from "./event-log.ts";

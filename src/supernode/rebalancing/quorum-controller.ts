@@ -8,6 +8,8 @@
  *
  * States: resting → (a lasting reason) → changing → resting. Nothing is decided during a change.
  */
+
+import { sum } from "../../core/base/arithmetic.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { isOpen } from "../../core/cluster/accounts.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
@@ -22,7 +24,6 @@ import {
 } from "../../core/cluster/quorum/adaptive-quorum.ts";
 import { isInForce } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { ADAPTIVE } from "../../core/cluster/quorum/quorum-spec.ts";
-
 import type { Runtime } from "../../core/ports.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../core/supernode-ports.ts";
 import type { AdaptiveStatus, ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
@@ -162,9 +163,9 @@ export class QuorumController {
       reads.push(heard.reads >= last.reads ? heard.reads - last.reads : heard.reads);
       writes.push(heard.writes >= last.writes ? heard.writes - last.writes : heard.writes);
     }
-    const sum = isOpen(map) ? sumOf : sumWithoutOutlier;
-    this.#reads += sum(reads);
-    this.#writes += sum(writes);
+    const totalOf = isOpen(map) ? sum : sumWithoutOutlier;
+    this.#reads += totalOf(reads);
+    this.#writes += totalOf(writes);
   }
 
   /** The current request rates. The decayed counts equal those of a steady load over `spanSec`. */
@@ -266,12 +267,8 @@ export class QuorumController {
   }
 }
 
-function sumOf(counts: readonly number[]): number {
-  return counts.reduce((sum, count) => sum + count, 0);
-}
-
 /** Caps the busiest DataNode's count at the second highest, so that a compromised node cannot decide the quorum. */
 function sumWithoutOutlier(counts: readonly number[]): number {
   const [, second = 0] = counts.toSorted((a, b) => b - a);
-  return sumOf(counts.map((count) => Math.min(count, second)));
+  return sum(counts.map((count) => Math.min(count, second)));
 }

@@ -13,6 +13,7 @@
  * For this, the SuperNode need not know who has adopted which configuration: the scan takes care of its own barrier.
  */
 
+import { sumBy } from "../../core/base/arithmetic.ts";
 import { codeOf, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
@@ -152,7 +153,6 @@ export class Rebalancer {
     const changing = changingIn(map);
     if (changing.length + this.#moves.length === 0) return null;
     const carried = changing.flatMap(([partition]) => this.#carried.get(partition) ?? []);
-    const sum = (of: (one: Carried) => number): number => carried.reduce((total, one) => total + of(one), 0);
     const waits = carried.flatMap(({ of, waitsFor }) => (waitsFor === "" ? [] : [`partition ${of.partition}: ${waitsFor}`]));
     const blocked = [...this.#begins(map), ...this.#redirects].flatMap(({ next }) => this.#whyNot(map, next) ?? []);
     blocked.push(...[...this.#waitingForRoom(map).keys()].map((node) => `${nodeName(node)} has no room`));
@@ -164,9 +164,9 @@ export class Rebalancer {
       moving: changing.length,
       waiting: this.#moves.length,
       moved,
-      files: this.#moved.files + sum(({ files }) => files),
-      chunks: this.#moved.chunks + sum(({ chunks }) => chunks),
-      sizeBytes: this.#moved.sizeBytes + sum(({ sizeBytes }) => sizeBytes),
+      files: this.#moved.files + sumBy(carried, ({ files }) => files),
+      chunks: this.#moved.chunks + sumBy(carried, ({ chunks }) => chunks),
+      sizeBytes: this.#moved.sizeBytes + sumBy(carried, ({ sizeBytes }) => sizeBytes),
       // Reasons that block many partitions come first, because not all reasons are shown.
       waitsFor: [...new Set([...blocked, ...waits])].slice(0, WAITS_SHOWN),
       copied: moved + carried.filter(({ done }) => done).length,

@@ -3,7 +3,7 @@ import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { chromium, type Page } from "playwright-core";
 import { connect } from "../../client/connect.ts";
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { medianOf } from "../../core/base/metrics/median.ts";
 import { formatCount, formatRoundSize } from "../../core/base/units.ts";
 import { FILES_IN_FLIGHT, KIB, MIB } from "../../core/limits.ts";
@@ -45,7 +45,7 @@ export async function measureConsole(
   cleanup.defer(() => client.close());
   say(`storing ${settings.objects} objects`);
   const indexes = Array.from({ length: settings.objects }, (_, index) => index);
-  await several(indexes, FILES_IN_FLIGHT, async (index) => {
+  await forEachConcurrently(indexes, FILES_IN_FLIGHT, async (index) => {
     await client.put(`/bench/many/IMG_${String(index).padStart(6, "0")}.jpg`, new Uint8Array(index % 100));
   });
   await servers.waitFor(({ files }) => files === settings.objects);

@@ -1,6 +1,6 @@
 /** A complete run: write the files, warm up, measure, check, clean up. */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -262,7 +262,7 @@ async function forAllFiles(count: number, stopped: () => boolean, work: (index: 
   function* indexes(): Generator<number> {
     for (let index = 0; index < count && !stopped(); index++) yield index;
   }
-  await several(indexes(), BENCH_PRELOAD_IN_FLIGHT, work);
+  await forEachConcurrently(indexes(), BENCH_PRELOAD_IN_FLIGHT, work);
 }
 
 /** All processes list the same files, so the highest count is the latest. */

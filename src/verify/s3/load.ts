@@ -3,7 +3,7 @@
  * histories keep the search fast, even if many outcomes are unknown. Trials then add the evidence that chance has not given.
  */
 
-import { several } from "../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { assert } from "../../core/base/errors.ts";
 import { formatCount, formatDuration } from "../../core/base/units.ts";
@@ -184,7 +184,7 @@ export class Load {
     const { length } = this.#service.endpoints;
     const keys = this.rounds.flatMap((round) => round.keys.map((key) => ({ round, key })));
     let isDown = false;
-    await several(keys.entries(), this.#options.clients, async ([index, { round, key }]) => {
+    await forEachConcurrently(keys.entries(), this.#options.clients, async ([index, { round, key }]) => {
       for (let tries = 0; tries < Math.max(FINAL_READ_TRIES_MAX, length) && !isDown; tries++) {
         const caller = { client: this.#options.clients, endpoint: (index + tries) % length };
         if (!isAnswered(await this.#perform(caller, GET, key, round))) continue;

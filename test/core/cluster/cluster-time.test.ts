@@ -1,8 +1,8 @@
 /** The rules by which a DataNode accepts or refuses the clocks' time (P59). */
 
 import { describe, expect, test } from "bun:test";
+import { DAY_MS } from "../../../src/core/base/units.ts";
 import { defaultSettings } from "../../../src/core/bucket-settings/settings.ts";
-import { DAY_MS } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { agreedTimeMs } from "../../../src/core/cluster/time/agreement.ts";
 import { ClusterTime, type Readings } from "../../../src/core/cluster/time/cluster-time.ts";

@@ -1,9 +1,9 @@
 /** Heads without a live version that must stay: deleted files with kept content (P61), and marks of left-out objects (P62). */
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { DAY_MS } from "../../../src/core/base/units.ts";
 import { configurationOf, replicasOf } from "../../../src/core/cluster/map/map.ts";
 import { partitionsOf } from "../../../src/core/cluster/membership/leave.ts";
-import { DAY_MS } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { MemoryCluster } from "../memory-cluster.ts";

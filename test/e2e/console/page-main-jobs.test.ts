@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { several } from "../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { unzip } from "../../../src/core/base/zip/zip.ts";
 import { findBrowser, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { ROOT_KEY, SharedConsole } from "../../frontends/console/shared-console.ts";
@@ -156,7 +156,7 @@ for (const engine of ["Chromium", "Firefox"] as const)
 
     test("shows the spaces in names, and keeps the column headings in sight", async () => {
       const names = ["a b", "a  b", " a b", "a b ", ...Array.from({ length: 30 }, (_, index) => `z${index}`)];
-      await several(names, 8, async (name) => void (await put(`/work/long/${name}`)));
+      await forEachConcurrently(names, 8, async (name) => void (await put(`/work/long/${name}`)));
       await go("files/work/long");
       await shows("34 items");
       expect((await page.locator("a.name").allInnerTexts()).sort()).toEqual(names.sort());

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, te
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { several } from "../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { unzip } from "../../../src/core/base/zip/zip.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
@@ -405,7 +405,11 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
 
   test("scrolls, searches and sorts a large folder by keyboard, and keeps its place when a file is opened", async () => {
     const indexes = Array.from({ length: 1_200 }, (_, index) => 1_000 + index);
-    await several(indexes, 32, async (index) => void (await put(`/docs/many/IMG_${index}`, index === 2_100 ? "largest" : "")));
+    await forEachConcurrently(
+      indexes,
+      32,
+      async (index) => void (await put(`/docs/many/IMG_${index}`, index === 2_100 ? "largest" : "")),
+    );
     await open("files/docs/many", 1366, ROOT_KEY.accessKey);
     await shows("More than 500 items");
     await page.getByRole("link", { name: "IMG_1000" }).press("End");

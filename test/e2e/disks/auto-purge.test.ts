@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { diskSpace } from "../../../src/adapters/storage/files/disk-space.ts";
-import { several } from "../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
@@ -73,7 +73,7 @@ test.if(LONG)("deleted small objects make room for small ones, and for a large o
   onSmallDisk(300 * MIB, async (disk) => {
     await using server = await startServer(join(disk.path, "data"));
     const Body = randomBytes(60_000);
-    await several(Array(6_000).keys(), 8, async (number) => {
+    await forEachConcurrently(Array(6_000).keys(), 8, async (number) => {
       await server.s3.putObject({ Bucket, Key: `${number}`, Body });
       await server.s3.deleteObject({ Bucket, Key: `${number}` });
     });

@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { existsSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { several } from "../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
@@ -27,7 +27,7 @@ test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and 0.4.0 o
     const old = releaseOf(FIFTH_RELEASE.commit);
     {
       await using server = await startServer(directory, flags, old);
-      await several(keys, 8, (Key) => server.s3.putObject({ Bucket, Key, Body }));
+      await forEachConcurrently(keys, 8, (Key) => server.s3.putObject({ Bucket, Key, Body }));
     }
     {
       await using server = await startServer(directory, flags);
@@ -44,7 +44,7 @@ test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and 0.4.0 o
     expect(await compact().exited).toBe(0);
     {
       await using server = await startServer(directory, flags, old);
-      await several(keys, 8, async (Key) => {
+      await forEachConcurrently(keys, 8, async (Key) => {
         expect(Body.equals(await (await server.s3.getObject({ Bucket, Key })).Body.transformToByteArray())).toBe(true);
       });
       await server.s3.deleteObjects({ Bucket, Delete: { Objects: keys.slice(0, 200).map((Key) => ({ Key })) } });
@@ -62,7 +62,7 @@ test.if(LONG)("without free inodes, the doctor says so, and deleted objects give
     await using server = await startServer(join(disk.path, "data"));
     const put = (Key: string) => server.s3.putObject({ Bucket, Key, Body: randomBytes(100_000) });
     const keys = Array.from({ length: 80 }, (_, at) => `${at}`);
-    await several(keys, 8, put);
+    await forEachConcurrently(keys, 8, put);
     const { files, ffree } = statfsSync(disk.path);
     expect(Bun.spawnSync(["mount", "-o", `remount,nr_inodes=${files - ffree}`, disk.path]).exitCode).toBe(0);
     await until(async () => Boolean((await findingOf(server, "disk-full"))?.what.includes("inodes")), "the doctor names inodes");

@@ -1,6 +1,7 @@
 /** The forms for lifecycle and CORS rules change what was edited and nothing else, and name the field that is wrong. */
 import { expect, test } from "bun:test";
-import { DAY_MS, type LifecycleRule } from "../../../src/core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../../src/core/base/units.ts";
+import type { LifecycleRule } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { CORS_FORM } from "../../../src/frontends/console/buckets/cors-form.ts";
 import { LIFECYCLE_FORM } from "../../../src/frontends/console/buckets/lifecycle-form.ts";
 import { shownRules, withoutRule, withRule } from "../../../src/frontends/console/buckets/rule-form.ts";

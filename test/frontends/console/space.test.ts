@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { DAY_MS, dueAtMs } from "../../../src/core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../../src/core/base/units.ts";
+import { dueAtMs } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { contentAnswer } from "../../../src/frontends/console/requests/content.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { request } from "node:http";
 import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
-import { DAY_MS } from "../../../src/core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../../src/core/base/units.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { CHECKSUM_ALGORITHMS } from "../../../src/frontends/s3-protocol/checksums.ts";
 import { withinLimit } from "../../../src/frontends/s3-protocol/part-checksums.ts";

@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { sign } from "aws4";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
-import { DAY_MS, hasPassed } from "../../../src/core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../../src/core/base/units.ts";
+import { hasPassed } from "../../../src/core/cluster/retention/lifecycle.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import {
   CHECKSUM_ALGORITHMS,

@@ -1,7 +1,7 @@
 /** Walks Amazon's model of S3: every operation is served or refused, and every input is honoured, refused, or harmless. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { OPERATIONS } from "../../../src/frontends/s3/gateway/operations.ts";
-import { HARMLESS_HEADERS } from "../../../src/frontends/s3-protocol/demands.ts";
+import { HARMLESS_HEADERS } from "../../../src/frontends/s3-protocol/unsupported-input.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { LONG } from "../../support/long.ts";
 import { itemOf, MODEL, membersOf } from "./amazon-model.ts";

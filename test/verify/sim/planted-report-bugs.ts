@@ -13,7 +13,7 @@ export const REPORT_BUGS: readonly PlantedBug[] = [
       {
         file: STATUS,
         find: "const input = { ...given, map: observedMap(given) };",
-        replace: "const input = { ...given, contact: undefined };",
+        replace: "const input = { ...given, reachability: undefined };",
       },
     ],
     recipe,

@@ -4,7 +4,7 @@
  */
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { several } from "../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 import { findSeed, isViolation } from "./seed-search.ts";
@@ -31,7 +31,7 @@ async function renew(names: readonly string[]): Promise<number> {
   }
   let exitCode = 0;
   const bugs = PLANTED_BUGS.filter(({ name }) => names.length === 0 || names.includes(name));
-  await several(bugs, availableParallelism(), async (bug) => {
+  await forEachConcurrently(bugs, availableParallelism(), async (bug) => {
     const found = await findSeed(bug);
     if (found.seed === undefined || !isViolation(found)) {
       process.stderr.write(`${bug.name}: not found: ${found.what ?? "no seed causes a violation"}\n`);

@@ -7,7 +7,7 @@ import { certificateIn, otherCluster, type Token } from "../../../core/access/to
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { CONNECT_MS } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { Inquiry, SUPERNODE_HEDGE_MS } from "../../../core/routing/inquiry.ts";
+import { HedgedRequest, SUPERNODE_HEDGE_MS } from "../../../core/routing/hedged-request.ts";
 import { HttpRequests, httpFailure } from "../http-requests.ts";
 import { findHttpPort, introductionOf } from "../server-hints.ts";
 
@@ -48,12 +48,12 @@ export async function askIntroduction(
 export async function askCertificate(runtime: Runtime, { addresses, fingerprint }: Token): Promise<string> {
   const failures: unknown[] = [];
   const requests = new HttpRequests(runtime);
-  const inquiry = new Inquiry({
+  const hedged = new HedgedRequest({
     runtime,
     ask: (address) => askIntroduction(runtime, address, fingerprint, requests),
     onFailure: (error) => failures.push(error),
   });
-  const answered = (await inquiry.round(addresses, SUPERNODE_HEDGE_MS, Infinity)) ?? (await inquiry.wait(Infinity));
+  const answered = (await hedged.round(addresses, SUPERNODE_HEDGE_MS, Infinity)) ?? (await hedged.wait(Infinity));
   requests.close();
   if (answered !== undefined) return answered.answer.ca;
   const refusal = failures.find((failure) => codeOf(failure) !== "CLUSTER_UNREACHABLE");

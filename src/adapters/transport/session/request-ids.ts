@@ -4,7 +4,7 @@
  */
 const SKIPPED_MAX = 1024;
 /** Ids wrap after 2^32 calls. An id that is lower than the highest by more than this is a new one. */
-const WRAPPED = 2 ** 31;
+const WRAP_DISTANCE = 2 ** 31;
 
 export class RequestIds {
   #highest: number | undefined;
@@ -12,7 +12,7 @@ export class RequestIds {
 
   /** True for the first request with this id. False for a duplicate, and after more than SKIPPED_MAX newer requests. */
   isNew(id: number): boolean {
-    if (this.#highest === undefined || this.#highest - id > WRAPPED) {
+    if (this.#highest === undefined || this.#highest - id > WRAP_DISTANCE) {
       this.#skipped.clear();
       this.#skip(Math.max(1, id - SKIPPED_MAX), id);
       this.#highest = id;

@@ -47,6 +47,12 @@ export async function inParallel<Item>(
 }
 
 /** Runs `work` on every item, at most `count` at a time. Failures are handled as in `inParallel`. */
-export function several<Item>(items: Iterable<Item>, count: number, work: (item: Item) => Promise<void>): Promise<void> {
+export function forEachConcurrently<Item>(
+  items: Iterable<Item>,
+  count: number,
+  work: (item: Item) => Promise<void>,
+): Promise<void> {
   return inParallel(items, { count, weight: 0 }, () => 0, work);
 }
+
+export { forEachConcurrently as several };

@@ -3,6 +3,8 @@
  * partition is taken to have the average size. The catalogue cannot tell: it lacks old versions and the trash, and it counts a
  * large file in the partition of its name. Pure.
  */
+
+import { sumBy } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import type { ClusterMap, NodeStatus } from "../../wire/messages.ts";
@@ -42,7 +44,7 @@ export function averagePartitionBytes(
   return (
     Math.max(
       0,
-      sumOf([...new Set(replicas)], (node) => heldBytes(node) ?? 0),
+      sumBy([...new Set(replicas)], (node) => heldBytes(node) ?? 0),
     ) / count
   );
 }
@@ -59,7 +61,7 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
   const leaving = counter(moves.flatMap(({ partition }) => ended.partitions[partition]?.sets[0]?.nodes ?? []));
   const placesNow = counter(map.storage?.holders ?? []);
   const placesThen = counter(withHolders(target, map).storage?.holders ?? []);
-  const placeBytes = sumOf(known, ({ shardBytes = 0 }) => shardBytes) / Math.max(1, sumOf(known, placesNow));
+  const placeBytes = sumBy(known, ({ shardBytes = 0 }) => shardBytes) / Math.max(1, sumBy(known, placesNow));
   const headroom = deadOf(target).size > 0 ? REPAIR_HEADROOM : MOVE_HEADROOM;
   const assigned = counter(ended.partitions.flatMap(({ sets: [set] }) => set?.nodes ?? []));
   const growthOf = (report: DiskReport): number => {
@@ -71,7 +73,7 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
   return byDisk(known).flatMap((disk) =>
     disk.flatMap((report) => {
       // A move within one file system frees as much as it takes. Sharing is only a guess, so it never adds to the need.
-      const needBytes = Math.round(Math.min(growthOf(report), sumOf(disk, growthOf)));
+      const needBytes = Math.round(Math.min(growthOf(report), sumBy(disk, growthOf)));
       const roomBytes = Math.max(0, Math.floor(spareBytes(report, headroom)));
       return needBytes > roomBytes ? [{ node: report.node.number, needBytes, roomBytes }] : [];
     }),
@@ -85,7 +87,7 @@ function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[]
     const free = group.map(({ freeBytes }) => freeBytes);
     const capacityBytes = group[0]?.capacityBytes ?? 0;
     const hasSameFree = Math.max(...free) - Math.min(...free) <= SAME_DISK_TOLERANCE * capacityBytes;
-    const fitsOnOne = sumOf(group, ({ usedBytes }) => usedBytes) + Math.min(...free) <= capacityBytes;
+    const fitsOnOne = sumBy(group, ({ usedBytes }) => usedBytes) + Math.min(...free) <= capacityBytes;
     return hasSameFree && fitsOnOne ? [group] : group.map((report) => [report]);
   });
 }
@@ -94,8 +96,4 @@ function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[]
 function counter(numbers: readonly NodeNumber[]): (report: DiskReport) => number {
   const groups = groupBy(numbers, (number) => number);
   return ({ node }) => groups.get(node.number)?.length ?? 0;
-}
-
-function sumOf<Item>(items: readonly Item[], amountOf: (item: Item) => number): number {
-  return items.reduce((sum, item) => sum + amountOf(item), 0);
 }

@@ -5,6 +5,8 @@
  * a partition, so the further copies go to the smaller ones. `fitWeights` therefore computes the placement, corrects the weights
  * by the error, and repeats.
  */
+
+import { sum } from "../../base/arithmetic.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { FREE_BYTES_MIN, PARTITIONS } from "../../limits.ts";
 import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
@@ -102,8 +104,4 @@ function sharesOf(map: ClusterMap): PerNode {
     : Array.from({ length: partitions }, (_, partition) => replicasFor(nodes, partition, policy.n)).flat();
   const byNode = Map.groupBy(places, (node) => node);
   return new Map(nodes.map(({ number }) => [number, (byNode.get(number)?.length ?? 0) / partitions / (storage?.k ?? 1)]));
-}
-
-function sum(numbers: IteratorObject<number>): number {
-  return numbers.reduce((total, one) => total + one, 0);
 }

@@ -3,6 +3,7 @@
  * read meets the last write, and every prepare the last accept (the two quorums of flexible Paxos).
  */
 
+import { majorityOf } from "../../base/arithmetic.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { unquoted } from "../../base/text.ts";
 import { REPLICAS_MAX } from "../../limits.ts";
@@ -18,8 +19,6 @@ export interface QuorumSpec {
 export const QUORUM_DEFAULT = "majority";
 export const REPLICAS_DEFAULT = 3;
 const SPEC_CHARS_MAX = 100;
-
-const majorityOf = (n: number): number => Math.floor(n / 2) + 1;
 
 export const majority = (n: number): { w: number; r: number } => ({ w: majorityOf(n), r: majorityOf(n) });
 

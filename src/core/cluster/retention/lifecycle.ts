@@ -3,10 +3,10 @@
  * of a file applies them (datanode/garbage/lifecycle-collector.ts). Pure.
  */
 import type { Path } from "../../base/ids.ts";
+import { DAY_MS } from "../../base/units.ts";
 import type { Version } from "../../wire/messages.ts";
 
-/** S3 counts in days. */
-export const DAY_MS = 24 * 3_600_000;
+export { DAY_MS };
 
 export interface LifecycleRule {
   readonly id: string;

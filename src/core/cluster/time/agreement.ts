@@ -1,4 +1,6 @@
 /** Which machines' clocks count for the cluster time, and when they agree (P59). Pure. */
+
+import { majorityOf } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { nodeName } from "../../base/ids.ts";
 import { CLOCK_AGREEMENT_MS, CLOCK_OFF_MS_MAX } from "../../limits.ts";
@@ -31,10 +33,6 @@ export function machinesOf({ nodes }: Pick<ClusterMap, "nodes">): Map<string, No
 /** Whether the cluster has enough machines to outvote a wrong clock. */
 export function hasVote(map: Pick<ClusterMap, "nodes">): boolean {
   return machinesOf(map).size >= VOTING_MACHINES_MIN;
-}
-
-export function majorityOf(machineCount: number): number {
-  return Math.floor(machineCount / 2) + 1;
 }
 
 /**

@@ -6,13 +6,15 @@
  * In doubt, the answers of this class differ, and each errs on the side that keeps data: `nowMs` is the latest time that may be
  * true, and `passedMs` is a time that has certainly passed. datanode/health/clock-check.ts supplies the readings.
  */
+
+import { majorityOf } from "../../base/arithmetic.ts";
 import { assert } from "../../base/errors.ts";
+import { DAY_MS } from "../../base/units.ts";
 import { CLOCK_CHECK_MS, CLOCK_JUMP_MS_MAX, CLOCK_OFF_MS_MAX } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
 import { type ClockReport, ClockState, type ClockSteps, type Version } from "../../wire/messages.ts";
-import { DAY_MS } from "../retention/lifecycle.ts";
 import { retainedUntilMs } from "../retention/locks.ts";
-import { agreedTimeMs, isPossibleTime, majorityOf, middleOf, VOTING_MACHINES_MIN } from "./agreement.ts";
+import { agreedTimeMs, isPossibleTime, middleOf, VOTING_MACHINES_MIN } from "./agreement.ts";
 import { elapsedClock, type RunningTime, runningFrom } from "./running-time.ts";
 import {
   dateAtMs,

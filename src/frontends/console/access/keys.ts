@@ -30,7 +30,7 @@ export async function listKeys(request: ConsoleRequest): Promise<Keys> {
     isOfGateway,
     isOfUsers: isUsersAccount(name, accessKey),
   }));
-  return { canLimit: await keysOf(request).canLimit(), keys };
+  return { canLimit: await openKeyStore(request).canLimit(), keys };
 }
 
 export async function createKey(request: ConsoleRequest, name: string, role: string): Promise<NewKey> {
@@ -48,11 +48,11 @@ export async function revokeKey(request: ConsoleRequest, name: string): Promise<
   if ((await managedKeys(request)).some((key) => key.name === name && key.accessKey === request.gateway?.accessKey))
     throw new QdfsError("WRONG_STATE", "You are signed in with this key. To end it, start qdfs with another one.");
   await requireKeepsUserSecrets(request.client, request.runtime, name);
-  await keysOf(request).revoke(name);
+  await openKeyStore(request).revoke(name);
   return {};
 }
 
-function keysOf({ client, runtime }: ConsoleRequest): S3Keys {
+function openKeyStore({ client, runtime }: ConsoleRequest): S3Keys {
   return new S3Keys(client, runtime);
 }
 
@@ -61,7 +61,7 @@ function keysOf({ client, runtime }: ConsoleRequest): S3Keys {
  * second for which OwnKeyWatch caches its answer. @throws QdfsError ACCESS_DENIED
  */
 async function managedKeys(request: ConsoleRequest): Promise<readonly ListedKey[]> {
-  const keys = await keysOf(request).list();
+  const keys = await openKeyStore(request).list();
   const { gateway } = request;
   if (gateway === undefined || keys.some(({ accessKey }) => accessKey === gateway.accessKey)) return keys;
   throw revoked();
@@ -106,7 +106,7 @@ export class OwnKeyWatch {
 export async function sharing(request: UncheckedRequest): Promise<Sharing> {
   const { gateway } = request;
   if (gateway !== undefined) return { endpoint: gateway.endpoint, region: gateway.region, needsKey: false };
-  return { endpoint: null, region: null, needsKey: await keysOf(await request.asOperator()).canLimit() };
+  return { endpoint: null, region: null, needsKey: await openKeyStore(await request.asOperator()).canLimit() };
 }
 
 /** Creates a presigned link. Its fields are in the request body, because they may include a secret and URLs get logged. */

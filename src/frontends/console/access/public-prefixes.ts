@@ -1,6 +1,6 @@
 /** Finds out which files everybody may download, so that the file browser can mark them. */
 
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../../core/base/errors.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
@@ -23,7 +23,7 @@ const ANONYMOUS = { name: "\0", accessKey: "\0" };
 export async function publicPrefixes(request: UncheckedRequest, path: string): Promise<readonly PublicPrefix[]> {
   if (path !== ROOT) return await prefixesAround(await request.permit(onFolder("ListBucket", path)), markerOf(path));
   const found: PublicPrefix[] = [];
-  await several(await request.rights.visibleBuckets(), FILES_IN_FLIGHT, async ({ name }) => {
+  await forEachConcurrently(await request.rights.visibleBuckets(), FILES_IN_FLIGHT, async ({ name }) => {
     const permitted = await request.permit(onFolder("ListBucket", `/${name}`)).catch(ignoreFailure);
     if (permitted !== undefined) found.push(...(await prefixesAround(permitted, `/${name}/`)));
   });

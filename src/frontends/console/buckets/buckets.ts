@@ -1,6 +1,6 @@
 /** The web console's API calls that list, create, change and delete buckets. */
 
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { applyOptions, optionsOf, parseOptions } from "../../buckets/bucket-options.ts";
 import type { Bucket as StoredBucket } from "../../buckets/buckets.ts";
@@ -23,7 +23,7 @@ export async function listBuckets({ rights }: UncheckedRequest): Promise<readonl
 
 export async function bucketSizes({ rights, permit, signal }: UncheckedRequest): Promise<readonly BucketSize[]> {
   const sizes: BucketSize[] = [];
-  await several(await rights.visibleBuckets(), COUNTED_AT_ONCE, async ({ name }) => {
+  await forEachConcurrently(await rights.visibleBuckets(), COUNTED_AT_ONCE, async ({ name }) => {
     if (signal.aborted || !(await rights.allows(toCount(`/${name}`)))) return;
     // The bucket may have been deleted since the listing.
     const permitted = await permit(toCount(`/${name}`)).catch(ignoreFailure);

@@ -1,6 +1,6 @@
 /** Delete markers that hide no version appear in no view of the web console, but they block a bucket's deletion. */
 
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
@@ -20,7 +20,7 @@ export async function removeLoneMarkers(request: ConsoleRequest, bucket: string)
     for (let after: string | undefined = prefix; after !== undefined && !hasContent; ) {
       const { entries, more, incomplete } = await request.client.names(prefix, { after, deleted: true });
       requireComplete(incomplete);
-      await several(
+      await forEachConcurrently(
         entries.filter(({ deleted, writtenAtMs }) => !deleted || hasBegun(versioned, writtenAtMs)),
         FILES_IN_FLIGHT,
         visit,

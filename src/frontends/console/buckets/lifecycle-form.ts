@@ -1,7 +1,7 @@
 /** A lifecycle rule as the fields of a form. The parser of S3 requests validates the result. Pure. */
 import { andList } from "../../../core/base/text.ts";
-import { formatMany, formatRoundSize, parseCount, parseSize } from "../../../core/base/units.ts";
-import { DAY_MS, type LifecycleRule } from "../../../core/cluster/retention/lifecycle.ts";
+import { DAY_MS, formatMany, formatRoundSize, parseCount, parseSize } from "../../../core/base/units.ts";
+import type { LifecycleRule } from "../../../core/cluster/retention/lifecycle.ts";
 import { rulesIn, xmlOf } from "../../s3/gateway/lifecycle.ts";
 import { parseXml } from "../../s3-protocol/parse-xml.ts";
 import { requireXmlText } from "../../s3-protocol/xml-shape.ts";

@@ -1,6 +1,6 @@
 /** The web console's API calls that list and empty the trash. */
 
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { ROOT } from "../../../core/base/path.ts";
@@ -43,7 +43,7 @@ async function trashBelow(request: ConsoleRequest, path: string, { after, limit 
   const { found, incomplete } = await visibleTrash(request, path, after, limit + 1);
   const shown = found.slice(0, limit);
   const entries: TrashEntry[] = [];
-  await several(shown.entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
+  await forEachConcurrently(shown.entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
     entries[index] = await trashEntry(request, entry);
   });
   return { entries, next: found.length > limit ? (found[limit - 1]?.path ?? "") : "", incomplete };

@@ -2,12 +2,9 @@
 
 export type {
   AccessDecision,
-  GroupSummary,
-  PolicySummary,
   ServiceAccountSummary,
   UserCredentials,
   UserListing,
-  UserSummary,
 } from "../../../client/user-types.ts";
 
 /** The values of a form, by the names of its fields. */

@@ -1,7 +1,7 @@
 /** Requests that change several files. Each file is permitted and changed on its own, and has its own outcome. */
 
 import * as v from "valibot";
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import { outcomeOf, recordObject } from "../../s3/log/request-record.ts";
@@ -48,7 +48,7 @@ export async function eachItem(
   const items = await jsonIn(request.body, Batch);
   const outcomes: Outcome[] = [];
   const refusals: unknown[] = [];
-  await several(items.entries(), IN_FLIGHT, async ([index, item]) => {
+  await forEachConcurrently(items.entries(), IN_FLIGHT, async ([index, item]) => {
     const isMove = item.to !== undefined && request.record?.operation === "POST move-files";
     const subject = isMove ? { ...subjectAt(item.to ?? ""), source: item.path } : subjectAt(item.path);
     try {

@@ -78,8 +78,8 @@ type Layers = Parameters<typeof lossesOf>[0];
 /** `named`: the statements of each layer that MinIO considers for this kind of request. */
 function differingAt(resource: string, need: Need, layers: Layers, named: Layers): readonly Statement[] {
   const { action, purpose } = need;
-  const asked = isCheckedOnBucket(need) ? bucketOf(resource) : resource;
-  const onMinio = named.map((layer) => layer.filter((one) => coversOnMinio(one, asked)));
+  const checkedResource = isCheckedOnBucket(need) ? bucketOf(resource) : resource;
+  const onMinio = named.map((layer) => layer.filter((one) => coversOnMinio(one, checkedResource)));
   const isRefused = (layer: readonly Statement[]): boolean =>
     !layer.some(isAllow) || layer.some((one) => !isAllow(one) && one.conditions.length === 0);
   if (onMinio.some(isRefused)) return [];

@@ -1,6 +1,6 @@
 /** The calls of `mc quota` and `mc admin info`, and the sizes that `mc stat` shows for a bucket. */
 import * as v from "valibot";
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { arnOf } from "../../../core/bucket-settings/notification-rules.ts";
@@ -75,7 +75,7 @@ async function info(call: AdminCall): Promise<object> {
 async function dataUsage(call: AdminCall): Promise<object> {
   const { client, buckets } = call.cluster();
   const usages = new Map<string, { readonly size: number; readonly objectsCount: number }>();
-  await several(await buckets.list(), COUNTED_AT_ONCE, async ({ name }) => {
+  await forEachConcurrently(await buckets.list(), COUNTED_AT_ONCE, async ({ name }) => {
     const { files, sizeBytes, incomplete } = await client.usage(`/${name}`);
     if (incomplete !== "") throw new S3Error("ServiceUnavailable", `The bucket ${name} cannot be counted: ${incomplete}`);
     usages.set(name, { size: sizeBytes, objectsCount: files });

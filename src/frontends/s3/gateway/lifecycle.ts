@@ -1,6 +1,7 @@
 /** Lifecycle rules in the XML of S3. cluster/lifecycle.ts explains the rules, which the DataNodes apply. */
 
-import { DAY_MS, type LifecycleRule } from "../../../core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../../core/base/units.ts";
+import type { LifecycleRule } from "../../../core/cluster/retention/lifecycle.ts";
 import { tagsIn, validateTags } from "../../s3-protocol/attributes.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";

@@ -2,7 +2,7 @@
  * Adds the metadata and tags of each object to a listing with `metadata=true`. This is an extension of MinIO, on which
  * `mc find --tags` depends. The catalogue has neither, so it costs one read for each object.
  */
-import { several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { keptVersions } from "../../buckets/versions.ts";
 import { type OperationRequest, permissionFor } from "../../iam/needs.ts";
@@ -37,7 +37,7 @@ export async function listedMetadata(
 ): Promise<readonly XmlElements[]> {
   const elements: XmlElements[] = [];
   if (!isTrue("metadata", call.request.query.get("metadata"))) return elements;
-  await several(entries.entries(), FILES_IN_FLIGHT, async ([at, object]) => {
+  await forEachConcurrently(entries.entries(), FILES_IN_FLIGHT, async ([at, object]) => {
     elements[at] = object === undefined ? {} : await elementsOf(call, object);
   });
   return elements;

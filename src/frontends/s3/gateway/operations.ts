@@ -1,6 +1,6 @@
 /**
  * The operations of S3: for each its route, its action in policies, its handler, and the parameters, headers and XML elements
- * that it supports. demands.ts rejects everything else that could change the meaning of a request.
+ * that it supports. unsupported-input.ts rejects everything else that could change the meaning of a request.
  * test/frontends/s3/model.test.ts checks this table against Amazon's API model of S3.
  */
 
@@ -8,9 +8,9 @@ import { assert } from "../../../core/base/errors.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { ACTIONS, type Action } from "../../iam/policy/actions.ts";
 import { CHECKSUM_ELEMENTS, CHECKSUM_HEADERS } from "../../s3-protocol/checksums.ts";
-import { checkDemands, type SupportedOptions } from "../../s3-protocol/demands.ts";
 import { invalidUri, type S3Request } from "../../s3-protocol/request.ts";
 import { refused, S3Error } from "../../s3-protocol/s3-error.ts";
+import { rejectUnsupportedInput, type SupportedOptions } from "../../s3-protocol/unsupported-input.ts";
 import { type XmlShape, xmlShape } from "../../s3-protocol/xml-shape.ts";
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from "./acl.ts";
 import { getObjectAttributes } from "./attributes.ts";
@@ -381,7 +381,7 @@ const SELECTORS_IN_LOWER_CASE = new Set(SELECTORS.filter((name) => name !== "lis
 
 /**
  * Finds the operation of a request, and checks that it supports all of the request's headers and parameters.
- * @throws S3Error InvalidURI, MethodNotAllowed, and as checkDemands
+ * @throws S3Error InvalidURI, MethodNotAllowed, and as rejectUnsupportedInput
  */
 export function operationOf(request: S3Request): Operation {
   const { method, bucket, key, query, headers } = request;
@@ -398,7 +398,7 @@ export function operationOf(request: S3Request): Operation {
   const isKnown = (name: string): boolean =>
     SELECTORS_IN_LOWER_CASE.has(name.toLowerCase()) ||
     [...operation.query].some((own) => own.toLowerCase() === name.toLowerCase());
-  checkDemands(request, operation, isKnown);
+  rejectUnsupportedInput(request, operation, isKnown);
   return operation;
 }
 

@@ -1,7 +1,7 @@
 /** Makes a directory like a bucket of another S3 service: the work of `qdfs import`. */
 
 import type { Client } from "../../../client/connect.ts";
-import { inParallel, several } from "../../../core/base/concurrency/parallel.ts";
+import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
@@ -144,14 +144,14 @@ async function deleteUnlisted(job: Job, unlisted: Map<Path, number>): Promise<vo
     const hint = `if that is right, delete what is in ${typedName(directory)} yourself`;
     return report.fail(directory, new QdfsError("NOT_FOUND", "nothing was deleted, because no object was found", { hint }));
   }
-  await several(unlisted.keys(), BOUNDS.count, async (path) => {
+  await forEachConcurrently(unlisted.keys(), BOUNDS.count, async (path) => {
     if (report.failed > 0) return;
     await report.guard(path, async () => {
       if (!(await isGone(job, path))) unlisted.delete(path);
     });
   });
   if (report.failed > 0) return output.notice("nothing was deleted, because not every deletion could be confirmed");
-  await several(unlisted, BOUNDS.count, ([path, version]) =>
+  await forEachConcurrently(unlisted, BOUNDS.count, ([path, version]) =>
     report.guard(path, async () => {
       if (!dryRun && (await ifFound(client.remove(path, { ifVersion: { version }, by }))) === undefined) return;
       output.row({ path, action: "delete" }, dryRun ? `delete ${typedName(path)}` : undefined);

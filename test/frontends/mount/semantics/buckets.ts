@@ -2,7 +2,7 @@
 import { describe, expect } from "bun:test";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { policyName } from "../../../../src/core/base/register-name.ts";
-import { DAY_MS } from "../../../../src/core/cluster/retention/lifecycle.ts";
+import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { LOCK } from "../../../../src/core/cluster/retention/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../../../src/core/limits.ts";
 import { withQuota } from "../../../../src/frontends/buckets/bucket-sizes.ts";

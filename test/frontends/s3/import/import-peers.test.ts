@@ -11,7 +11,7 @@ import {
   S3Client,
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
-import { several } from "../../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../../src/core/base/concurrency/parallel.ts";
 import { endWithThisProcess } from "../../../../src/tools/children.ts";
 import { freePort } from "../../../../src/tools/free-port.ts";
 import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
@@ -157,7 +157,7 @@ for (const service of SERVICES) {
           })
         ).at(-1);
       const large = bytesOf(6 * 2 ** 20);
-      await several(KEYS, 8, async (key) => void (await put(key, key)));
+      await forEachConcurrently(KEYS, 8, async (key) => void (await put(key, key)));
       await put("empty", "");
       await new Upload({ client, params: { Bucket: "old", Key: "large", Body: large } }).done();
 
@@ -173,7 +173,7 @@ for (const service of SERVICES) {
 
       await client.send(new CreateBucketCommand({ Bucket: "kept" }));
       await client.send(new PutBucketVersioningCommand({ Bucket: "kept", VersioningConfiguration: { Status: "Enabled" } }));
-      await several(KEYS, 8, async (key) => void (await put(key, "one", "kept")));
+      await forEachConcurrently(KEYS, 8, async (key) => void (await put(key, "one", "kept")));
       const changed = KEYS.slice(0, 4);
       for (const key of ["gone", ...changed]) await remove(key, "kept");
       for (const key of changed) await put(key, "two", "kept");

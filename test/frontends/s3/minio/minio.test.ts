@@ -5,7 +5,7 @@
  * QDFS_MINIO_SEEDS=FIRST-LAST runs other seeds, and QDFS_BIN another executable.
  */
 import { expect, test } from "bun:test";
-import { several } from "../../../../src/core/base/concurrency/parallel.ts";
+import { forEachConcurrently } from "../../../../src/core/base/concurrency/parallel.ts";
 import { LONG } from "../../../support/long.ts";
 import { KNOWN } from "./differences.ts";
 import { type Access, type Facts, Peer, type Step } from "./peer.ts";
@@ -81,7 +81,7 @@ test.if(LONG)("qdfs answers random requests as MinIO does, except for the listed
   await using gateway = await S3Gateway.start(cluster);
   const comparison = new Comparison();
   const seeds = Array.from({ length: LAST_SEED - FIRST_SEED + 1 }, (_, at) => FIRST_SEED + at);
-  await several(seeds, 8, (seed) => comparison.run(seed, gateway.ready, minio));
+  await forEachConcurrently(seeds, 8, (seed) => comparison.run(seed, gateway.ready, minio));
   console.log(`${comparison.requests} requests in ${seeds.length} sequences, ${comparison.unknown.size} unlisted differences`);
 
   const replay = "QDFS_LONG=1 QDFS_DEBUG=1 QDFS_MINIO_SEEDS=SEED bun test test/frontends/s3/minio";

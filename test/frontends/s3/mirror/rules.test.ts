@@ -1,7 +1,7 @@
 /** The rules of docs/internals/mirror.md, each with the cases in which a mirror without it would go wrong. */
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { rulesInForce } from "../../../../src/core/bucket-settings/settings.ts";
-import { DAY_MS } from "../../../../src/core/cluster/retention/lifecycle.ts";
 import { LOCK } from "../../../../src/core/cluster/retention/locks.ts";
 import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";

@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { majorityOf } from "../../../../core/base/arithmetic.ts";
 import { shellCommand } from "../../../../core/base/shell.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../../core/base/units.ts";
 import { REPLICAS_MAX } from "../../../../core/limits.ts";
@@ -9,7 +10,6 @@ import { when } from "../common/times.ts";
 import { Race, type Runner } from "./race.tsx";
 
 const AGAIN_MS = 5_000;
-const majorityOf = (n: number): number => Math.floor(n / 2) + 1;
 
 const PRESETS: Readonly<Record<string, (n: number) => Quorum>> = {
   Majority: (n) => ({ n, w: majorityOf(n), r: majorityOf(n) }),

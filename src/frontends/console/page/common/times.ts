@@ -1,7 +1,7 @@
 /** Times for people, in their own time zone. */
+import { DAY_MS } from "../../../../core/base/units.ts";
 
 const TIME: Intl.DateTimeFormatOptions = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" };
-const DAY_MS = 24 * 3_600_000;
 
 function format(ms: number, options: Intl.DateTimeFormatOptions): string {
   return new Intl.DateTimeFormat("en-GB", options).format(ms);

@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isMarker, markerOf, unmarked } from "../../../../core/base/register-name.ts";
 import { hasControls } from "../../../../core/base/text.ts";
-import { formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
+import { DAY_MS, formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
 import type { DeletionRule, Outcome } from "../../models/file-model.ts";
 import type { Entry, Folder } from "../../models/model.ts";
 import { isBucket, isInBucket } from "../../models/places.ts";
@@ -16,8 +16,6 @@ import { storedName } from "./entries.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { formatItems, startJob } from "./jobs.tsx";
 import { extended, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, type Source } from "./listing.ts";
-
-const DAY_MS = 24 * 3_600_000;
 
 export interface ActionProps {
   /** The folder that contains the entries. */

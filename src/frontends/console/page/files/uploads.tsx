@@ -1,5 +1,6 @@
 /** Shows the queue of uploads, and lets users choose or drop files and folders. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { sumBy } from "../../../../core/base/arithmetic.ts";
 import { formatCount, formatFiles, formatSize } from "../../../../core/base/units.ts";
 import { Gauge } from "../common/parts.tsx";
 import { nameOf } from "../common/routes.ts";
@@ -27,8 +28,7 @@ export function UploadQueue() {
   } = Object.groupBy(uploads, ({ state }) => state);
   const isBusy = waiting.length + sending.length > 0;
   const counted = [done, sending, waiting].flat();
-  const sum = (of: (upload: Upload) => number): number => counted.reduce((total, upload) => total + of(upload), 0);
-  const [sentBytes, sizeBytes] = [sum((upload) => upload.sentBytes), sum(({ file }) => file?.size ?? 0)];
+  const [sentBytes, sizeBytes] = [sumBy(counted, (upload) => upload.sentBytes), sumBy(counted, ({ file }) => file?.size ?? 0)];
   const others = [
     [done.filter(({ replaces }) => replaces !== undefined), "replaced"],
     [asking, "to confirm"],

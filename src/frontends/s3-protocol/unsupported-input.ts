@@ -93,7 +93,11 @@ function isIdleOptionOfMinio(name: string, value: string, isRead: boolean): bool
  * another route.
  * @throws S3Error NotImplemented, InvalidArgument; AccessDenied: the client expects another owner
  */
-export function checkDemands(request: S3Request, understood: SupportedOptions, isKnown: (name: string) => boolean): void {
+export function rejectUnsupportedInput(
+  request: S3Request,
+  understood: SupportedOptions,
+  isKnown: (name: string) => boolean,
+): void {
   const { method, key, query, repeated, headers } = request;
   const isRead = method === "GET" || method === "HEAD";
   for (const [name, value] of headers) {

@@ -13,22 +13,22 @@ export interface Answered<Answer> {
   readonly answer: Answer;
 }
 
-export interface InquiryParts<Answer> {
+export interface HedgedRequestParts<Answer> {
   readonly runtime: Pick<Runtime, "clock" | "timers">;
   readonly ask: (address: string) => Promise<Answer>;
-  /** Called with each failure. If it throws, the inquiry ends with that error. */
+  /** Called with each failure. If it throws, the hedged request ends with that error. */
   readonly onFailure: (error: unknown, address: string) => void;
 }
 
 type Outcome<Answer> = Answered<Answer> | { readonly address: string; readonly error: unknown };
 
-export class Inquiry<Answer> {
+export class HedgedRequest<Answer> {
   /** The servers that were asked, and have not answered yet. */
   readonly open = new Set<string>();
-  readonly #parts: InquiryParts<Answer>;
+  readonly #parts: HedgedRequestParts<Answer>;
   readonly #outcomes: EventQueue<Outcome<Answer>>;
 
-  constructor(parts: InquiryParts<Answer>) {
+  constructor(parts: HedgedRequestParts<Answer>) {
     this.#parts = parts;
     this.#outcomes = new EventQueue(parts.runtime.timers);
   }
