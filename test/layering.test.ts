@@ -164,9 +164,9 @@ describe("imports", () => {
     expect(importCycles([...files, parse("src/c.ts", text)])).toEqual(["src/a.ts → src/x/b.ts → src/c.ts → src/a.ts"]);
   });
 
-  test("make no cycles between folders at any depth, outside the command line", () => {
+  test("make no cycles between folders at any depth", () => {
     const needs = new Map<string, Set<string>>();
-    for (const { file, imports } of sources.filter(({ file }) => !isIn(file, ["cli"])))
+    for (const { file, imports } of sources)
       for (const [from, to] of imports.map((imported) => siblingsOf(file, imported)))
         needs.set(from, (needs.get(from) ?? new Set()).add(to));
     expect(cyclesOf(needs)).toEqual([]);
@@ -216,10 +216,10 @@ describe("imports", () => {
     const few = [
       "src/core/base/terminal.ts",
       "src/core/base/version.ts",
-      "src/cli/entry/layout.ts",
+      "src/cli/help/layout.ts",
       "src/cli/entry/long-lived.ts",
       "src/cli/entry/overview.ts",
-      "src/cli/entry/topics.ts",
+      "src/cli/help/topics.ts",
       "src/cli/entry/verbs.ts",
       "src/main.ts",
       "src/host/supervisor/own-program.ts",

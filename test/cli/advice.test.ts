@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { withOrigins } from "../../src/cli/config/configure.ts";
 import { supernodeIn } from "../../src/cli/config/token-file.ts";
-import { withBareHost } from "../../src/cli/entry/slips.ts";
+import { withBareHost } from "../../src/cli/parsing/slips.ts";
 import { keyRefusalOf } from "../../src/core/access/proof.ts";
 import { formatToken, otherCluster } from "../../src/core/access/token.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";

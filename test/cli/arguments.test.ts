@@ -2,9 +2,9 @@ import { describe, expect, test } from "bun:test";
 import { Cli } from "clipanion";
 import { DataNodeCommand } from "../../src/cli/commands/servers/datanode.ts";
 import { SuperNodeCommand } from "../../src/cli/commands/servers/supernode.ts";
-import { arrange, asFlags, flagsFor } from "../../src/cli/entry/arguments.ts";
 import { parseVersionCondition } from "../../src/cli/flags/version-condition.ts";
 import { webhooksOf } from "../../src/cli/flags/webhook-flag.ts";
+import { arrange, asFlags, flagsFor } from "../../src/cli/parsing/arguments.ts";
 
 const VALUES = new Set(["--after", "--limit", "--s3-port"]);
 

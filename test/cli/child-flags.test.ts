@@ -5,8 +5,9 @@ import { MinioServerCommand } from "../../src/cli/commands/servers/server.ts";
 import { SuperNodeCommand } from "../../src/cli/commands/servers/supernode.ts";
 import { asArguments, configure } from "../../src/cli/config/configure.ts";
 import { settingsOf } from "../../src/cli/config/settings.ts";
-import { flagsFor } from "../../src/cli/entry/arguments.ts";
+import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { checkChildFlags } from "../../src/cli/flags/child-flags.ts";
+import { flagsFor } from "../../src/cli/parsing/arguments.ts";
 
 const cli = Cli.from([MinioServerCommand]);
 const server = (...flags: string[]) => cli.process(["server", "/data", ...flags]) as MinioServerCommand;
@@ -24,7 +25,7 @@ test("qdfs server has every lasting setting of SuperNodes and DataNodes that it 
 
 test("the variables of qdfs server reach its SuperNode and its DataNodes", async () => {
   const env = { QDFS_REPLACE_AFTER: "2h", QDFS_KEEP_VERSIONS: "3", QDFS_ZONE: "rack1", QDFS_CAPACITY: "1TiB" };
-  const command = server(...(await configure("server", [], env)).flatMap(asArguments));
+  const command = server(...(await configure(VERBS, "server", [], env)).flatMap(asArguments));
   expect(flagsFor(SuperNodeCommand, command)).toContainValues(["--replace-after=2h", "--keep-versions=3"]);
   expect(flagsFor(DataNodeCommand, command)).toContainValues(["--zone=rack1", "--capacity=1TiB"]);
 });

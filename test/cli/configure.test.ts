@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { asArguments, configure } from "../../src/cli/config/configure.ts";
 import { SERVERS, settingsOf } from "../../src/cli/config/settings.ts";
-import { findVerb } from "../../src/cli/entry/verbs.ts";
+import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
 import { requireWritable, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
 import { parseAddresses } from "../../src/core/base/units.ts";
 import { readSecretFile, secretOfVariable } from "../../src/host/local/small-file.ts";
@@ -23,7 +23,7 @@ function fileWith(content: string | Uint8Array): string {
 }
 
 async function wordsOf(server: string, toml: string | Uint8Array, env = {}, typed: string[] = []) {
-  return (await configure(server, [`--config=${fileWith(toml)}`, ...typed], env)).flatMap(asArguments).sort();
+  return (await configure(VERBS, server, [`--config=${fileWith(toml)}`, ...typed], env)).flatMap(asArguments).sort();
 }
 
 test("the command line wins over the environment, that over the server's table, and that over the top of the file", async () => {
@@ -39,7 +39,7 @@ test("every flag of every server has a variable and a key, unless it is for one 
     const settings = verb === undefined ? [] : settingsOf(await verb.load());
     expect(settings.length).toBeGreaterThan(10);
     for (const { flag, kind, key, variable, isOneStart } of settings.filter((one) => one.flag !== "--config")) {
-      const ofEnv = async () => (await configure(server, [], { [variable]: "1" })).flatMap(asArguments);
+      const ofEnv = async () => (await configure(VERBS, server, [], { [variable]: "1" })).flatMap(asArguments);
       const ofFile = () => wordsOf(server, `[${server}]\n${key} = ${kind === "switch" ? "true" : '"1"'}`);
       for (const words of [ofEnv, ofFile]) {
         if (isOneStart) await expect(words()).rejects.toThrow(`${flag} is for one start only`);
@@ -51,7 +51,7 @@ test("every flag of every server has a variable and a key, unless it is for one 
 
 test("--without-others is no setting, or the first SuperNode to start after a power loss would strike off the others", async () => {
   await expect(wordsOf("supernode", "without-others = true")).rejects.toThrow("is for one start only");
-  await expect(configure("supernode", [], { QDFS_WITHOUT_OTHERS: "1" })).rejects.toThrow("is for one start only");
+  await expect(configure(VERBS, "supernode", [], { QDFS_WITHOUT_OTHERS: "1" })).rejects.toThrow("is for one start only");
 });
 
 test("a list comes whole from one source, and a switch can be turned off again", async () => {
@@ -71,7 +71,9 @@ test("an address on the command line replaces a token file in the configuration"
 });
 
 test("the variables that Kubernetes sets for a Service called qdfs are not settings", async () => {
-  expect(await configure("up", [], { QDFS_PORT: "tcp://10.96.0.7:9000", QDFS_S3_PORT: "tcp://10.96.0.8:9000" })).toEqual([]);
+  expect(await configure(VERBS, "up", [], { QDFS_PORT: "tcp://10.96.0.7:9000", QDFS_S3_PORT: "tcp://10.96.0.8:9000" })).toEqual(
+    [],
+  );
 });
 
 test("a file may come from an editor on Windows", async () => {

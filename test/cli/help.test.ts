@@ -1,12 +1,12 @@
 /** The layout and the defaults of `qdfs help`. */
 import { expect, test } from "bun:test";
-import { helpOf } from "../../src/cli/entry/help.ts";
-import { commandLines } from "../../src/cli/entry/layout.ts";
 import { overview } from "../../src/cli/entry/overview.ts";
-import { runnablesOf, select } from "../../src/cli/entry/subcommands.ts";
-import { TOPICS } from "../../src/cli/entry/topics.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { typedDuration } from "../../src/cli/flags/typed-values.ts";
+import { helpOf } from "../../src/cli/help/help.ts";
+import { commandLines } from "../../src/cli/help/layout.ts";
+import { TOPICS } from "../../src/cli/help/topics.ts";
+import { runnablesOf, select } from "../../src/cli/parsing/subcommands.ts";
 import { parseDuration } from "../../src/core/base/units.ts";
 
 const pages = new Map<string, string>([["", overview()]]);

@@ -1,9 +1,9 @@
 /** What `drain`, `remove --dead`, `quorum set` and `storage set` wait for. */
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
-import { formatShardsLacking, leaveProgress } from "../../src/cli/leave.ts";
+import { formatShardsLacking, leaveProgress } from "../../src/cli/administration/leave.ts";
+import { waitFor } from "../../src/cli/administration/wait.ts";
 import { Output } from "../../src/cli/output/output.ts";
-import { waitFor } from "../../src/cli/wait.ts";
 import { drained, quorumInForce, replaced, stored, untilReached } from "../../src/client/admin/goals.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import type { StatusReply } from "../../src/core/wire/messages.ts";

@@ -1,9 +1,9 @@
 /** What people type who know other programs, and the answer that they get. */
 
 import { expect, test } from "bun:test";
-import { OTHER_NAMES, unknownCommand } from "../../src/cli/entry/other-names.ts";
 import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
 import { withAdvice } from "../../src/cli/locations/advice.ts";
+import { OTHER_NAMES, unknownCommand } from "../../src/cli/parsing/other-names.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 
 test.each([

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { homedir } from "node:os";
 import { Cli } from "clipanion";
-import { refuseEmpty, refuseGarbledFlags, withHome } from "../../src/cli/entry/slips.ts";
 import { findVerb } from "../../src/cli/entry/verbs.ts";
+import { refuseEmpty, refuseGarbledFlags, withHome } from "../../src/cli/parsing/slips.ts";
 
 const definitionsOf = async (name) => Cli.from(await findVerb(name).load()).definitions();
 

@@ -1,9 +1,9 @@
 /** How the words of a command line select a subcommand, and the errors if they do not. */
 import { expect, test } from "bun:test";
 import { Cli } from "clipanion";
-import { helpOf } from "../../src/cli/entry/help.ts";
-import { requireRunnable, runnablesOf, select } from "../../src/cli/entry/subcommands.ts";
 import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
+import { helpOf } from "../../src/cli/help/help.ts";
+import { requireRunnable, runnablesOf, select } from "../../src/cli/parsing/subcommands.ts";
 import { runCli } from "./run-cli.ts";
 
 test.each([

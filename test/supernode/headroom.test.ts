@@ -1,6 +1,6 @@
 /** The leader's replacements and moves leave room for clients, and do not double the copies of an absent machine. */
 import { expect, test } from "bun:test";
-import { checkRoom } from "../../src/cli/room-check.ts";
+import { checkRoom } from "../../src/cli/administration/room-check.ts";
 import { withHolders } from "../../src/core/cluster/capacity/holders.ts";
 import { shortagesOf } from "../../src/core/cluster/capacity/room.ts";
 import { begun, movesOf, redirectsOf } from "../../src/core/cluster/map/moves.ts";

@@ -3,13 +3,13 @@ import type { Client } from "../../client/connect.ts";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { formatEntryPath } from "../../core/views/files.ts";
-import { ClientCommand } from "../base-command.ts";
-import { arrange, valueFlagsOf, verbFirst } from "../entry/arguments.ts";
-import { definitionsOf, lastWordOf, runnablesOf, select } from "../entry/subcommands.ts";
-import { TOPICS } from "../entry/topics.ts";
-import type { Runnable } from "../entry/verb.ts";
+import { ClientCommand } from "../base/base-command.ts";
+import { TOPICS } from "../help/topics.ts";
 import { type Location, parseLocation, readClusters, TAKE_LOCATIONS } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
+import { arrange, valueFlagsOf, verbFirst } from "../parsing/arguments.ts";
+import { definitionsOf, lastWordOf, runnablesOf, select } from "../parsing/subcommands.ts";
+import type { Runnable } from "../parsing/verb.ts";
 
 /**
  * What each shell runs. All of them ask `qdfs completion words` how to complete the last word. In bash, the script must quote

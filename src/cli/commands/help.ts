@@ -1,11 +1,11 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
-import { QdfsCommand } from "../base-command.ts";
-import { helpOf } from "../entry/help.ts";
-import { unknownCommand } from "../entry/other-names.ts";
-import { requireRunnable, select } from "../entry/subcommands.ts";
-import { TOPICS } from "../entry/topics.ts";
+import { QdfsCommand } from "../base/base-command.ts";
+import { helpOf } from "../help/help.ts";
+import { TOPICS } from "../help/topics.ts";
 import type { Output } from "../output/output.ts";
+import { unknownCommand } from "../parsing/other-names.ts";
+import { requireRunnable, select } from "../parsing/subcommands.ts";
 
 export class HelpCommand extends QdfsCommand {
   static override paths = [["help"]];

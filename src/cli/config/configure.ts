@@ -3,8 +3,8 @@ import { detailsOf } from "../../core/base/error-details.ts";
 import { assert, Exit, QdfsError } from "../../core/base/errors.ts";
 import { unquoted } from "../../core/base/text.ts";
 import type { Environment } from "../../host/local/small-file.ts";
-import { nearestOf } from "../entry/nearest.ts";
-import { findVerb } from "../entry/verbs.ts";
+import { nearestOf } from "../parsing/nearest.ts";
+import type { Verb } from "../parsing/verb.ts";
 import { SERVERS, type Setting, settingsOf } from "./settings.ts";
 import { isTable, readTomlFile, type Table, type TomlFile } from "./toml-file.ts";
 
@@ -26,9 +26,17 @@ export interface Configured {
  * The settings that the command line leaves open. `typed`: its flags, as `--flag` or `--flag=value`.
  * @throws QdfsError BAD_USAGE, LOCAL_FILE
  */
-export async function configure(server: string, typed: readonly string[], env: Environment): Promise<readonly Configured[]> {
+export async function configure(
+  verbs: readonly Verb[],
+  server: string,
+  typed: readonly string[],
+  env: Environment,
+): Promise<readonly Configured[]> {
   const file = typed.findLast((word) => word.startsWith(`${CONFIG}=`))?.slice(CONFIG.length + 1) ?? env.QDFS_CONFIG;
-  const sources = [fromEnvironment(await settingsFor(server), env), ...(file ? await fromFile(readTomlFile(file), server) : [])];
+  const sources = [
+    fromEnvironment(await settingsFor(verbs, server), env),
+    ...(file ? await fromFile(verbs, readTomlFile(file), server) : []),
+  ];
   const taken = new Set(typed.map((word) => subjectOf(word.replace(/=.*/s, ""))));
   return sources.flatMap((source) => {
     const open = source.filter(({ flag }) => !taken.has(subjectOf(flag)));
@@ -64,8 +72,8 @@ function subjectOf(flag: string): string {
   return { "--supernode-file": "--supernode", "--insecure": "--secure", "--temp": "--data" }[flag] ?? flag;
 }
 
-async function settingsFor(server: string): Promise<readonly Setting[]> {
-  const verb = findVerb(server);
+async function settingsFor(verbs: readonly Verb[], server: string): Promise<readonly Setting[]> {
+  const verb = verbs.find(({ name }) => name === server);
   assert(verb !== undefined, "every server is a command");
   const command = await verb.load();
   assert(!("subcommands" in command), "a server has no subcommands");
@@ -87,8 +95,8 @@ function fromEnvironment(settings: readonly Setting[], env: Environment): readon
 }
 
 /** The settings in the server's own table, and those above the first table. The tables of other servers are only checked. */
-async function fromFile(file: TomlFile, server: string): Promise<readonly (readonly Configured[])[]> {
-  const servers = new Map(await Promise.all(SERVERS.map(async (name) => [name, await settingsFor(name)] as const)));
+async function fromFile(verbs: readonly Verb[], file: TomlFile, server: string): Promise<readonly (readonly Configured[])[]> {
+  const servers = new Map(await Promise.all(SERVERS.map(async (name) => [name, await settingsFor(verbs, name)] as const)));
   const entries = Object.entries(file.root);
   const shared = Object.fromEntries(entries.filter(([, value]) => !isTable(value)));
   const own = servers.get(server) ?? [];

@@ -1,7 +1,7 @@
 /** `qdfs help`: one line for each command. It loads only the list of commands, not the commands. */
 import { VERSION } from "../../core/base/version.ts";
-import { type Term, termList, wrap } from "./layout.ts";
-import { TOPICS } from "./topics.ts";
+import { type Term, termList, wrap } from "../help/layout.ts";
+import { TOPICS } from "../help/topics.ts";
 import { CATEGORIES, VERBS } from "./verbs.ts";
 
 const FIRST_STEPS: readonly Term[] = [

@@ -4,23 +4,23 @@ import { Cli } from "clipanion";
 import { assert, Exit } from "../../core/base/errors.ts";
 import { formatVersion } from "../../core/base/version.ts";
 import { PARENT_ENV } from "../../host/supervisor/child-protocol.ts";
-import { ClientCommand, QdfsCommand } from "../base-command.ts";
+import { ClientCommand, QdfsCommand } from "../base/base-command.ts";
 import { SERVERS } from "../config/settings.ts";
+import { helpOf, syntaxOf } from "../help/help.ts";
 import { withAdvice } from "../locations/advice.ts";
 import { withoutClusters } from "../locations/named-paths.ts";
 import { remoteLookalike } from "../locations/remote-lookalike.ts";
 import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
 import { Output, StdoutClosed } from "../output/output.ts";
-import { endTracing } from "../tracing.ts";
-import { arrange, beforeDashes, valueFlagsOf, verbFirst } from "./arguments.ts";
-import { helpOf, syntaxOf } from "./help.ts";
-import { unknownCommand } from "./other-names.ts";
+import { arrange, beforeDashes, valueFlagsOf, verbFirst } from "../parsing/arguments.ts";
+import { unknownCommand } from "../parsing/other-names.ts";
+import { refuseEmpty, refuseGarbledFlags, withBareHost, withHome } from "../parsing/slips.ts";
+import { definitionsOf, requireRunnable, select } from "../parsing/subcommands.ts";
+import { asUsageError } from "../parsing/usage-error.ts";
+import type { CommandContext, Runnable, Verb } from "../parsing/verb.ts";
+import { watchSignals } from "../process/signals.ts";
+import { endTracing } from "../process/tracing.ts";
 import { overview } from "./overview.ts";
-import { watchSignals } from "./signals.ts";
-import { refuseEmpty, refuseGarbledFlags, withBareHost, withHome } from "./slips.ts";
-import { definitionsOf, requireRunnable, select } from "./subcommands.ts";
-import { asUsageError } from "./usage-error.ts";
-import type { CommandContext, Runnable, Verb } from "./verb.ts";
 import { findVerb, VERBS } from "./verbs.ts";
 
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
@@ -85,7 +85,7 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
 async function runServer(verb: Verb, runnable: Runnable, typed: readonly string[]): Promise<Exit> {
   const { asArguments, configure, withOrigins } = await import("../config/configure.ts");
   const flags = beforeDashes(arrange(typed, valueFlagsOf(definitionsOf([runnable]))));
-  const configured = await configure(verb.name, flags, process.env);
+  const configured = await configure(VERBS, verb.name, flags, process.env);
   const added = configured.flatMap(asArguments);
   flagsInForce = [...added, ...flagsInForce];
   try {

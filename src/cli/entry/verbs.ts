@@ -2,7 +2,7 @@
  * Every command: its name, its line in `qdfs help`, and its module. The module is loaded only when the command is called, so that
  * `qdfs get` does not have to load servers, SQLite or histograms.
  */
-import type { Category, Verb } from "./verb.ts";
+import type { Category, Verb } from "../parsing/verb.ts";
 
 /** The sections of `qdfs help`, in their order. */
 export const CATEGORIES: readonly Category[] = [

@@ -49,8 +49,10 @@ type ChildFlag =
   | "adaptiveCalm"
   | "adaptiveDwell";
 
+export type ChildFlags = RetentionFlags & Readonly<Record<ChildFlag, string | undefined>>;
+
 /** Reports a bad value once, before anything is created, and not in each child. @throws QdfsError BAD_USAGE */
-export function checkChildFlags(flags: RetentionFlags & Readonly<Record<ChildFlag, string | undefined>>): void {
+export function checkChildFlags(flags: ChildFlags): void {
   if (flags.scrubPeriod !== undefined) parseScrubPeriod(flags.scrubPeriod);
   if (flags.capacity !== undefined) parseSize(flags.capacity);
   for (const duration of [flags.adaptiveCalm, flags.adaptiveDwell]) if (duration !== undefined) parseSeconds(duration);

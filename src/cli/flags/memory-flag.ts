@@ -12,7 +12,7 @@ import { formatMany, formatSize, parseSize } from "../../core/base/units.ts";
 import { MIB } from "../../core/limits.ts";
 import { type AvailableMemory, availableMemory } from "../../host/supervisor/machine-limits.ts";
 import type { Output } from "../output/output.ts";
-import { collectGarbageNear } from "../serve/memory-watch.ts";
+import { collectGarbageNear } from "../process/memory-watch.ts";
 
 /** A container's limit also counts socket buffers, the page cache and the executable, so the default leaves room for them. */
 const OF_LIMIT = 0.8;

@@ -5,7 +5,7 @@ import { detailsOf } from "../../core/base/error-details.ts";
 import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import { isExact } from "../../core/base/path.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { OTHER_MEANINGS } from "../entry/other-names.ts";
+import { OTHER_MEANINGS } from "../parsing/other-names.ts";
 import { NAMED, parseLocation, readClusters, TAKE_LOCATIONS } from "./clusters.ts";
 
 const MISTAKES: readonly ErrorCode[] = ["NOT_FOUND", "BAD_PATH", "BAD_USAGE"];

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { isExact } from "../../core/base/path.ts";
 import { quoted, shellCommand } from "../../core/base/shell.ts";
-import { beforeDashes } from "../entry/arguments.ts";
+import { beforeDashes } from "../parsing/arguments.ts";
 import { parseLocation } from "./clusters.ts";
 
 /**

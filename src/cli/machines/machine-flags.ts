@@ -31,10 +31,10 @@ import {
 } from "../../host/supervisor/machines/machine-list.ts";
 import type { WaitingLog } from "../../host/supervisor/machines/waiting-log.ts";
 import { newCluster } from "../../supernode/membership/first-map.ts";
-import type { UpCommand } from "../commands/servers/up.ts";
 import { withReplicas } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
+import type { SupervisorFlags } from "../serve/supervisor-flags.ts";
 
 const SECRET_VARIABLE = "QDFS_CLUSTER_SECRET";
 /** The highest --port. It leaves room for the other servers, which listen on higher ports. */
@@ -110,7 +110,7 @@ export interface ClusterShape {
 }
 
 /** Checks the flags that describe the cluster against the list, before anything is created. @throws QdfsError BAD_USAGE */
-export function clusterShapeOf(flags: UpCommand, list: MachineList): ClusterShape {
+export function clusterShapeOf(flags: SupervisorFlags, list: MachineList): ClusterShape {
   const refused = {
     "--temp": flags.temp,
     "--nodes": flags.nodes !== undefined,

@@ -15,7 +15,7 @@ import type { S3Server } from "../../frontends/s3/serve.ts";
 import { ensureGatewayAccount, parseToken } from "../../host/supervisor/machines/machine-accounts.ts";
 import { isLocalList, type ListedMachine, type MachineList } from "../../host/supervisor/machines/machine-list.ts";
 import { WaitingLog } from "../../host/supervisor/machines/waiting-log.ts";
-import { administratorOf } from "../administrator.ts";
+import { administratorOf } from "../administration/administrator.ts";
 import type { Output } from "../output/output.ts";
 import { groupOptionsOf } from "../serve/gateway-command.ts";
 import { serveGateways } from "../serve/gateway-group.ts";

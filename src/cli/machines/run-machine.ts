@@ -19,16 +19,13 @@ import {
   parseMachineList,
 } from "../../host/supervisor/machines/machine-list.ts";
 import { WaitingLog } from "../../host/supervisor/machines/waiting-log.ts";
-import { DataNodeCommand } from "../commands/servers/datanode.ts";
-import { SuperNodeCommand } from "../commands/servers/supernode.ts";
-import type { UpCommand } from "../commands/servers/up.ts";
-import { flagsFor } from "../entry/arguments.ts";
-import { stopSignal } from "../entry/signals.ts";
+import { setStorage } from "../administration/storage.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
 import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory } from "../flags/memory-flag.ts";
 import type { Output } from "../output/output.ts";
+import { stopSignal } from "../process/signals.ts";
 import { awaitHosts } from "../serve/late-boot.ts";
 import { type Encryption, encryptionOfDisks, type MinioKms, warnAboutEncryption } from "../serve/minio-encryption.ts";
 import { accessOf, formatAccess } from "../serve/s3-access.ts";
@@ -36,9 +33,9 @@ import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
 import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
 import type { StartedCluster } from "../serve/startup-hooks.ts";
+import type { ChildArguments, SupervisorFlags } from "../serve/supervisor-flags.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
-import { setStorage } from "../storage.ts";
 import { carryOver } from "./carry-over.ts";
 import {
   clusterShapeOf,
@@ -52,7 +49,7 @@ import {
 import { MachineFront, type OpenFront } from "./machine-front.ts";
 
 export interface MachineCommand {
-  readonly flags: UpCommand & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & VolumeFlags;
+  readonly flags: SupervisorFlags & Readonly<Record<"machine" | "clusterSecretFile", string | undefined>> & VolumeFlags;
   /** The list, as it was typed. */
   readonly volumes: readonly string[];
   /** Without `s3Port`, the port comes from this machine's URLs. */
@@ -62,6 +59,7 @@ export interface MachineCommand {
   /** These are shown once the flags have proved valid. */
   readonly notices: readonly string[];
   readonly kms: MinioKms | undefined;
+  readonly childArguments: ChildArguments;
   /** Called with the URL of the S3 port. */
   readonly onEndpoint: (endpoint: string) => void;
 }
@@ -121,8 +119,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     keyFiles,
     quorum,
     restored: flags.restored,
-    nodeFlags: flagsFor(DataNodeCommand, { ...passedOn, memory: memoryOf("datanode") }),
-    superFlags: flagsFor(SuperNodeCommand, { ...passedOn, memory: memoryOf("supernode") }),
+    nodeFlags: command.childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
+    superFlags: command.childArguments("supernode", { ...passedOn, memory: memoryOf("supernode") }),
     carryOver: (admin, anonymous) => carryOver(admin, anonymous, runtime, say),
     onComplete: storage && ((admin) => applyStorage(admin, storage, machine.record?.isFounding === true, say)),
     runtime,

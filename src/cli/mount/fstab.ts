@@ -1,7 +1,7 @@
 /** The conventions of mount(8): how it calls a helper, and options instead of flags. */
 import { QdfsError } from "../../core/base/errors.ts";
 import { redacted } from "../../core/base/redact.ts";
-import { nearestOf } from "../entry/nearest.ts";
+import { nearestOf } from "../parsing/nearest.ts";
 
 /** Options that are flags without a value. Of two that concern one flag, the later counts. */
 const SWITCHES: ReadonlyMap<string, readonly [flag: string, isOn: boolean]> = new Map([

@@ -4,7 +4,7 @@ import { Exit } from "../../core/base/errors.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { News, Sibling, Siblings } from "../../frontends/s3/gateway/siblings.ts";
 import { serveS3 } from "../../frontends/s3/serve.ts";
-import { takeSignals } from "../entry/signals.ts";
+import { takeSignals } from "../process/signals.ts";
 import { GatewayLink, lastingKeyOf, type Message, type Start } from "./gateway-link.ts";
 import { type LogFlags, serverRuntime } from "./server-runtime.ts";
 import { ORPHAN_DRAIN_MS } from "./serving.ts";

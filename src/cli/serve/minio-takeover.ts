@@ -11,9 +11,9 @@ import { CLUSTER_DIRECTORY, hasMoveRecord, SYSTEM } from "../../host/minio/move-
 import { Pace } from "../../host/minio/pace.ts";
 import type { Removed } from "../../host/minio/remove.ts";
 import { MinioVolume, type VolumeFlags } from "../../host/minio/volume.ts";
+import { withPolicyAuthor } from "../administration/policy-author.ts";
 import { MoveReport } from "../output/move-report.ts";
 import type { Output } from "../output/output.ts";
-import { withPolicyAuthor } from "../policy-author.ts";
 import { minioKey } from "./s3-access.ts";
 import { serveStandby } from "./standby.ts";
 import type { StartedCluster, StartupHooks } from "./startup-hooks.ts";

@@ -9,7 +9,7 @@ import type { LogLevel } from "../../core/base/log-line.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { PARENT_ENV } from "../../host/supervisor/child-protocol.ts";
 import { parseLogFormat } from "../flags/log-format-flag.ts";
-import { withTracer } from "../tracing.ts";
+import { withTracer } from "../process/tracing.ts";
 
 /** The umask of a server, which makes new files and directories accessible only to its user. */
 const PRIVATE = 0o077;

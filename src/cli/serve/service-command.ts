@@ -3,10 +3,10 @@ import { writeFileSync } from "node:fs";
 import { Option } from "clipanion";
 import type { Exit } from "../../core/base/errors.ts";
 import { asLocalFailure } from "../../host/local/local-failure.ts";
-import { QdfsCommand } from "../base-command.ts";
-import { expectStop } from "../entry/signals.ts";
+import { QdfsCommand } from "../base/base-command.ts";
 import { logFormatOption } from "../flags/log-format-flag.ts";
 import type { Output } from "../output/output.ts";
+import { expectStop } from "../process/signals.ts";
 
 /** The route that answers 200 while a SuperNode or DataNode is serving. */
 export const READY_ROUTE = "/readyz";

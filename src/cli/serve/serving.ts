@@ -5,8 +5,8 @@ import { dirname } from "node:path";
 import { Exit, messageOf } from "../../core/base/errors.ts";
 import { DRAIN_MS } from "../../core/limits.ts";
 import { PARENT_ENV, type Ready } from "../../host/supervisor/child-protocol.ts";
-import { takeSignals } from "../entry/signals.ts";
 import type { Output } from "../output/output.ts";
+import { takeSignals } from "../process/signals.ts";
 
 /** The ready line of an S3 gateway, which has no data directory. */
 export interface GatewayReady extends S3Access {

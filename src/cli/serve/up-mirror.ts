@@ -25,7 +25,7 @@ export async function prepareMirror(flags: MirrorFlags, output: Output): Promise
     throw new QdfsError("BAD_USAGE", "--mirror-keep, --mirror-every and --mirror-max-delete need --mirror");
   }
   const [{ openService, parseFollowFlags }, { runMirrors }, { connect }, { realRuntime }] = await Promise.all([
-    import("../mirror-source.ts"),
+    import("./mirror-source.ts"),
     import("../../frontends/s3/mirror/run.ts"),
     import("../../client/connect.ts"),
     import("../../adapters/runtime/runtime.ts"),

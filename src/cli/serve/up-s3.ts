@@ -6,7 +6,7 @@ import type { Runtime } from "../../core/ports.ts";
 import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
 import type { WantedBucket } from "../../frontends/s3/provision.ts";
 import type { S3Options, S3Server } from "../../frontends/s3/serve.ts";
-import { administratorOf } from "../administrator.ts";
+import { administratorOf } from "../administration/administrator.ts";
 import { drawnPair, newToken } from "../locations/new-token.ts";
 import type { GroupOptions } from "./gateway-group.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";

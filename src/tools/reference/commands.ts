@@ -1,11 +1,11 @@
 /** All commands and their flags, from their classes. */
 import { SERVERS, settingsOf } from "../../cli/config/settings.ts";
-import { syntaxOf } from "../../cli/entry/help.ts";
-import type { Term } from "../../cli/entry/layout.ts";
-import { runnablesOf } from "../../cli/entry/subcommands.ts";
-import { TOPICS } from "../../cli/entry/topics.ts";
-import type { Runnable, Verb } from "../../cli/entry/verb.ts";
 import { CATEGORIES, VERBS } from "../../cli/entry/verbs.ts";
+import { syntaxOf } from "../../cli/help/help.ts";
+import type { Term } from "../../cli/help/layout.ts";
+import { TOPICS } from "../../cli/help/topics.ts";
+import { runnablesOf } from "../../cli/parsing/subcommands.ts";
+import type { Runnable, Verb } from "../../cli/parsing/verb.ts";
 import { type Block, code, escapeText, markdownTable, wrap } from "../markdown.ts";
 
 interface Command {

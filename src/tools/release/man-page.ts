@@ -1,9 +1,9 @@
 /** The man page qdfs(1). It is generated from the command classes, like `qdfs help` and docs/reference. */
 
-import { syntaxOf } from "../../cli/entry/help.ts";
-import type { Term } from "../../cli/entry/layout.ts";
-import { runnablesOf } from "../../cli/entry/subcommands.ts";
 import { CATEGORIES, VERBS } from "../../cli/entry/verbs.ts";
+import { syntaxOf } from "../../cli/help/help.ts";
+import type { Term } from "../../cli/help/layout.ts";
+import { runnablesOf } from "../../cli/parsing/subcommands.ts";
 import { ERRORS } from "../../core/base/errors.ts";
 import { VERSION } from "../../core/base/version.ts";
 

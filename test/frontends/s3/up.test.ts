@@ -1,7 +1,7 @@
 /** The S3 endpoint of `qdfs up --secure`. */
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
-import { administratorOf } from "../../../src/cli/administrator.ts";
+import { administratorOf } from "../../../src/cli/administration/administrator.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { SecurityMode } from "../../../src/core/wire/messages.ts";
 import { provision } from "../../../src/frontends/s3/provision.ts";

@@ -7,10 +7,10 @@ import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatMany, formatTime } from "../../../core/base/units.ts";
 import { readLines } from "../../../host/local/line-file.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { parseMoment } from "../../flags/at-flag.ts";
 import type { Output } from "../../output/output.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
 
 const SINCE_DEFAULT = "1h";
 /** After this many entries, the command waits for the reader of stdout. */

@@ -2,10 +2,10 @@ import { Command, Option } from "clipanion";
 import { tokenIn } from "../../../core/access/token.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseAddresses } from "../../../core/base/units.ts";
-import { QdfsCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import { addressesOf, type Clusters, readClusters, writeClusters } from "../../locations/clusters.ts";
 import { type Output, table } from "../../output/output.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
 
 class ClusterLsCommand extends QdfsCommand {
   static override paths = [["cluster", "ls"]];

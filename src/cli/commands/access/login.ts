@@ -3,7 +3,7 @@ import { formatToken, type Token, tokenIn } from "../../../core/access/token.ts"
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseAddresses } from "../../../core/base/units.ts";
 import { readSecretFile, STDIN } from "../../../host/local/small-file.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import { type Clusters, readClusters, writeClusters } from "../../locations/clusters.ts";
 import type { Output } from "../../output/output.ts";
 

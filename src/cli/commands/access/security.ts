@@ -4,12 +4,12 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { SecurityMode } from "../../../core/wire/messages.ts";
 import { OPEN_KEYS_ENDED } from "../../../frontends/iam/keys/open-keys.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
+import { ClientCommand } from "../../base/base-command.ts";
+import { usersOf } from "../../base/user-command.ts";
 import { warnOfLapsedPolicies } from "../../output/lapsed-policies.ts";
 import type { Output } from "../../output/output.ts";
 import { printImport, printUnadopted } from "../../output/user-rows.ts";
-import { usersOf } from "../../user-command.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
 
 /** Changes the mode, and warns of what stops working when the cluster becomes secure. */
 async function setMode(client: Client, output: Output, mode: SecurityMode): Promise<void> {

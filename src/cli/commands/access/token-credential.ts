@@ -9,7 +9,7 @@ import { formatTime, isoTime, parseDuration } from "../../../core/base/units.ts"
 import { localFailure } from "../../../host/local/local-failure.ts";
 import { writeDurably } from "../../../host/local/replace-file.ts";
 import { readSmallFile } from "../../../host/local/small-file.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 const TTL_DEFAULT = "12h";

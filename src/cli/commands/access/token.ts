@@ -5,12 +5,12 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { requireUnusedName } from "../../../core/cluster/accounts.ts";
 import type { Account } from "../../../core/wire/messages.ts";
 import type { WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
-import { CreateAccountCommand } from "../../flags/account-flags.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { forDataNodes, newToken } from "../../locations/new-token.ts";
 import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../../output/account-rows.ts";
 import type { Output } from "../../output/output.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
+import { CreateAccountCommand } from "../s3/account-flags.ts";
 import { createKey, keysOf, protectUserSecrets, warnIfRootKey } from "../s3/key.ts";
 import { TokenCredentialCommand } from "./token-credential.ts";
 

@@ -1,7 +1,7 @@
 import { Command, Option } from "clipanion";
 import type { Exit } from "../../../core/base/errors.ts";
 import { parseVersionedPath } from "../../../core/base/path.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { consistencyFlag, parseConsistency } from "../../flags/options.ts";
 import { followed } from "../../locations/links.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";

@@ -1,10 +1,10 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { followed } from "../../locations/links.ts";
 import { onFile, type TypedFile } from "../../locations/typed-files.ts";
-import { TwoPathsCommand } from "../../two-paths-command.ts";
 
 export class CpCommand extends TwoPathsCommand {
   static override paths = [["cp"]];

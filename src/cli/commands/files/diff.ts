@@ -13,7 +13,7 @@ import { checksumOfContent, differences } from "../../../host/sync/compare.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
 import type { TreeSide } from "../../../host/sync/side.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { type Location, parseLocation } from "../../locations/clusters.ts";
 import { followed } from "../../locations/links.ts";

@@ -8,7 +8,7 @@ import { RECLAIMABLE_COLUMNS } from "../../../core/views/files.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { usageOf } from "../../../frontends/buckets/usage.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { forEachItem } from "../../output/batch-report.ts";

@@ -9,7 +9,7 @@ import { parseCount, parseSize } from "../../../core/base/units.ts";
 import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
 import type { ListEntry } from "../../../core/wire/messages.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { parseMoment } from "../../flags/at-flag.ts";
 import { entryRow, typeOf } from "../../output/file-rows.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";

@@ -13,14 +13,14 @@ import { isLocalDirectory } from "../../../host/local/local-source.ts";
 import { locationBelow } from "../../../host/local/local-tree.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
 import { consistencyFlag, habitualFlag, parseConsistency, parseRange } from "../../flags/options.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { forEachItem } from "../../output/batch-report.ts";
 import type { Output } from "../../output/output.ts";
-import { copyTree } from "../../output/tree-report.ts";
-import { SingleFiles } from "../../single-files.ts";
+import { SingleFiles } from "../../transfers/single-files.ts";
+import { copyTree } from "../../transfers/tree-report.ts";
 
 const FOR_DIRECTORIES = "use -r to get everything below it";
 

@@ -12,7 +12,7 @@ import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
 import type { ListEntry } from "../../../core/wire/messages.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
 import { habitualFlag, parseConsistency, watchFlag } from "../../flags/options.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";

@@ -4,7 +4,7 @@ import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { author } from "../../../host/local/author.ts";
 import { refuseBelowFile } from "../../../host/sync/collisions.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { forEachItem } from "../../output/batch-report.ts";
 import type { Output } from "../../output/output.ts";
 

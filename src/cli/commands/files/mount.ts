@@ -3,7 +3,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { formatRoundSize, parseAddresses, parseCount, parseSize } from "../../../core/base/units.ts";
 import { secretOfFlag } from "../../../host/local/small-file.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, parseMoment } from "../../flags/at-flag.ts";
 import { cacheSizeOption, parseCacheSize } from "../../flags/cache-size-flag.ts";
 import { logFormatOption } from "../../flags/log-format-flag.ts";

@@ -2,10 +2,10 @@ import { Command } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { checkBucketRename } from "../../../frontends/buckets/bucket-rename.ts";
+import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import type { TypedFile } from "../../locations/typed-files.ts";
 import type { Output } from "../../output/output.ts";
-import { TwoPathsCommand } from "../../two-paths-command.ts";
 
 export class MvCommand extends TwoPathsCommand {
   static override paths = [["mv"]];

@@ -6,7 +6,7 @@ import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts"
 import { isAtOrBelow } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { formatMany, formatSize } from "../../../core/base/units.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { parseAgeOrDate } from "../../flags/at-flag.ts";
 import { looksLikePattern } from "../../locations/patterns.ts";
 import type { Output } from "../../output/output.ts";

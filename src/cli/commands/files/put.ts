@@ -15,15 +15,15 @@ import { ClusterSide } from "../../../host/sync/cluster-side.ts";
 import { refuseCollision } from "../../../host/sync/collisions.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
 import { putRow } from "../../../host/sync/transfer-rows.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { adviseIfInterrupted } from "../../entry/signals.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { parseVersionCondition } from "../../flags/version-condition.ts";
 import { defaultTarget, refuseExpandedPattern } from "../../locations/put-target.ts";
 import { parseTarget, resolveDirectory, resolveTarget, type Target } from "../../locations/targets.ts";
 import type { Output } from "../../output/output.ts";
 import { startProgress } from "../../output/progress.ts";
-import { copyTree } from "../../output/tree-report.ts";
+import { adviseIfInterrupted } from "../../process/signals.ts";
+import { copyTree } from "../../transfers/tree-report.ts";
 
 export class PutCommand extends ClientCommand {
   static override paths = [["put"]];

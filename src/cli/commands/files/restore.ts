@@ -9,13 +9,13 @@ import { formatFiles, isoTime } from "../../../core/base/units.ts";
 import type { ListEntry } from "../../../core/wire/messages.ts";
 import { author } from "../../../host/local/author.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { adviseIfInterrupted } from "../../entry/signals.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { onVersion, type TypedFile, versionAtTime } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
+import { adviseIfInterrupted } from "../../process/signals.ts";
 
 const FOR_DIRECTORIES = "use -r to restore everything below it";
 

@@ -9,7 +9,7 @@ import { formatFiles } from "../../../core/base/units.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
 import { author } from "../../../host/local/author.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../../flags/version-condition.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { onFile } from "../../locations/typed-files.ts";

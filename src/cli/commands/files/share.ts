@@ -4,7 +4,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseFilePath } from "../../../core/base/path.ts";
 import { isoTime, parseDuration } from "../../../core/base/units.ts";
 import type { AccessKey } from "../../../frontends/iam/keys/open-keys.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { onFile } from "../../locations/typed-files.ts";
 import type { Output } from "../../output/output.ts";
 import { givenKey, REGION_DEFAULT } from "../../serve/s3-access.ts";

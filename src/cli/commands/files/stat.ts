@@ -8,7 +8,7 @@ import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime 
 import { formatSafety, formatShards } from "../../../core/views/copies.ts";
 import { Kind, type Version } from "../../../core/wire/messages.ts";
 import { PERMISSION_BITS } from "../../../host/local/local-source.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { consistencyFlag, parseConsistency } from "../../flags/options.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { onVersion } from "../../locations/typed-files.ts";

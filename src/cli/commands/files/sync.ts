@@ -11,11 +11,11 @@ import { type FilteredTrees, filterMistakes } from "../../../host/sync/filter-mi
 import { type Ignored, ignoredBy } from "../../../host/sync/ignored.ts";
 import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.ts";
 import type { TreeSide } from "../../../host/sync/side.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
 import type { Output } from "../../output/output.ts";
-import { copyTree } from "../../output/tree-report.ts";
+import { copyTree } from "../../transfers/tree-report.ts";
 
 export class SyncCommand extends ClientCommand {
   static override paths = [["sync"]];

@@ -4,7 +4,7 @@ import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { lineOf } from "../../../core/base/table.ts";
 import { isoTime, parseCount } from "../../../core/base/units.ts";
 import { TRASH_COLUMNS } from "../../../core/views/files.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
 
 export class TrashCommand extends ClientCommand {

@@ -6,7 +6,7 @@ import { segmentsBelow } from "../../../core/base/relative-path.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatFiles, formatSize, parseCount } from "../../../core/base/units.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
 
 /** A file or directory, with everything below it. */

@@ -3,7 +3,7 @@ import { Exit } from "../../../core/base/errors.ts";
 import { parseFilePath } from "../../../core/base/path.ts";
 import { isoTime } from "../../../core/base/units.ts";
 import { VERSION_COLUMNS } from "../../../core/views/files.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { onFile } from "../../locations/typed-files.ts";
 import { type Output, table } from "../../output/output.ts";
 

@@ -7,7 +7,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 export class WatchCommand extends ClientCommand {

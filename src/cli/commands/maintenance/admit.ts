@@ -4,7 +4,7 @@ import { Exit } from "../../../core/base/errors.ts";
 import { type NodeNumber, nodeName, nodeNamed } from "../../../core/base/ids.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
 import { LeaveStep, NodeState } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 /** How long to wait for an admitted DataNode to join. It retries every second. */

@@ -9,7 +9,7 @@ import { formatMany, formatSize } from "../../../core/base/units.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { writeDurably } from "../../../host/local/replace-file.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 const NO_FILES = "this backup holds the cluster map and none of your files; `qdfs sync` copies files to another place";

@@ -4,7 +4,7 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatSize } from "../../../core/base/units.ts";
 import { asDataDirFailure, clusterRootOf, isServerDirectory } from "../../../host/supervisor/up-directory.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import { encryptionOptions, keyFilesOf } from "../../flags/encryption-flags.ts";
 import type { Output } from "../../output/output.ts";
 

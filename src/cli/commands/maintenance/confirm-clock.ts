@@ -4,7 +4,7 @@ import { Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { dueByClock } from "../../../frontends/buckets/due-by-clock.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 const OUTCOMES = {

@@ -1,6 +1,6 @@
 import { Command } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 export class ConfirmRestoreCommand extends ClientCommand {

@@ -5,11 +5,11 @@ import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { withStanding } from "../../../core/cluster/membership/leave.ts";
 import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { formatLeavePlan, leaveProgress, leaveRow } from "../../leave.ts";
+import { formatLeavePlan, leaveProgress, leaveRow } from "../../administration/leave.ts";
+import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
+import { waitFor } from "../../administration/wait.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
-import { checkRoom, ignoreSpaceFlag } from "../../room-check.ts";
-import { waitFor } from "../../wait.ts";
 
 export class DrainCommand extends ClientCommand {
   static override paths = [["drain"]];

@@ -7,12 +7,12 @@ import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from ".
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
 import { type QuorumTimes, timesWith } from "../../../core/views/response-times.ts";
 import type { SetQuorumReply } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
-import { newestMap } from "../../newest-map.ts";
+import { newestMap } from "../../administration/newest-map.ts";
+import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
+import { type Progress, waitFor } from "../../administration/wait.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
-import { checkRoom, ignoreSpaceFlag } from "../../room-check.ts";
-import { type Progress, waitFor } from "../../wait.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
 
 const PROGRESS: Progress = {
   lines: ({ rebalance }) => (rebalance === null ? [] : formatRebalance(rebalance)),

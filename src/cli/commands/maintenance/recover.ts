@@ -19,11 +19,11 @@ import { deadOf } from "../../../core/cluster/map/standing.ts";
 import { superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { adviseIfInterrupted } from "../../entry/signals.ts";
-import { REPAIR_PROGRESS } from "../../leave.ts";
+import { REPAIR_PROGRESS } from "../../administration/leave.ts";
+import { waitFor } from "../../administration/wait.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
-import { waitFor } from "../../wait.ts";
+import { adviseIfInterrupted } from "../../process/signals.ts";
 
 export class RecoverCommand extends ClientCommand {
   static override paths = [["recover"]];

@@ -9,11 +9,18 @@ import { withStanding } from "../../../core/cluster/membership/leave.ts";
 import { accountsOf, machineOf, nodesOn, superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
 import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { chunksShortOfShards, formatLeavePlan, formatLoss, formatShardsLacking, leaveProgress, leaveRow } from "../../leave.ts";
+import {
+  chunksShortOfShards,
+  formatLeavePlan,
+  formatLoss,
+  formatShardsLacking,
+  leaveProgress,
+  leaveRow,
+} from "../../administration/leave.ts";
+import { checkRoom } from "../../administration/room-check.ts";
+import { waitFor } from "../../administration/wait.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
-import { checkRoom } from "../../room-check.ts";
-import { waitFor } from "../../wait.ts";
 
 export class RemoveCommand extends ClientCommand {
   static override paths = [["remove"]];

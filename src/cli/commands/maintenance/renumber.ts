@@ -6,7 +6,7 @@ import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { machineOf, machinesIn } from "../../../core/cluster/membership/machines.ts";
 import { NodeState } from "../../../core/wire/messages.ts";
 import { findLocalMachine, findLocalToken } from "../../../host/supervisor/local-machine.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 const POLL_MS = 500;

@@ -7,7 +7,7 @@ import { type NodeNumber, nodeName, type Path } from "../../../core/base/ids.ts"
 import { parseFilePath } from "../../../core/base/path.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
 import type { ClusterMap } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { nodesFor } from "../../flags/node-flag.ts";
 import { formatFinding } from "../../output/format-finding.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";

@@ -20,12 +20,12 @@ import { isListed } from "../../../core/doctor/launch.ts";
 import type { Observations } from "../../../core/doctor/observations.ts";
 import { canFollowNewSuperNode } from "../../../core/doctor/supernodes.ts";
 import type { ClusterMap, Node, StatusReply } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { adviseIfInterrupted } from "../../entry/signals.ts";
-import { chunksShortOfShards, formatLoss, formatShardsLacking, REPAIR_PROGRESS } from "../../leave.ts";
+import { chunksShortOfShards, formatLoss, formatShardsLacking, REPAIR_PROGRESS } from "../../administration/leave.ts";
+import { checkRoom } from "../../administration/room-check.ts";
+import { waitFor } from "../../administration/wait.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
-import { checkRoom } from "../../room-check.ts";
-import { waitFor } from "../../wait.ts";
+import { adviseIfInterrupted } from "../../process/signals.ts";
 
 export class ReplaceCommand extends ClientCommand {
   static override paths = [["replace"]];

@@ -3,7 +3,7 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { formatMany, isLoopback, parseAddress } from "../../../core/base/units.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import { encryptionOptions, keyFilesOf } from "../../flags/encryption-flags.ts";
 import type { Output } from "../../output/output.ts";
 

@@ -11,12 +11,12 @@ import { nodesOn } from "../../../core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../core/cluster/membership/retirement.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import { LeaveStep } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { adviseIfInterrupted } from "../../entry/signals.ts";
-import { formatLoss, formatShardsLacking, leaveProgress, REPAIR_PROGRESS } from "../../leave.ts";
+import { formatLoss, formatShardsLacking, leaveProgress, REPAIR_PROGRESS } from "../../administration/leave.ts";
+import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
+import { waitFor } from "../../administration/wait.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
-import { checkRoom, ignoreSpaceFlag } from "../../room-check.ts";
-import { waitFor } from "../../wait.ts";
+import { adviseIfInterrupted } from "../../process/signals.ts";
 
 export class RetireCommand extends ClientCommand {
   static override paths = [["retire"]];

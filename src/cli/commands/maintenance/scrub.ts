@@ -5,7 +5,7 @@ import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { worseOf } from "../../../core/base/failure.ts";
 import type { NodeNumber } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize, isoTime } from "../../../core/base/units.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { nodesFor } from "../../flags/node-flag.ts";
 import { formatFinding } from "../../output/format-finding.ts";
 import type { Output } from "../../output/output.ts";

@@ -15,13 +15,13 @@ import {
   schemeRow,
 } from "../../../core/views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
+import { newestMap } from "../../administration/newest-map.ts";
+import { STORAGE_PROGRESS, setStorage } from "../../administration/storage.ts";
+import { waitFor } from "../../administration/wait.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { storageOf, storageOptions } from "../../flags/storage-flags.ts";
-import { newestMap } from "../../newest-map.ts";
 import type { Output } from "../../output/output.ts";
-import { STORAGE_PROGRESS, setStorage } from "../../storage.ts";
-import { waitFor } from "../../wait.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
 
 function untilDoneFlag() {
   return Option.Boolean("--until-done", false, { description: "wait until all files are stored with the configured scheme" });

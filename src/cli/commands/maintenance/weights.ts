@@ -4,10 +4,10 @@ import { nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../core/base/units.ts";
 import { withWeights } from "../../../core/cluster/capacity/weights.ts";
 import type { ClusterMap, NodeWeight, SetWeightsReply } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { isBySize } from "../../flags/weights-rule.ts";
 import { type Output, table } from "../../output/output.ts";
-import { checkRoom, ignoreSpaceFlag } from "../../room-check.ts";
 
 export class WeightsCommand extends ClientCommand {
   static override paths = [["weights"]];

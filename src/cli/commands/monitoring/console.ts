@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import type { Exit } from "../../../core/base/errors.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { author } from "../../../host/local/author.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { accessLogOptions, openedAccessLog } from "../../flags/access-log-flags.ts";
 import { logFormatOption } from "../../flags/log-format-flag.ts";
 import { PORT_MAX } from "../../flags/options.ts";

@@ -19,9 +19,9 @@ import type { Runtime } from "../../../core/ports.ts";
 import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../../core/views/servers.ts";
 import { formatSuperNodes, superNodeRows } from "../../../core/views/supernodes.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { askForDiskProblems } from "../../disk-problems.ts";
-import { mirrorsIfAny } from "../../mirrors-if-any.ts";
+import { askForDiskProblems } from "../../administration/disk-problems.ts";
+import { mirrorsIfAny } from "../../administration/mirrors-if-any.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { type Output, table } from "../../output/output.ts";
 
 /** Files whose replicas are compared by default, which takes about two seconds. */

@@ -1,7 +1,7 @@
 import { Command, Option } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
 import { eventLine, eventRow } from "../../../core/views/events.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { parseMoment } from "../../flags/at-flag.ts";
 import { renewed } from "../../output/live.ts";
 import type { Output } from "../../output/output.ts";

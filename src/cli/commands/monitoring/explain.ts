@@ -6,10 +6,10 @@ import { Exit } from "../../../core/base/errors.ts";
 import { parseFilePath, parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import type { Column } from "../../../core/base/table.ts";
 import { formatCount, formatDuration } from "../../../core/base/units.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { onVersion } from "../../locations/typed-files.ts";
 import { type Output, table } from "../../output/output.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
 
 class ExplainGetCommand extends ClientCommand {
   static override paths = [["explain", "get"]];

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { readSmallFile } from "../../../host/local/small-file.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
 

@@ -3,7 +3,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName, nodeNamed } from "../../../core/base/ids.ts";
 import { parseDuration } from "../../../core/base/units.ts";
 import { HISTORY_COLUMNS, historyRows } from "../../../core/views/history.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { type Output, table } from "../../output/output.ts";
 
 const SINCE_DEFAULT = "5m";

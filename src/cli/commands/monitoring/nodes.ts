@@ -4,7 +4,7 @@ import { Exit } from "../../../core/base/errors.ts";
 import { tableLines } from "../../../core/base/table.ts";
 import { formatRebalance, nodeColumns, nodeNews, nodeRow } from "../../../core/views/cluster.ts";
 import type { StatusReply } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { watchFlag } from "../../flags/options.ts";
 import { type Moment, show } from "../../output/live.ts";
 import type { Output } from "../../output/output.ts";

@@ -24,11 +24,11 @@ import { formatStorageStatus } from "../../../core/views/storage.ts";
 import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../../core/views/supernodes.ts";
 import { formatWorkers, workerRows } from "../../../core/views/workers.ts";
 import type { ClusterMap, StatusReply } from "../../../core/wire/messages.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { askForDiskProblems } from "../../disk-problems.ts";
+import { askForDiskProblems } from "../../administration/disk-problems.ts";
+import { mirrorsIfAny } from "../../administration/mirrors-if-any.ts";
+import { newestMap } from "../../administration/newest-map.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { watchFlag } from "../../flags/options.ts";
-import { mirrorsIfAny } from "../../mirrors-if-any.ts";
-import { newestMap } from "../../newest-map.ts";
 import { type Row, show } from "../../output/live.ts";
 import { type Output, sayIncomplete, table } from "../../output/output.ts";
 

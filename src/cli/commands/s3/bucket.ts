@@ -18,12 +18,12 @@ import { type Bucket, Buckets } from "../../../frontends/buckets/buckets.ts";
 import { openedByAcls, publicAclsOf } from "../../../frontends/buckets/public-acls.ts";
 import { type SizesByKind, usageInBucket } from "../../../frontends/buckets/usage.ts";
 import { author } from "../../../host/local/author.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { printAccess } from "../../output/access-rows.ts";
 import { warnOfLapsedPolicies } from "../../output/lapsed-policies.ts";
 import { type Output, table } from "../../output/output.ts";
 import { formatPurged } from "../../output/purged.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
 
 const SETTINGS_HELP = `
   With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still needs one.

@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { isMinioVolume } from "../../../host/minio/move-record.ts";
-import { ClientCommand } from "../../base-command.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 export class ImportCommand extends ClientCommand {
@@ -80,14 +80,14 @@ export class ImportCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", "--leave-out and --root-user apply only to a directory of MinIO", {
         hint: "--left-out fetches the objects that a move has left out",
       });
-    const { importBucket, openSource, parsePreserve } = await import("../../import-bucket.ts");
+    const { importBucket, openSource, parsePreserve } = await import("../../transfers/import-bucket.ts");
     const keep = parsePreserve(this.preserve);
     const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
     const directory = parseDirectoryPath(this.target ?? `/${source.bucket}`);
     const options = { ...source, directory, deletes: this.deletes, dryRun: this.dryRun, keep };
     return await this.withClient(async (client) => {
       if (!keep.policy || this.dryRun) return await importBucket(client, output, options);
-      const { withPolicyAuthor } = await import("../../policy-author.ts");
+      const { withPolicyAuthor } = await import("../../administration/policy-author.ts");
       const cluster = { client, addresses: this.addresses(), runtime: source.runtime };
       return await withPolicyAuthor(cluster, (policyAuthor) => importBucket(client, output, { ...options, policyAuthor }));
     });
@@ -101,8 +101,8 @@ export class ImportCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", "--left-out needs the URL of the running MinIO, such as http://HOST:PORT", {
         hint: "to copy a directory without what cannot be copied, use --leave-out",
       });
-    const { openSource } = await import("../../import-bucket.ts");
-    const { importLeftOut } = await import("../../import-left-out.ts");
+    const { openSource } = await import("../../transfers/import-bucket.ts");
+    const { importLeftOut } = await import("../../transfers/import-left-out.ts");
     const source = await openSource(this.url, { endpointUrl, profile }, output, true);
     return await this.withClient((client) => importLeftOut(client, output, source, this.dryRun));
   }
@@ -111,7 +111,7 @@ export class ImportCommand extends ClientCommand {
     const { target, endpointUrl, profile, preserve } = this;
     if (this.deletes || [target, endpointUrl, profile, preserve].some((value) => value !== undefined))
       throw new QdfsError("BAD_USAGE", "a directory of MinIO takes no TARGET, --delete, --endpoint-url, --profile or --preserve");
-    const { importDirectory, previewDirectory } = await import("../../import-directory.ts");
+    const { importDirectory, previewDirectory } = await import("../../transfers/import-directory.ts");
     const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
     const options = { directory: this.url, leavesOut: this.leaveOut, rootUser };
     if (this.dryRun) return await previewDirectory(output, options);

@@ -4,11 +4,11 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { isRootAccount } from "../../../core/cluster/accounts.ts";
 import type { AccessKey } from "../../../frontends/iam/keys/open-keys.ts";
 import { type NewKey, S3Keys, type WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
-import { ClientCommand } from "../../base-command.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
-import { CreateAccountCommand } from "../../flags/account-flags.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { printAccounts, printNewKey } from "../../output/account-rows.ts";
 import type { Output } from "../../output/output.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
+import { CreateAccountCommand } from "./account-flags.ts";
 
 class KeyCreateCommand extends CreateAccountCommand {
   static override paths = [["key", "create"]];

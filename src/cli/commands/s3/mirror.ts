@@ -11,12 +11,12 @@ import { isBucketName } from "../../../frontends/buckets/bucket-name.ts";
 import { Mirrors, noMirror } from "../../../frontends/buckets/mirrors.ts";
 import { KEEP_DEFAULT_MS } from "../../../frontends/s3/mirror/keep.ts";
 import { author } from "../../../host/local/author.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { stopSignal } from "../../entry/signals.ts";
-import type { CommandGroup } from "../../entry/verb.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import { typedDuration } from "../../flags/typed-values.ts";
-import { EVERY_DEFAULT, MAX_DELETE_DEFAULT } from "../../mirror-source.ts";
 import type { Output } from "../../output/output.ts";
+import type { CommandGroup } from "../../parsing/verb.ts";
+import { stopSignal } from "../../process/signals.ts";
+import { EVERY_DEFAULT, MAX_DELETE_DEFAULT } from "../../serve/mirror-source.ts";
 
 const profileOption = () => Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
 
@@ -70,7 +70,7 @@ class MirrorRunCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const [{ openService, parseFollowFlags }, { runMirror, runMirrors }] = await Promise.all([
-      import("../../mirror-source.ts"),
+      import("../../serve/mirror-source.ts"),
       import("../../../frontends/s3/mirror/run.ts"),
     ]);
     const options = { ...parseFollowFlags(this.every, this.maxDelete, this.keep), accepts: this.accept };
@@ -152,7 +152,7 @@ class MirrorVerifyCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const [{ openService }, { verifyCopy }] = await Promise.all([
-      import("../../mirror-source.ts"),
+      import("../../serve/mirror-source.ts"),
       import("../../../frontends/s3/mirror/verify.ts"),
     ]);
     const bucket = parseBucket(this.bucket);

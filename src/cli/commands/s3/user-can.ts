@@ -1,7 +1,7 @@
 import { Command, Option } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
+import { UserCommand } from "../../base/user-command.ts";
 import type { Output } from "../../output/output.ts";
-import { UserCommand } from "../../user-command.ts";
 
 export class UserCanCommand extends UserCommand {
   static override paths = [["user", "can"]];

@@ -5,12 +5,12 @@ import type { PolicyHolder } from "../../../client/user-types.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { readSmallFile } from "../../../host/local/small-file.ts";
-import type { Runnable } from "../../entry/verb.ts";
+import { fileOrStdin, UserCommand } from "../../base/user-command.ts";
 import type { Output } from "../../output/output.ts";
 import { printPolicyWarnings } from "../../output/policy-warnings.ts";
 import { keptPolicies } from "../../output/user-changes.ts";
 import { policyRow, printGroups } from "../../output/user-rows.ts";
-import { fileOrStdin, UserCommand } from "../../user-command.ts";
+import type { Runnable } from "../../parsing/verb.ts";
 
 class UserGroupCommand extends UserCommand {
   static override paths = [["user", "group"]];

@@ -7,10 +7,10 @@ import { USERS_TEXT_BYTES_MAX } from "../../../core/limits.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { asLocalFailure, localFailure } from "../../../host/local/local-failure.ts";
 import { writeDurably } from "../../../host/local/replace-file.ts";
-import type { Runnable } from "../../entry/verb.ts";
+import { fileOrStdin, UserCommand } from "../../base/user-command.ts";
 import type { Output } from "../../output/output.ts";
 import { printImport, printUnadopted } from "../../output/user-rows.ts";
-import { fileOrStdin, UserCommand } from "../../user-command.ts";
+import type { Runnable } from "../../parsing/verb.ts";
 
 class UserExportCommand extends UserCommand {
   static override paths = [["user", "export"]];

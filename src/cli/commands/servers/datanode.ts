@@ -4,9 +4,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { isZone, parseAddresses, parseCount, parseSize } from "../../../core/base/units.ts";
 import { NODE_WEIGHT_MAX, SCRUB_PERIOD_MS, ZONE_CHARS_MAX } from "../../../core/limits.ts";
 import { type Disk, DiskServers } from "../../../host/supervisor/disk-servers.ts";
-import { DEFAULT_SUPERNODE } from "../../base-command.ts";
-import { flagsFor } from "../../entry/arguments.ts";
-import { stopSignal } from "../../entry/signals.ts";
+import { DEFAULT_SUPERNODE } from "../../base/base-command.ts";
 import { auditOf } from "../../flags/audit-flags.ts";
 import { childOptions, parseZone } from "../../flags/child-flags.ts";
 import { DEFAULTS } from "../../flags/defaults.ts";
@@ -16,6 +14,8 @@ import { parseRebalanceRate, rebalanceRateOption } from "../../flags/rebalance-r
 import { parseScrubPeriod, scrubPeriodOption } from "../../flags/scrub-period-flag.ts";
 import { givenSupernode, supernodeFileOption } from "../../flags/supernode-flags.ts";
 import type { Output } from "../../output/output.ts";
+import { flagsFor } from "../../parsing/arguments.ts";
+import { stopSignal } from "../../process/signals.ts";
 import { loadFiles } from "../../serve/served-files.ts";
 import {
   formatReady,

@@ -3,7 +3,7 @@ import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseAddresses, parseCount } from "../../../core/base/units.ts";
 import type { S3Options } from "../../../frontends/s3/serve.ts";
 import { PARENT_ENV } from "../../../host/supervisor/child-protocol.ts";
-import { DEFAULT_SUPERNODE } from "../../base-command.ts";
+import { DEFAULT_SUPERNODE } from "../../base/base-command.ts";
 import { cacheSizeOption, parseCacheSize } from "../../flags/cache-size-flag.ts";
 import { HOST_DEFAULT } from "../../flags/defaults.ts";
 import { gatewayCountOf } from "../../flags/gateways-flag.ts";

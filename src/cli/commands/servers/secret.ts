@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { Command } from "clipanion";
 import { formatClusterSecret, SECRET_BYTES } from "../../../core/access/cluster-secret.ts";
 import { Exit } from "../../../core/base/errors.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 export class SecretCommand extends QdfsCommand {

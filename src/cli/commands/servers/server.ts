@@ -16,7 +16,7 @@ import {
 } from "../../serve/minio-settings.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
-import { UpCommand } from "./up.ts";
+import { childArguments, UpCommand } from "./up.ts";
 
 export class MinioServerCommand extends UpCommand {
   static override paths = [["server"]];
@@ -125,6 +125,7 @@ export class MinioServerCommand extends UpCommand {
         wildcard,
         notices: minio.notices,
         kms: minio.kms,
+        childArguments,
         onEndpoint,
       });
     }

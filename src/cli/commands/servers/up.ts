@@ -20,8 +20,7 @@ import {
   unstartedNodes,
 } from "../../../host/supervisor/up-directory.ts";
 import { superNodeDirectories } from "../../../host/supervisor/up-supernodes.ts";
-import { flagsFor } from "../../entry/arguments.ts";
-import { stopSignal } from "../../entry/signals.ts";
+import { setStorage } from "../../administration/storage.ts";
 import { auditOptions } from "../../flags/audit-flags.ts";
 import { bucketOption } from "../../flags/bucket-flag.ts";
 import { checkChildFlags, childOptions } from "../../flags/child-flags.ts";
@@ -36,6 +35,8 @@ import { scrubPeriodOption } from "../../flags/scrub-period-flag.ts";
 import { storageFor, storageOptions } from "../../flags/storage-flags.ts";
 import { forDataNodes, newToken } from "../../locations/new-token.ts";
 import type { Output } from "../../output/output.ts";
+import { flagsFor } from "../../parsing/arguments.ts";
+import { stopSignal } from "../../process/signals.ts";
 import { GatewayCommand } from "../../serve/gateway-command.ts";
 import { awaitHosts, awaitMount, hasRunIn } from "../../serve/late-boot.ts";
 import { accessOf, formatAccess } from "../../serve/s3-access.ts";
@@ -44,14 +45,17 @@ import { SelfRestoringCluster } from "../../serve/self-restoring-cluster.ts";
 import { serverRuntime } from "../../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../../serve/service-command.ts";
 import type { StartupHooks } from "../../serve/startup-hooks.ts";
+import type { ChildArguments } from "../../serve/supervisor-flags.ts";
 import { type Front, type FrontFlags, frontOf, serveFront } from "../../serve/up-front.ts";
 import { prepareMirror } from "../../serve/up-mirror.ts";
-import { setStorage } from "../../storage.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
 /** The highest --port. It leaves room for the other servers, which listen on higher ports. */
 const PORT_MAX = 65_000;
+
+export const childArguments: ChildArguments = (role, flags) =>
+  flagsFor(role === "datanode" ? DataNodeCommand : SuperNodeCommand, flags);
 
 export class UpCommand extends GatewayCommand {
   static override paths = [["up"]];
@@ -196,8 +200,8 @@ export class UpCommand extends GatewayCommand {
       temporary: this.temp,
       restart: this.restartNodes ?? flags.host !== undefined,
       restored: this.restored,
-      nodeFlags: flagsFor(DataNodeCommand, { ...passedOn, memory: memoryOf("datanode") }),
-      superFlags: flagsFor(SuperNodeCommand, { ...passedOn, memory: memoryOf("supernode") }),
+      nodeFlags: childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
+      superFlags: childArguments("supernode", { ...passedOn, memory: memoryOf("supernode") }),
       keyFiles,
       joinToken: async (client, addresses) => (await newToken(client, addresses, forDataNodes())).token,
       onServing: async (client) => {

@@ -11,10 +11,10 @@ import { benchRuntime, measure } from "../../../verify/bench/processes/measure.t
 import { BENCH_CHILD_ENV } from "../../../verify/bench/processes/messages.ts";
 import { benchTargetOf } from "../../../verify/bench/processes/target.ts";
 import { S3Target } from "../../../verify/bench/s3-target.ts";
-import { ClientCommand } from "../../base-command.ts";
-import { inOwnPrefix, openService, REQUEST_TIMEOUT_MS } from "../../bench-s3.ts";
-import { asFlags } from "../../entry/arguments.ts";
+import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
+import { asFlags } from "../../parsing/arguments.ts";
+import { inOwnPrefix, openService, REQUEST_TIMEOUT_MS } from "./bench-s3.ts";
 
 /** The keys of one round of the S3 check must fit on one page of a listing. */
 const CONTENDED_KEYS_MAX = 100;

@@ -9,11 +9,11 @@ import { FAULTS } from "../../../verify/chaos/faults.ts";
 import { type ChaosPlan, chaosPlanOf, PLAN_DEFAULTS } from "../../../verify/chaos/plan.ts";
 import { isMoved, moveToOwnNamespaces } from "../../../verify/chaos/processes/own-namespaces.ts";
 import { reportOf } from "../../../verify/chaos/report.ts";
-import { QdfsCommand } from "../../base-command.ts";
-import { takeSignals } from "../../entry/signals.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import { quorumFor } from "../../flags/quorum-flag.ts";
 import { storageFor } from "../../flags/storage-flags.ts";
 import type { Output } from "../../output/output.ts";
+import { takeSignals } from "../../process/signals.ts";
 
 export class ChaosCommand extends QdfsCommand {
   static override paths = [["chaos"]];

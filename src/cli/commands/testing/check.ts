@@ -8,7 +8,7 @@ import type { RecordedListing, RecordedOperation } from "../../../verify/check/h
 import { parseHistoryLine } from "../../../verify/check/history-file.ts";
 import { judge } from "../../../verify/check/judge.ts";
 import { failureOf } from "../../../verify/check/verdict-failure.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 /** Operations and entries of listings that `qdfs check` accepts. They are held in memory, about 300 bytes each. */

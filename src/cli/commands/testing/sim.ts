@@ -3,7 +3,7 @@ import { Exit, messageOf } from "../../../core/base/errors.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { RECIPE_DEFAULT, RECIPES } from "../../../verify/sim/recipes.ts";
 import type { Failure, SweepPorts, SweepResult } from "../../../verify/sim/sweep.ts";
-import { QdfsCommand } from "../../base-command.ts";
+import { QdfsCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
 /** A failure is shown with this many lines of its trace; --trace shows all. */

@@ -1,6 +1,6 @@
 /** The retention guarantee of `qdfs mirror --keep`. */
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import { mirrorsIfAny } from "../../../../src/cli/mirrors-if-any.ts";
+import { mirrorsIfAny } from "../../../../src/cli/administration/mirrors-if-any.ts";
 import { DAY_MS } from "../../../../src/core/cluster/retention/lifecycle.ts";
 import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
 import { Mirrors, mirrorRegister } from "../../../../src/frontends/buckets/mirrors.ts";

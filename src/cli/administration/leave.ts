@@ -1,15 +1,15 @@
 /** Shared by `drain`, `remove`, `replace` and `recover`: the plan of a DataNode that leaves, and its progress. */
 
-import { fullHolders } from "../client/admin/goals.ts";
-import { type NodeNumber, nodeName } from "../core/base/ids.ts";
-import { andList } from "../core/base/text.ts";
-import { formatDuration, formatFiles, formatMany, formatSize } from "../core/base/units.ts";
-import { thinStripes } from "../core/cluster/capacity/storage.ts";
-import { standingOf } from "../core/cluster/map/standing.ts";
-import { formatRebalance } from "../core/views/cluster.ts";
-import { formatStorageStatus } from "../core/views/storage.ts";
-import type { LeaveReply, NodeStatus, StatusReply, StorageStatus } from "../core/wire/messages.ts";
-import { NodeState, Standing } from "../core/wire/messages.ts";
+import { fullHolders } from "../../client/admin/goals.ts";
+import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { andList } from "../../core/base/text.ts";
+import { formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
+import { thinStripes } from "../../core/cluster/capacity/storage.ts";
+import { standingOf } from "../../core/cluster/map/standing.ts";
+import { formatRebalance } from "../../core/views/cluster.ts";
+import { formatStorageStatus } from "../../core/views/storage.ts";
+import type { LeaveReply, NodeStatus, StatusReply, StorageStatus } from "../../core/wire/messages.ts";
+import { NodeState, Standing } from "../../core/wire/messages.ts";
 import type { Progress } from "./wait.ts";
 
 export interface LeaveRow {

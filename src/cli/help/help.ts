@@ -3,10 +3,10 @@ import type { Usage } from "clipanion";
 import { assert } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { SERVERS } from "../config/settings.ts";
+import { definitionsOf, lastWordOf, type Selection } from "../parsing/subcommands.ts";
+import type { CommandGroup, Runnable, Verb } from "../parsing/verb.ts";
 import { groupFlags } from "./flag-groups.ts";
 import { commandLines, paragraphs, type Term, termList, wrap } from "./layout.ts";
-import { definitionsOf, lastWordOf, type Selection } from "./subcommands.ts";
-import type { CommandGroup, Runnable, Verb } from "./verb.ts";
 
 /** How a command is called, and its flags. */
 export function syntaxOf(runnable: Runnable): { readonly usage: string; readonly flags: readonly Term[] } {

@@ -1,4 +1,4 @@
-/** The types of the table of commands (verbs.ts). */
+/** The types of the table of commands (entry/verbs.ts). */
 import type { BaseContext, CommandClass, Usage } from "clipanion";
 
 export type Category =
@@ -34,7 +34,7 @@ export interface Runnable extends Described {
   readonly ignoredFlags?: readonly string[];
 }
 
-/** Subcommands, and the help text that they share. See commands/cluster.ts for a short example. */
+/** Subcommands, and the help text that they share. See commands/access/cluster.ts for a short example. */
 export interface CommandGroup extends Required<Pick<Usage, "details" | "examples">> {
   readonly subcommands: readonly Runnable[];
   /** The name of the subcommand that runs if the command line names none. */

@@ -1,13 +1,13 @@
 /** Commands that move data check first whether it fits (cluster/room.ts). */
 import { Option } from "clipanion";
-import type { Client } from "../client/client.ts";
-import { QdfsError } from "../core/base/errors.ts";
-import { nodeName } from "../core/base/ids.ts";
-import { formatSize } from "../core/base/units.ts";
-import { type Shortage, shortagesOf } from "../core/cluster/capacity/room.ts";
-import type { ClusterMap } from "../core/wire/messages.ts";
+import type { Client } from "../../client/client.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { nodeName } from "../../core/base/ids.ts";
+import { formatSize } from "../../core/base/units.ts";
+import { type Shortage, shortagesOf } from "../../core/cluster/capacity/room.ts";
+import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { Output } from "../output/output.ts";
 import { newestMap } from "./newest-map.ts";
-import type { Output } from "./output/output.ts";
 
 const DISKS_SHOWN_MAX = 3;
 const MAKE_ROOM = "add a disk or a machine, or free space (see `qdfs du --reclaimable`)";

@@ -2,26 +2,26 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import type { Client } from "../client/connect.ts";
-import { Exit, QdfsError } from "../core/base/errors.ts";
-import { RUN_AGAIN } from "../core/base/reporter.ts";
-import { formatMany, formatSize } from "../core/base/units.ts";
-import { canEncrypt } from "../core/cluster/levels/encryption.ts";
-import { canHoldBytes } from "../core/doctor/storage.ts";
-import { author } from "../host/local/author.ts";
-import { asLocalFailure } from "../host/local/local-failure.ts";
-import type { Services } from "../host/minio/bucket-services.ts";
-import { requireSingleDrive } from "../host/minio/directory.ts";
-import { formatContents, Move, spaceFor, totalsOf } from "../host/minio/move.ts";
-import { Pace } from "../host/minio/pace.ts";
-import { requireMinioStopped } from "../host/minio/running.ts";
-import type { Survey } from "../host/minio/survey.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
-import { MoveReport } from "./output/move-report.ts";
-import type { Output } from "./output/output.ts";
-import { withPolicyAuthor } from "./policy-author.ts";
-import { minioKmsOf } from "./serve/minio-encryption.ts";
-import { minioWebhooksOf } from "./serve/minio-webhooks.ts";
+import type { Client } from "../../client/connect.ts";
+import { Exit, QdfsError } from "../../core/base/errors.ts";
+import { RUN_AGAIN } from "../../core/base/reporter.ts";
+import { formatMany, formatSize } from "../../core/base/units.ts";
+import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
+import { canHoldBytes } from "../../core/doctor/storage.ts";
+import { author } from "../../host/local/author.ts";
+import { asLocalFailure } from "../../host/local/local-failure.ts";
+import type { Services } from "../../host/minio/bucket-services.ts";
+import { requireSingleDrive } from "../../host/minio/directory.ts";
+import { formatContents, Move, spaceFor, totalsOf } from "../../host/minio/move.ts";
+import { Pace } from "../../host/minio/pace.ts";
+import { requireMinioStopped } from "../../host/minio/running.ts";
+import type { Survey } from "../../host/minio/survey.ts";
+import { withPolicyAuthor } from "../administration/policy-author.ts";
+import { MoveReport } from "../output/move-report.ts";
+import type { Output } from "../output/output.ts";
+import { adviseIfInterrupted } from "../process/signals.ts";
+import { minioKmsOf } from "../serve/minio-encryption.ts";
+import { minioWebhooksOf } from "../serve/minio-webhooks.ts";
 
 export interface DirectoryImport {
   readonly directory: string;
@@ -86,7 +86,7 @@ async function withMove(
 ): Promise<Exit> {
   const root = resolve(directory);
   requireSingleDrive(root);
-  const { realRuntime } = await import("../adapters/runtime/runtime.ts");
+  const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
   const inventory = join(temporaryDirectory(), "inventory");
   using report = new MoveReport(output);
   const { progress, onObstacle } = report;

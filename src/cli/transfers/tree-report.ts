@@ -7,10 +7,10 @@ import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatDuration, formatFiles, formatSize, roundedMs } from "../../core/base/units.ts";
 import type { OnFailure, Sides, TreeItem } from "../../host/sync/side.ts";
 import { type CopyTreeOptions, syncTree, type TreeObserver } from "../../host/sync/sync-tree.ts";
-import { adviseIfInterrupted } from "../entry/signals.ts";
-import { BatchReport } from "./batch-report.ts";
-import { type Output, sayIncomplete } from "./output.ts";
-import { startProgress } from "./progress.ts";
+import { BatchReport } from "../output/batch-report.ts";
+import { type Output, sayIncomplete } from "../output/output.ts";
+import { startProgress } from "../output/progress.ts";
+import { adviseIfInterrupted } from "../process/signals.ts";
 
 type Action = "put" | "get" | "delete" | "skip" | "touch";
 

@@ -1,15 +1,15 @@
 /** Waits for a change of the cluster (client/admin/goals.ts), and reports the progress on stderr. */
 
-import { type Goal, untilReached } from "../client/admin/goals.ts";
-import type { Client } from "../client/client.ts";
-import { ignoreFailure } from "../core/base/errors.ts";
-import { typedName } from "../core/base/path.ts";
-import { shellCommand } from "../core/base/shell.ts";
-import { formatCount } from "../core/base/units.ts";
-import { DOCTOR_EXAMPLES_MAX } from "../core/doctor/finding.ts";
-import type { StatusReply } from "../core/wire/messages.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
-import type { Output } from "./output/output.ts";
+import { type Goal, untilReached } from "../../client/admin/goals.ts";
+import type { Client } from "../../client/client.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import { typedName } from "../../core/base/path.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { formatCount } from "../../core/base/units.ts";
+import { DOCTOR_EXAMPLES_MAX } from "../../core/doctor/finding.ts";
+import type { StatusReply } from "../../core/wire/messages.ts";
+import type { Output } from "../output/output.ts";
+import { adviseIfInterrupted } from "../process/signals.ts";
 
 /** How many files are searched for those that cannot be read. */
 const SEARCHED_FILES_MAX = 10_000;
@@ -25,7 +25,7 @@ export interface Progress {
 
 /** Resolves with the status that proves the goal. @throws QdfsError as untilReached */
 export async function waitFor(client: WaitingClient, output: Output, goal: Goal, progress: Progress): Promise<StatusReply> {
-  const { realRuntime } = await import("../adapters/runtime/runtime.ts");
+  const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
   let said = "";
   const say = (text: string): void => {
     if (text !== "" && text !== said) output.notice(text);

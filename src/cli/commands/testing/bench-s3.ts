@@ -1,10 +1,10 @@
 /** Connects `qdfs bench --s3` to its service, and removes the run's objects however the run ends. */
-import { Exit, messageOf, QdfsError } from "../core/base/errors.ts";
-import { oneLine } from "../core/base/text.ts";
-import { RemoteService } from "../verify/s3/remote-service.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
-import { locateBucket } from "./import-bucket.ts";
-import type { Output } from "./output/output.ts";
+import { Exit, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { oneLine } from "../../../core/base/text.ts";
+import { RemoteService } from "../../../verify/s3/remote-service.ts";
+import type { Output } from "../../output/output.ts";
+import { adviseIfInterrupted } from "../../process/signals.ts";
+import { locateBucket } from "../../transfers/import-bucket.ts";
 
 const ENDPOINTS_MAX = 64;
 export const REQUEST_TIMEOUT_MS = 30_000;
@@ -32,7 +32,7 @@ export async function openService(url: string, flags: ServiceFlags, runPrefix?: 
   // Some services and proxies normalize such paths, which would move the run out of its prefix.
   if ([access.bucket, ...parents].some((part) => /^\.{0,2}$/.test(part)))
     throw new QdfsError("BAD_USAGE", 'the URL after --s3 must not have an empty part, "." or ".."');
-  const runtime = (await import("../adapters/runtime/runtime.ts")).realRuntime("quiet");
+  const runtime = (await import("../../../adapters/runtime/runtime.ts")).realRuntime("quiet");
   const prefix = runPrefix ?? [...parents, `qdfs-bench-${runtime.random.hex(16)}/`].join("/");
   return new RemoteService({ ...access, endpoints, prefix, runtime, timeoutMs: flags.timeoutMs() ?? REQUEST_TIMEOUT_MS });
 }

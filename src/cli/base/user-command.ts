@@ -1,17 +1,17 @@
 /** The base classes of the subcommands of `qdfs user`. */
 import { Option } from "clipanion";
-import type { Client } from "../client/connect.ts";
-import { QdfsError } from "../core/base/errors.ts";
-import type { UserAdministration } from "../frontends/iam/users/administration.ts";
-import { author } from "../host/local/author.ts";
-import { readSecretFile, STDIN } from "../host/local/small-file.ts";
+import type { Client } from "../../client/connect.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import type { UserAdministration } from "../../frontends/iam/users/administration.ts";
+import { author } from "../../host/local/author.ts";
+import { readSecretFile, STDIN } from "../../host/local/small-file.ts";
+import type { Output } from "../output/output.ts";
 import { ClientCommand } from "./base-command.ts";
-import type { Output } from "./output/output.ts";
 
 export async function usersOf(client: Client): Promise<UserAdministration> {
   const [{ UserAdministration }, { realRuntime }] = await Promise.all([
-    import("../frontends/iam/users/administration.ts"),
-    import("../adapters/runtime/runtime.ts"),
+    import("../../frontends/iam/users/administration.ts"),
+    import("../../adapters/runtime/runtime.ts"),
   ]);
   return new UserAdministration(client, realRuntime("quiet"), author());
 }

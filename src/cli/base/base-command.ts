@@ -4,21 +4,21 @@
  */
 
 import { Command, Option } from "clipanion";
-import type { Client, connect } from "../client/connect.ts";
-import type { ConnectOptions } from "../client/types.ts";
-import { codeOf, type Exit, QdfsError } from "../core/base/errors.ts";
-import { quoted } from "../core/base/shell.ts";
-import { parseAddresses, parseSeconds } from "../core/base/units.ts";
-import { RETRY_MAX_MS } from "../core/limits.ts";
-import { within } from "../host/supervisor/time-limit.ts";
-import { supernodeOfVariable } from "./config/token-file.ts";
-import { adviceIfInterrupted } from "./entry/signals.ts";
-import type { CommandContext } from "./entry/verb.ts";
-import { parseLogFormat } from "./flags/log-format-flag.ts";
-import { addressesOf, type Location, readClusters } from "./locations/clusters.ts";
-import type { NamedPaths } from "./locations/named-paths.ts";
-import { Output } from "./output/output.ts";
-import { withTracer } from "./tracing.ts";
+import type { Client, connect } from "../../client/connect.ts";
+import type { ConnectOptions } from "../../client/types.ts";
+import { codeOf, type Exit, QdfsError } from "../../core/base/errors.ts";
+import { quoted } from "../../core/base/shell.ts";
+import { parseAddresses, parseSeconds } from "../../core/base/units.ts";
+import { RETRY_MAX_MS } from "../../core/limits.ts";
+import { within } from "../../host/supervisor/time-limit.ts";
+import { supernodeOfVariable } from "../config/token-file.ts";
+import { parseLogFormat } from "../flags/log-format-flag.ts";
+import { addressesOf, type Location, readClusters } from "../locations/clusters.ts";
+import type { NamedPaths } from "../locations/named-paths.ts";
+import { Output } from "../output/output.ts";
+import type { CommandContext } from "../parsing/verb.ts";
+import { adviceIfInterrupted } from "../process/signals.ts";
+import { withTracer } from "../process/tracing.ts";
 
 /** The longest --timeout: three weeks, because timers count milliseconds in 32 bits. */
 const TIMEOUT_MS_MAX = 21 * 24 * 3_600_000;
@@ -142,7 +142,7 @@ export abstract class ClientCommand extends QdfsCommand {
     const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
     if (this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE || this.#localToken || !this.#hasNoSavedCluster()) return false;
     try {
-      this.#localToken = await (await import("../host/supervisor/local-machine.ts")).findLocalToken();
+      this.#localToken = await (await import("../../host/supervisor/local-machine.ts")).findLocalToken();
       this.#localRefusal = undefined;
       return this.#localToken !== undefined;
     } catch (error) {
@@ -200,8 +200,8 @@ export abstract class ClientCommand extends QdfsCommand {
       absentMs: Math.max(ABSENT_MS, this.#waitMs()),
     };
     const [{ connect }, { realRuntime }] = await Promise.all([
-      import("../client/connect.ts"),
-      import("../adapters/runtime/runtime.ts"),
+      import("../../client/connect.ts"),
+      import("../../adapters/runtime/runtime.ts"),
     ]);
     if (own.runtime !== undefined) return await connect({ ...options, ...own });
     // Without --verbose, a command does not report an unreachable trace collector.

@@ -1,27 +1,27 @@
 /** The base class of `cp` and `mv`: a file or a directory from A to B, where B may be a directory. */
 
 import { Option } from "clipanion";
-import type { Client } from "../client/connect.ts";
-import { codeOf, type Exit, QdfsError } from "../core/base/errors.ts";
-import type { Path } from "../core/base/ids.ts";
-import { ifFound } from "../core/base/if-found.ts";
-import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../core/base/path.ts";
-import { isMarker, markerOf, unmarked } from "../core/base/register-name.ts";
-import { shellCommand } from "../core/base/shell.ts";
-import { formatFiles } from "../core/base/units.ts";
-import { author } from "../host/local/author.ts";
-import { ClusterSide } from "../host/sync/cluster-side.ts";
-import { looksLikeFile, refuseCollision } from "../host/sync/collisions.ts";
-import { type Pair, pairs } from "../host/sync/compare.ts";
-import { isDirectory } from "../host/sync/existence.ts";
-import type { OnFailure, TreeSide } from "../host/sync/side.ts";
+import type { Client } from "../../client/connect.ts";
+import { codeOf, type Exit, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ifFound } from "../../core/base/if-found.ts";
+import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../../core/base/path.ts";
+import { isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { formatFiles } from "../../core/base/units.ts";
+import { author } from "../../host/local/author.ts";
+import { ClusterSide } from "../../host/sync/cluster-side.ts";
+import { looksLikeFile, refuseCollision } from "../../host/sync/collisions.ts";
+import { type Pair, pairs } from "../../host/sync/compare.ts";
+import { isDirectory } from "../../host/sync/existence.ts";
+import type { OnFailure, TreeSide } from "../../host/sync/side.ts";
+import { expanded, typedItems } from "../locations/patterns.ts";
+import { parseTarget, resolveDirectory, resolveTarget } from "../locations/targets.ts";
+import { onVersion, type TypedFile } from "../locations/typed-files.ts";
+import { BatchReport, forEachItem, manyAtOnce } from "../output/batch-report.ts";
+import { type Output, sayIncomplete } from "../output/output.ts";
+import { adviseIfInterrupted } from "../process/signals.ts";
 import { ClientCommand } from "./base-command.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
-import { expanded, typedItems } from "./locations/patterns.ts";
-import { parseTarget, resolveDirectory, resolveTarget } from "./locations/targets.ts";
-import { onVersion, type TypedFile } from "./locations/typed-files.ts";
-import { BatchReport, forEachItem, manyAtOnce } from "./output/batch-report.ts";
-import { type Output, sayIncomplete } from "./output/output.ts";
 
 export abstract class TwoPathsCommand extends ClientCommand {
   readonly asNamed = Option.Boolean("-T,--no-target-directory", false, {

@@ -1,23 +1,23 @@
 /** Connects `qdfs import` to the other service, and prints what the import does. */
 
 import { lookup } from "node:dns/promises";
-import type { Client } from "../client/connect.ts";
-import { type Exit, QdfsError } from "../core/base/errors.ts";
-import { RUN_AGAIN } from "../core/base/reporter.ts";
-import { oneLine } from "../core/base/text.ts";
-import { formatCount, formatSize } from "../core/base/units.ts";
-import { loadAwsProfile } from "../frontends/s3/import/aws-profile.ts";
-import { type BucketUrl, parseBucketUrl } from "../frontends/s3/import/bucket-url.ts";
-import type { ConnectionOptions } from "../frontends/s3/import/connection.ts";
-import { copyBucket, type ImportCounts, type ImportOptions, type Source } from "../frontends/s3/import/copy-bucket.ts";
-import { RemoteBucket } from "../frontends/s3/import/remote-bucket.ts";
-import type { Keep } from "../frontends/s3/import/settings.ts";
-import { author } from "../host/local/author.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
-import { BatchReport } from "./output/batch-report.ts";
-import type { Output } from "./output/output.ts";
-import { startProgress } from "./output/progress.ts";
-import { REGION_DEFAULT } from "./serve/s3-access.ts";
+import type { Client } from "../../client/connect.ts";
+import { type Exit, QdfsError } from "../../core/base/errors.ts";
+import { RUN_AGAIN } from "../../core/base/reporter.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatCount, formatSize } from "../../core/base/units.ts";
+import { loadAwsProfile } from "../../frontends/s3/import/aws-profile.ts";
+import { type BucketUrl, parseBucketUrl } from "../../frontends/s3/import/bucket-url.ts";
+import type { ConnectionOptions } from "../../frontends/s3/import/connection.ts";
+import { copyBucket, type ImportCounts, type ImportOptions, type Source } from "../../frontends/s3/import/copy-bucket.ts";
+import { RemoteBucket } from "../../frontends/s3/import/remote-bucket.ts";
+import type { Keep } from "../../frontends/s3/import/settings.ts";
+import { author } from "../../host/local/author.ts";
+import { BatchReport } from "../output/batch-report.ts";
+import type { Output } from "../output/output.ts";
+import { startProgress } from "../output/progress.ts";
+import { adviseIfInterrupted } from "../process/signals.ts";
+import { REGION_DEFAULT } from "../serve/s3-access.ts";
 
 /** Retries are reported only after this many tries, because busy services refuse single requests all the time. */
 const TRIES_NOTICED = 4;
@@ -62,7 +62,7 @@ export async function openSource(url: string, flags: BucketFlags, output: Output
   if (bucket !== "") output.explain(`from the bucket ${oneLine(bucket)} at ${endpoint.origin}`);
   const onRetry = ({ message }: QdfsError, tries: number) =>
     output[tries === TRIES_NOTICED ? "notice" : "explain"](`${oneLine(message)}; trying again`);
-  const { realRuntime } = await import("../adapters/runtime/runtime.ts");
+  const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
   const runtime = realRuntime("quiet");
   const open = (name: string) => new RemoteBucket({ endpoint, bucket: name, ...keys, runtime, onRetry });
   return { remote: open(bucket), open, bucket, prefix, runtime };

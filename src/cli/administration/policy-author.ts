@@ -1,12 +1,12 @@
 /** Chooses the S3 key under whose name a command stores a bucket policy, because a policy grants with the rights of a key. */
 
-import type { Client } from "../client/connect.ts";
-import { QdfsError } from "../core/base/errors.ts";
-import { isRootAccount, USERS_ACCOUNT } from "../core/cluster/accounts.ts";
-import { OPEN_USERS_AUTHOR } from "../core/cluster/user-authors.ts";
-import type { Runtime } from "../core/ports.ts";
-import { S3Keys } from "../frontends/iam/keys/s3-keys.ts";
-import type { PolicyAuthor } from "../frontends/s3/import/settings.ts";
+import type { Client } from "../../client/connect.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { isRootAccount, USERS_ACCOUNT } from "../../core/cluster/accounts.ts";
+import { OPEN_USERS_AUTHOR } from "../../core/cluster/user-authors.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { S3Keys } from "../../frontends/iam/keys/s3-keys.ts";
+import type { PolicyAuthor } from "../../frontends/s3/import/settings.ts";
 import { administratorOf } from "./administrator.ts";
 
 interface Cluster {

@@ -1,26 +1,26 @@
 /** Gets files that the user has named one by one: the work of `qdfs get` without -r. */
 
-import type { Client } from "../client/connect.ts";
-import type { FoundFile } from "../client/files/get.ts";
-import type { GetOptions, GetResult } from "../client/types.ts";
-import type { Exit } from "../core/base/errors.ts";
-import { baseName, typedName } from "../core/base/path.ts";
-import { RUN_AGAIN } from "../core/base/reporter.ts";
-import { formatDuration, formatSize } from "../core/base/units.ts";
-import { TakenNames } from "../host/local/aliases.ts";
-import { unlessExisting } from "../host/local/existing-file.ts";
-import { writeLocalFile } from "../host/local/local-target.ts";
-import { LocalTree } from "../host/local/local-tree.ts";
-import { largeFile, withProgress } from "../host/sync/large-file.ts";
-import type { Progress } from "../host/sync/progress.ts";
-import { getRow } from "../host/sync/transfer-rows.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
-import { followed } from "./locations/links.ts";
-import { onVersion, type TypedFile, versionAtTime } from "./locations/typed-files.ts";
-import { forEachItem } from "./output/batch-report.ts";
-import type { Output } from "./output/output.ts";
-import { startProgress } from "./output/progress.ts";
-import { printAside } from "./output/stderr.ts";
+import type { Client } from "../../client/connect.ts";
+import type { FoundFile } from "../../client/files/get.ts";
+import type { GetOptions, GetResult } from "../../client/types.ts";
+import type { Exit } from "../../core/base/errors.ts";
+import { baseName, typedName } from "../../core/base/path.ts";
+import { RUN_AGAIN } from "../../core/base/reporter.ts";
+import { formatDuration, formatSize } from "../../core/base/units.ts";
+import { TakenNames } from "../../host/local/aliases.ts";
+import { unlessExisting } from "../../host/local/existing-file.ts";
+import { writeLocalFile } from "../../host/local/local-target.ts";
+import { LocalTree } from "../../host/local/local-tree.ts";
+import { largeFile, withProgress } from "../../host/sync/large-file.ts";
+import type { Progress } from "../../host/sync/progress.ts";
+import { getRow } from "../../host/sync/transfer-rows.ts";
+import { followed } from "../locations/links.ts";
+import { onVersion, type TypedFile, versionAtTime } from "../locations/typed-files.ts";
+import { forEachItem } from "../output/batch-report.ts";
+import type { Output } from "../output/output.ts";
+import { startProgress } from "../output/progress.ts";
+import { printAside } from "../output/stderr.ts";
+import { adviseIfInterrupted } from "../process/signals.ts";
 
 /** Each file in flight holds a chunk in memory, because the sizes of the files are not known yet. */
 const FILES_AT_A_TIME = 16;

@@ -1,7 +1,7 @@
 /** Shared by the commands that set how large files are stored. */
-import type { Client } from "../client/client.ts";
-import { formatStoragePlan, formatStorageStatus } from "../core/views/storage.ts";
-import type { SetStorageReply, SetStorageRequest } from "../core/wire/messages.ts";
+import type { Client } from "../../client/client.ts";
+import { formatStoragePlan, formatStorageStatus } from "../../core/views/storage.ts";
+import type { SetStorageReply, SetStorageRequest } from "../../core/wire/messages.ts";
 import type { Progress } from "./wait.ts";
 
 /** Prints the erasure code's space savings and fault tolerance, and then sets it. @throws QdfsError like Client.setStorage */

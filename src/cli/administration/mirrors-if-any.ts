@@ -1,8 +1,8 @@
 /** The mirrors for `qdfs status` and `qdfs doctor`, which must stay quick when the cluster is in trouble. */
-import type { Client } from "../client/connect.ts";
-import type { MirrorStatus } from "../core/cluster/health/mirror-status.ts";
-import { hasFeature } from "../core/cluster/levels/features.ts";
-import type { StatusReply } from "../core/wire/messages.ts";
+import type { Client } from "../../client/connect.ts";
+import type { MirrorStatus } from "../../core/cluster/health/mirror-status.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import type { StatusReply } from "../../core/wire/messages.ts";
 
 const TIMEOUT_MS = 2_000;
 
@@ -15,8 +15,8 @@ export async function mirrorsIfAny(
   if (status?.state === "unavailable" && !status.nodes.some(({ node }) => node.full)) return undefined;
   if (!hasFeature(client.map, "mirrors")) return [];
   const [{ Mirrors }, { realRuntime }] = await Promise.all([
-    import("../frontends/buckets/mirrors.ts"),
-    import("../adapters/runtime/runtime.ts"),
+    import("../../frontends/buckets/mirrors.ts"),
+    import("../../adapters/runtime/runtime.ts"),
   ]);
   const runtime = realRuntime("quiet");
   const late = Promise.withResolvers<undefined>();

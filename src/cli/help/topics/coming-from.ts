@@ -1,6 +1,7 @@
 /** `qdfs help coming-from`: for people who know rclone, mc, juicefs or the commands of Unix. */
+
+import { instead, OTHER_NAMES } from "../../parsing/other-names.ts";
 import { paragraphs, termList } from "../layout.ts";
-import { instead, OTHER_NAMES } from "../other-names.ts";
 
 export function comingFrom(): string {
   const terms = OTHER_NAMES.map((other) => ({

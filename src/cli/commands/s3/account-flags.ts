@@ -1,15 +1,15 @@
 /** The flags that `qdfs token create` and `qdfs key create` share. */
 import { randomBytes } from "node:crypto";
 import { Option } from "clipanion";
-import { validateS3Key } from "../../core/access/s3-keys.ts";
-import { QdfsError } from "../../core/base/errors.ts";
-import { parseDirectoryPath } from "../../core/base/path.ts";
-import { parseDuration } from "../../core/base/units.ts";
-import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
-import type { WantedKey } from "../../frontends/iam/keys/s3-keys.ts";
-import { secretOfVariable } from "../../host/local/small-file.ts";
-import { ClientCommand } from "../base-command.ts";
-import { SECRET_ENV } from "../serve/s3-access.ts";
+import { validateS3Key } from "../../../core/access/s3-keys.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { parseDirectoryPath } from "../../../core/base/path.ts";
+import { parseDuration } from "../../../core/base/units.ts";
+import type { AccessKey } from "../../../frontends/iam/keys/open-keys.ts";
+import type { WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
+import { secretOfVariable } from "../../../host/local/small-file.ts";
+import { ClientCommand } from "../../base/base-command.ts";
+import { SECRET_ENV } from "../../serve/s3-access.ts";
 
 const ROLES = ["reader", "writer", "admin", "gateway"] as const;
 

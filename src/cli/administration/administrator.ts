@@ -1,11 +1,11 @@
 /** Lets a command that has an administrator's token act as an S3 key. */
 
-import type { Client } from "../client/connect.ts";
-import { ignoreFailure } from "../core/base/errors.ts";
-import type { Runtime } from "../core/ports.ts";
-import type { Administrator } from "../frontends/s3/provision.ts";
-import { author } from "../host/local/author.ts";
-import { newToken } from "./locations/new-token.ts";
+import type { Client } from "../../client/connect.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import type { Runtime } from "../../core/ports.ts";
+import type { Administrator } from "../../frontends/s3/provision.ts";
+import { author } from "../../host/local/author.ts";
+import { newToken } from "../locations/new-token.ts";
 
 /** If the command is killed before it revokes its gateway token, the token expires after this time. */
 const TOKEN_MS = 30 * 24 * 3_600_000;
@@ -17,7 +17,7 @@ export function administratorOf(client: Client, addresses: readonly string[], ru
     const untilMs = runtime.clock.wallMs() + TOKEN_MS;
     const { token } = await newToken(client, addresses, { name, role: "gateway", prefixes: ["/"], untilMs });
     try {
-      const { connect } = await import("../client/connect.ts");
+      const { connect } = await import("../../client/connect.ts");
       const gateway = await connect({ addresses: [token], runtime });
       const asKey = gateway.onBehalfOf(account);
       return await work(asKey).finally(() => Promise.all([asKey.close(), gateway.close()]));

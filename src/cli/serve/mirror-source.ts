@@ -1,13 +1,13 @@
 /** Connects `qdfs mirror` and `qdfs server --mirror` to their source. */
 import { lookup } from "node:dns/promises";
-import { QdfsError } from "../core/base/errors.ts";
-import { parseCount, parseDuration, parseSeconds } from "../core/base/units.ts";
-import type { Runtime } from "../core/ports.ts";
-import { loadAwsProfile } from "../frontends/s3/import/aws-profile.ts";
-import { parseBucketUrl } from "../frontends/s3/import/bucket-url.ts";
-import type { RunOptions, SourceService } from "../frontends/s3/mirror/run.ts";
-import { listBuckets, RemoteSource } from "../frontends/s3/mirror/source.ts";
-import { REGION_DEFAULT } from "./serve/s3-access.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount, parseDuration, parseSeconds } from "../../core/base/units.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { loadAwsProfile } from "../../frontends/s3/import/aws-profile.ts";
+import { parseBucketUrl } from "../../frontends/s3/import/bucket-url.ts";
+import type { RunOptions, SourceService } from "../../frontends/s3/mirror/run.ts";
+import { listBuckets, RemoteSource } from "../../frontends/s3/mirror/source.ts";
+import { REGION_DEFAULT } from "./s3-access.ts";
 
 export const EVERY_DEFAULT = "5m";
 const EVERY_MS_MIN = 1_000;

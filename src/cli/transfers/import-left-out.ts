@@ -1,18 +1,18 @@
 /** `qdfs import --left-out`: fetches the objects that a move from MinIO's directory has left out. */
 
-import type { Client } from "../client/connect.ts";
-import { type Exit, QdfsError } from "../core/base/errors.ts";
-import { RUN_AGAIN } from "../core/base/reporter.ts";
-import { formatCount, formatSize } from "../core/base/units.ts";
-import { asQdfsError } from "../core/bucket-settings/bucket-error.ts";
-import { Buckets } from "../frontends/buckets/buckets.ts";
-import { fetchLeftOut } from "../frontends/s3/import/left-out.ts";
-import { author } from "../host/local/author.ts";
-import { adviseIfInterrupted } from "./entry/signals.ts";
+import type { Client } from "../../client/connect.ts";
+import { type Exit, QdfsError } from "../../core/base/errors.ts";
+import { RUN_AGAIN } from "../../core/base/reporter.ts";
+import { formatCount, formatSize } from "../../core/base/units.ts";
+import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
+import { Buckets } from "../../frontends/buckets/buckets.ts";
+import { fetchLeftOut } from "../../frontends/s3/import/left-out.ts";
+import { author } from "../../host/local/author.ts";
+import { BatchReport } from "../output/batch-report.ts";
+import type { Output } from "../output/output.ts";
+import { startProgress } from "../output/progress.ts";
+import { adviseIfInterrupted } from "../process/signals.ts";
 import type { OpenedSource } from "./import-bucket.ts";
-import { BatchReport } from "./output/batch-report.ts";
-import type { Output } from "./output/output.ts";
-import { startProgress } from "./output/progress.ts";
 
 /** @throws QdfsError BAD_USAGE; NOT_FOUND: there is no record; the worst failure */
 export async function importLeftOut(client: Client, output: Output, source: OpenedSource, dryRun: boolean): Promise<Exit> {

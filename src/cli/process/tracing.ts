@@ -1,7 +1,7 @@
 /** Traces of this process. Without a collector in the environment (docs/operations/tracing.md), nothing is loaded. */
 
-import type { OtlpTracer } from "../adapters/telemetry/otlp-tracer.ts";
-import type { Runtime } from "../core/ports.ts";
+import type { OtlpTracer } from "../../adapters/telemetry/otlp-tracer.ts";
+import type { Runtime } from "../../core/ports.ts";
 
 let tracer: OtlpTracer | undefined;
 
@@ -11,9 +11,9 @@ export async function withTracer(runtime: Runtime, service: string): Promise<Run
   if (!OTEL_EXPORTER_OTLP_ENDPOINT && !OTEL_EXPORTER_OTLP_TRACES_ENDPOINT) return runtime;
   if (tracer === undefined) {
     const [{ otlpOptions }, { OtlpTracer }, { HttpRequests }] = await Promise.all([
-      import("../adapters/telemetry/otlp-options.ts"),
-      import("../adapters/telemetry/otlp-tracer.ts"),
-      import("../adapters/transport/http-requests.ts"),
+      import("../../adapters/telemetry/otlp-options.ts"),
+      import("../../adapters/telemetry/otlp-tracer.ts"),
+      import("../../adapters/transport/http-requests.ts"),
     ]);
     const options = otlpOptions(process.env, service, runtime.log);
     if (options === undefined) return runtime;
