@@ -35,10 +35,9 @@ import { withReplicas } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
 import type { SupervisorFlags } from "../serve/supervisor-flags.ts";
+import { FIRST_PORT_MAX } from "../serve/up-options.ts";
 
 const SECRET_VARIABLE = "QDFS_CLUSTER_SECRET";
-/** The highest --port. It leaves room for the other servers, which listen on higher ports. */
-const PORT_MAX = 65_000;
 
 /** `disks` has the directories of all listed machines. @throws QdfsError as awaitOwnMachine */
 export function findThisMachine(
@@ -125,7 +124,7 @@ export function clusterShapeOf(flags: SupervisorFlags, list: MachineList): Clust
   if (policy.n > disks) throw usage(`--quorum ${quorum} needs ${policy.n} disks, but the list has ${disks}`);
   const storage = storageFor(flags, Number.POSITIVE_INFINITY);
   if (storage !== undefined && storage.k > 0) requireFit(storage, policy, list);
-  return { port: parseCount(flags.port, "--port", 1, PORT_MAX), quorum, storage };
+  return { port: parseCount(flags.port, "--port", 1, FIRST_PORT_MAX), quorum, storage };
 }
 
 /** The ports of S3 and the web console must not be those of the machine's other servers. @throws QdfsError BAD_USAGE */

@@ -1,58 +1,29 @@
-import { existsSync } from "node:fs";
-import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
-import { addressesIn, tokenIn } from "../../../core/access/token.ts";
-import { Exit, QdfsError } from "../../../core/base/errors.ts";
-import { shellCommand } from "../../../core/base/shell.ts";
-import { formatMany, parseCount } from "../../../core/base/units.ts";
+import { Exit } from "../../../core/base/errors.ts";
+import { parseCount } from "../../../core/base/units.ts";
 import { SUPERNODES_MAX } from "../../../core/cluster/map/supernodes.ts";
-import { refuseMinioVolume } from "../../../host/minio/move-record.ts";
-import type { Ready } from "../../../host/supervisor/child-protocol.ts";
 import { DirectoryReport } from "../../../host/supervisor/directory-report.ts";
-import {
-  DATA_DEFAULT,
-  makeDataDir,
-  NODES_MAX,
-  noteNodeCount,
-  readNodeCount,
-  refuseMachineDirectory,
-  removeUnused,
-  unstartedNodes,
-} from "../../../host/supervisor/up-directory.ts";
-import { superNodeDirectories } from "../../../host/supervisor/up-supernodes.ts";
-import { setStorage } from "../../administration/storage.ts";
+import { DATA_DEFAULT } from "../../../host/supervisor/up-directory.ts";
 import { auditOptions } from "../../flags/audit-flags.ts";
 import { bucketOption } from "../../flags/bucket-flag.ts";
-import { checkChildFlags, childOptions } from "../../flags/child-flags.ts";
+import { childOptions } from "../../flags/child-flags.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { DEFAULTS } from "../../flags/defaults.ts";
-import { type EncryptionFlags, encryptionOptions, keyFilesOf } from "../../flags/encryption-flags.ts";
-import { applyMemory } from "../../flags/memory-flag.ts";
-import { quorumFor } from "../../flags/quorum-flag.ts";
+import { encryptionOptions } from "../../flags/encryption-flags.ts";
 import { rebalanceRateOption } from "../../flags/rebalance-rate-flag.ts";
 import { retentionOptions } from "../../flags/retention-flags.ts";
 import { scrubPeriodOption } from "../../flags/scrub-period-flag.ts";
-import { storageFor, storageOptions } from "../../flags/storage-flags.ts";
-import { forDataNodes, newToken } from "../../locations/new-token.ts";
+import { storageOptions } from "../../flags/storage-flags.ts";
 import type { Output } from "../../output/output.ts";
 import { flagsFor } from "../../parsing/arguments.ts";
-import { stopSignal } from "../../process/signals.ts";
 import { GatewayCommand } from "../../serve/gateway-command.ts";
-import { awaitHosts, awaitMount, hasRunIn } from "../../serve/late-boot.ts";
-import { accessOf, formatAccess } from "../../serve/s3-access.ts";
-import { requireWritable, secretsFileOption, writeSecrets } from "../../serve/secrets-file.ts";
-import { SelfRestoringCluster } from "../../serve/self-restoring-cluster.ts";
-import { serverRuntime } from "../../serve/server-runtime.ts";
-import { CLUSTER_HEALTH_ROUTE, localUrl, NOT_FOR_CHILDREN, READY_ROUTE } from "../../serve/service-command.ts";
-import type { StartupHooks } from "../../serve/startup-hooks.ts";
+import { awaitMount } from "../../serve/late-boot.ts";
+import { secretsFileOption } from "../../serve/secrets-file.ts";
 import type { ChildArguments } from "../../serve/supervisor-flags.ts";
-import { type Front, type FrontFlags, frontOf, serveFront } from "../../serve/up-front.ts";
-import { prepareMirror } from "../../serve/up-mirror.ts";
+import { runUp } from "../../serve/up-life-cycle.ts";
+import { FIRST_PORT_MAX, type UpFlags, upOptionsOf } from "../../serve/up-options.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
-
-/** The highest --port. It leaves room for the other servers, which listen on higher ports. */
-const PORT_MAX = 65_000;
 
 export const childArguments: ChildArguments = (role, flags) =>
   flagsFor(role === "datanode" ? DataNodeCommand : SuperNodeCommand, flags);
@@ -155,145 +126,14 @@ export class UpCommand extends GatewayCommand {
   }
 
   protected async awaitDisk(output: Output, directory: string): Promise<void> {
-    await awaitMount(output, directory, new DirectoryReport(parseCount(this.port, "--port", 0, PORT_MAX)));
+    await awaitMount(output, directory, new DirectoryReport(parseCount(this.port, "--port", 0, FIRST_PORT_MAX)));
   }
 
   /** `notices` are shown once the flags have proved valid. */
   protected async up(output: Output, flags: UpFlags, notices: readonly string[] = []): Promise<Exit> {
-    const nodes = this.nodeCount(flags);
-    const supernodes = this.supernodes === undefined ? undefined : parseCount(this.supernodes, "--supernodes", 1, SUPERNODES_MAX);
-    const port = parseCount(this.port, "--port", 0, PORT_MAX);
-    const quorum = quorumFor(this.quorum, nodes);
-    const storage = storageFor(this, nodes);
-    checkChildFlags(this);
-    const wanted = frontOf(flags, port);
-    const supernode = supernodes ?? (this.temp ? 1 : Math.max(1, superNodeDirectories(flags.data ?? DATA_DEFAULT).length));
-    const memoryOf = applyMemory(this.memory, "gateway", { gateway: wanted?.gateways ?? 1, datanode: nodes, supernode }, output);
-    const mirror = await prepareMirror(this, output);
-    const keyFiles = keyFilesOf(flags);
-    if (this.temp && flags.data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
-    if (this.secretsFile !== undefined) requireWritable(this.secretsFile, resolve(flags.data ?? DATA_DEFAULT));
-    await awaitHosts(output, [wanted?.s3.host, wanted?.page?.host], () => !this.temp && hasRunIn(flags.data ?? DATA_DEFAULT));
-    const stopped = stopSignal(() => cluster.kill());
-    const stopping = new AbortController();
-    void stopped.then(() => stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping")));
-    if (!this.temp && flags.hooks === undefined) refuseMinioVolume(flags.data ?? DATA_DEFAULT);
-    if (!this.temp) refuseMachineDirectory(flags.data ?? DATA_DEFAULT);
-    const dataDir = makeDataDir(flags.data, this.temp);
-    // The servers get all flags that they know. UpCluster chooses their directories and ports, and who gets --restored.
-    const passedOn: object = {
-      ...this,
-      ...NOT_FOR_CHILDREN,
-      host: undefined,
-      data: undefined,
-      port: undefined,
-      restored: undefined,
-      encrypt: flags.encrypt,
-      keyFile: flags.keyFile,
-      quorum,
-    };
-    const cluster = new SelfRestoringCluster({
-      nodes,
-      supernodes,
-      port,
-      dataDir,
-      temporary: this.temp,
-      restart: this.restartNodes ?? flags.host !== undefined,
-      restored: this.restored,
-      nodeFlags: childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
-      superFlags: childArguments("supernode", { ...passedOn, memory: memoryOf("supernode") }),
-      keyFiles,
-      joinToken: async (client, addresses) => (await newToken(client, addresses, forDataNodes())).token,
-      onServing: async (client) => {
-        if (storage !== undefined) await setStorage(client, storage, (text) => output.notice(text));
-      },
-      // Save the secrets at once, because they are reported only once, and the rest of the startup may fail.
-      onSuperNode: (ready) => this.secretsFile !== undefined && writeSecrets(this.secretsFile, ready),
-      say: (text, server) => output.notice(text, server),
-    });
-    let front: Front | undefined;
-    for (const notice of notices) output.notice(notice);
-    if (this.quorum !== undefined && quorum !== this.quorum) output.notice(`--quorum ${this.quorum} means ${quorum}`);
-    const unstarted = unstartedNodes(dataDir, nodes);
-    if (unstarted.length > 0) output.notice(`${dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
-    const isSole = supernode === 1;
-    output.notice(`starting ${isSole ? "a SuperNode" : "the SuperNodes"} and ${formatMany(nodes, "DataNode")} …`);
-    try {
-      const started = await Promise.race([cluster.start(), stopped]);
-      const runtime = await serverRuntime(this, "s3");
-      const running = { address: cluster.address, front: wanted, runtime, signal: stopping.signal };
-      if (started !== undefined && !this.temp) noteNodeCount(output, dataDir, nodes);
-      if (started !== undefined) await flags.hooks?.beforeServing(running);
-      if (started !== undefined && !stopping.signal.aborted) {
-        const nodeDirectory = started.find(({ role }) => role === "datanode")?.dataDir;
-        const local = wanted && { ...wanted, s3: { ...wanted.s3, nodeDirectory, spillDirectories: [dataDir] } };
-        front = local && (await serveFront(local, runtime, cluster.address, output));
-        if (front === undefined) this.noteHealth(output, started[0]?.http ?? "", READY_ROUTE);
-        else this.noteHealth(output, front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
-        if (this.secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(this.secretsFile, front.s3);
-        await mirror?.start(cluster.address);
-        printReady(output, { processes: started, address: cluster.address, dataDir, front }, this.secretsFile);
-        await output.flush();
-        await flags.hooks?.whileServing(running);
-        await stopped;
-      }
-    } finally {
-      await front?.drain();
-      await mirror?.stop();
-      await cluster.stop();
-      if (this.temp) await removeUnused(output, dataDir);
-    }
+    const options = await upOptionsOf(flags, childArguments, output);
+    const noteHealth = (address: string, route: string): void => this.noteHealth(output, address, route);
+    await runUp({ ...options, notices: [...notices, ...options.notices] }, output, noteHealth);
     return Exit.DONE;
   }
-
-  /**
-   * The number of DataNodes, by default as at the last start. Adding DataNodes moves data permanently, so it must be explicit.
-   */
-  private nodeCount({ data = DATA_DEFAULT, nodesDefault }: UpFlags): number {
-    if (this.nodes !== undefined) return parseCount(this.nodes, "--nodes", 1, NODES_MAX);
-    return (this.temp ? undefined : readNodeCount(data)) ?? nodesDefault;
-  }
-}
-
-/** The flags that `qdfs server` derives from its own. */
-interface UpFlags extends FrontFlags, EncryptionFlags {
-  readonly data: string | undefined;
-  readonly nodesDefault: number;
-  readonly hooks?: StartupHooks | undefined;
-}
-
-interface Running {
-  readonly processes: readonly Ready[];
-  /** The cluster's address, including the administrator's token if the cluster is secure. */
-  readonly address: string;
-  readonly dataDir: string;
-  readonly front: Front | undefined;
-}
-
-/** Prints how to reach the running cluster. Secrets are left out if they go to --secrets-file. */
-function printReady(output: Output, { processes, address, dataDir, front }: Running, secretsFile: string | undefined): void {
-  const isShown = secretsFile === undefined;
-  const supernode = isShown ? address : addressesIn([address]).join(",");
-  const ownPage = tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console";
-  const supernodes = processes.filter(({ role }) => role === "supernode").length;
-  const words = [
-    `A cluster of ${formatMany(supernodes, "SuperNode")} and ${formatMany(processes.length - supernodes, "DataNode")} is running; its data is in ${dataDir}. Press Ctrl-C to stop it.`,
-    ...processes.map(
-      ({ id, role, grpc, http, pid }) =>
-        `  ${(role === "supernode" && supernodes === 1 ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
-    ),
-    ...(supernode === address ? [shellCommand`  export QDFS_SUPERNODE=${address}`] : []),
-    ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
-    `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the root key)`}`,
-    ...(front === undefined ? [] : formatAccess(front.s3, isShown && front.isKeyGenerated)),
-  ];
-  const ready = {
-    event: "ready",
-    role: "cluster",
-    supernode,
-    processes: isShown ? processes : processes.map(({ admin: _, join: __, recoveryKey: ___, ...rest }) => rest),
-    s3: front && { ...accessOf(front.s3), ...(!isShown && { secretKey: undefined }) },
-    console: front?.page,
-  };
-  output.row(ready, words.join("\n"));
 }

@@ -1,0 +1,182 @@
+/**
+ * The life cycle of `qdfs up`, and of `qdfs server` with one directory. It passes through these states:
+ *
+ *   starting   The SuperNodes and DataNodes start. A signal ends this state at once.
+ *   preparing  The servers run, and work that must precede S3 requests is done, such as the migration from MinIO.
+ *   opening    S3, the web console and the mirror start, and the ready line is printed. A signal waits for this to finish.
+ *   serving    Everything runs until a signal comes.
+ *   stopping   Whatever has started is stopped. A signal or an error in any earlier state leads here.
+ *
+ * A second signal kills the servers and ends the process in any state.
+ */
+import { assert, QdfsError } from "../../core/base/errors.ts";
+import { formatMany } from "../../core/base/units.ts";
+import { refuseMinioVolume } from "../../host/minio/move-record.ts";
+import type { Ready } from "../../host/supervisor/child-protocol.ts";
+import {
+  DATA_DEFAULT,
+  makeDataDir,
+  noteNodeCount,
+  refuseMachineDirectory,
+  removeUnused,
+  unstartedNodes,
+} from "../../host/supervisor/up-directory.ts";
+import { setStorage } from "../administration/storage.ts";
+import { forDataNodes, newToken } from "../locations/new-token.ts";
+import type { Output } from "../output/output.ts";
+import { stopSignal } from "../process/signals.ts";
+import { awaitHosts, hasRunIn } from "./late-boot.ts";
+import { writeSecrets } from "./secrets-file.ts";
+import { SelfRestoringCluster } from "./self-restoring-cluster.ts";
+import { serverRuntime } from "./server-runtime.ts";
+import { CLUSTER_HEALTH_ROUTE, READY_ROUTE } from "./service-command.ts";
+import type { StartedCluster } from "./startup-hooks.ts";
+import { type Front, serveFront } from "./up-front.ts";
+import type { UpOptions } from "./up-options.ts";
+import { printReady } from "./up-ready.ts";
+
+interface Servers {
+  readonly processes: readonly Ready[];
+  readonly cluster: StartedCluster;
+}
+
+type State =
+  | { readonly name: "starting" }
+  | { readonly name: "preparing" | "opening" | "serving"; readonly servers: Servers }
+  | { readonly name: "stopping" };
+
+/** Receives the address and the route at which the health of the cluster can be checked. */
+type NoteHealth = (address: string, route: string) => void;
+
+/** Runs the cluster until a signal comes, and returns when all of it has stopped. */
+export async function runUp(options: UpOptions, output: Output, noteHealth: NoteHealth): Promise<void> {
+  const { front, hooks, data = DATA_DEFAULT } = options;
+  const { temporary } = options.servers;
+  await awaitHosts(output, [front?.s3.host, front?.page?.host], () => !temporary && hasRunIn(data));
+  if (!temporary) {
+    if (hooks === undefined) refuseMinioVolume(data);
+    refuseMachineDirectory(data);
+  }
+  await new UpLifeCycle(options, output, noteHealth).run();
+}
+
+class UpLifeCycle {
+  readonly #options: UpOptions;
+  readonly #output: Output;
+  readonly #noteHealth: NoteHealth;
+  readonly #dataDir: string;
+  readonly #cluster: SelfRestoringCluster;
+  /** Resolves at the first signal, which also aborts `#interruption`. */
+  readonly #stopRequested: Promise<void>;
+  readonly #interruption = new AbortController();
+  /** It is set as soon as S3 listens, so that S3 is drained even if the rest of the start fails. */
+  #front: Front | undefined;
+
+  constructor(options: UpOptions, output: Output, noteHealth: NoteHealth) {
+    const { servers, storage, secretsFile } = options;
+    this.#options = options;
+    this.#output = output;
+    this.#noteHealth = noteHealth;
+    this.#stopRequested = stopSignal(() => this.#cluster.kill());
+    void this.#stopRequested.then(() => this.#interruption.abort(new QdfsError("INTERRUPTED", "the server is stopping")));
+    this.#dataDir = makeDataDir(options.data, servers.temporary);
+    this.#cluster = new SelfRestoringCluster({
+      ...servers,
+      dataDir: this.#dataDir,
+      joinToken: async (client, addresses) => (await newToken(client, addresses, forDataNodes())).token,
+      onServing: async (client) => {
+        if (storage !== undefined) await setStorage(client, storage, (text) => output.notice(text));
+      },
+      // Save the secrets at once, because they are reported only once, and the rest of the startup may fail.
+      onSuperNode: (ready) => secretsFile !== undefined && writeSecrets(secretsFile, ready),
+      say: (text, server) => output.notice(text, server),
+    });
+  }
+
+  async run(): Promise<void> {
+    this.#announce();
+    try {
+      let state: State = { name: "starting" };
+      while (state.name !== "stopping") state = await this.#step(state);
+    } finally {
+      await this.#stop();
+    }
+  }
+
+  /** Does the work of one state, and returns the next state. */
+  #step(state: Exclude<State, { name: "stopping" }>): Promise<State> {
+    switch (state.name) {
+      case "starting":
+        return this.#start();
+      case "preparing":
+        return this.#prepare(state.servers);
+      case "opening":
+        return this.#open(state.servers);
+      case "serving":
+        return this.#serve(state.servers);
+    }
+  }
+
+  #announce(): void {
+    const { notices, servers, superNodeCount } = this.#options;
+    for (const notice of notices) this.#output.notice(notice);
+    const unstarted = unstartedNodes(this.#dataDir, servers.nodes);
+    if (unstarted.length > 0)
+      this.#output.notice(`${this.#dataDir} also has ${unstarted.join(", ")}, which only a larger --nodes starts`);
+    const superNodes = superNodeCount === 1 ? "a SuperNode" : "the SuperNodes";
+    this.#output.notice(`starting ${superNodes} and ${formatMany(servers.nodes, "DataNode")} …`);
+  }
+
+  async #start(): Promise<State> {
+    const processes = await Promise.race([this.#cluster.start(), this.#stopRequested]);
+    const runtime = await serverRuntime(this.#options.log, "s3");
+    if (processes === undefined) return { name: "stopping" };
+    const cluster = { address: this.#cluster.address, front: this.#options.front, runtime, signal: this.#interruption.signal };
+    return { name: "preparing", servers: { processes, cluster } };
+  }
+
+  async #prepare(servers: Servers): Promise<State> {
+    const { temporary, nodes } = this.#options.servers;
+    if (!temporary) noteNodeCount(this.#output, this.#dataDir, nodes);
+    await this.#options.hooks?.beforeServing(servers.cluster);
+    return this.#interruption.signal.aborted ? { name: "stopping" } : { name: "opening", servers };
+  }
+
+  async #open(servers: Servers): Promise<State> {
+    const { secretsFile, mirror } = this.#options;
+    const { processes } = servers;
+    const front = await this.#serveFront(servers);
+    this.#front = front;
+    if (front === undefined) this.#noteHealth(processes[0]?.http ?? "", READY_ROUTE);
+    else this.#noteHealth(front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
+    if (secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(secretsFile, front.s3);
+    await mirror?.start(this.#cluster.address);
+    printReady(this.#output, { processes, address: this.#cluster.address, dataDir: this.#dataDir, front }, secretsFile);
+    await this.#output.flush();
+    return { name: "serving", servers };
+  }
+
+  async #serveFront({ processes, cluster: { front, runtime } }: Servers): Promise<Front | undefined> {
+    if (front === undefined) return undefined;
+    const nodeDirectory = processes.find(({ role }) => role === "datanode")?.dataDir;
+    const s3 = { ...front.s3, nodeDirectory, spillDirectories: [this.#dataDir] };
+    return await serveFront({ ...front, s3 }, runtime, this.#cluster.address, this.#output);
+  }
+
+  async #serve({ cluster }: Servers): Promise<State> {
+    await this.#options.hooks?.whileServing(cluster);
+    await this.#stopRequested;
+    return { name: "stopping" };
+  }
+
+  /** The servers stop last, because S3 requests and the mirror need them to finish their writes. */
+  async #stop(): Promise<void> {
+    const { mirror, servers, data } = this.#options;
+    await this.#front?.drain();
+    await mirror?.stop();
+    await this.#cluster.stop();
+    if (!servers.temporary) return;
+    assert(data === undefined, "a directory that the user has named is never removed");
+    await removeUnused(this.#output, this.#dataDir);
+  }
+}

@@ -1,0 +1,93 @@
+/** Checks the flags of `qdfs up` and turns them into options, before any directory is created or any server starts. */
+import { resolve } from "node:path";
+import { QdfsError } from "../../core/base/errors.ts";
+import { parseCount } from "../../core/base/units.ts";
+import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
+import type { SetStorageRequest } from "../../core/wire/messages.ts";
+import type { UpClusterOptions } from "../../host/supervisor/up-cluster.ts";
+import { DATA_DEFAULT, NODES_MAX, readNodeCount } from "../../host/supervisor/up-directory.ts";
+import { superNodeDirectories } from "../../host/supervisor/up-supernodes.ts";
+import { checkChildFlags } from "../flags/child-flags.ts";
+import { keyFilesOf } from "../flags/encryption-flags.ts";
+import { applyMemory } from "../flags/memory-flag.ts";
+import { quorumFor } from "../flags/quorum-flag.ts";
+import { storageFor } from "../flags/storage-flags.ts";
+import type { Output } from "../output/output.ts";
+import { requireWritable } from "./secrets-file.ts";
+import type { LogFlags } from "./server-runtime.ts";
+import { NOT_FOR_CHILDREN } from "./service-command.ts";
+import type { StartupHooks } from "./startup-hooks.ts";
+import type { ChildArguments, SupervisorFlags } from "./supervisor-flags.ts";
+import { frontOf, type WantedFront } from "./up-front.ts";
+import { prepareMirror, type UpMirror } from "./up-mirror.ts";
+
+/** The highest --port. It leaves room for the other servers, which listen on higher ports. */
+export const FIRST_PORT_MAX = 65_000;
+
+/** The flags of `qdfs up`, or those that `qdfs server` derives from its own. */
+export interface UpFlags extends SupervisorFlags {
+  readonly data: string | undefined;
+  readonly nodesDefault: number;
+  readonly hooks?: StartupHooks | undefined;
+}
+
+export interface UpOptions {
+  readonly servers: Omit<UpClusterOptions, "dataDir" | "joinToken" | "onServing" | "onSuperNode" | "say">;
+  /** The number of SuperNodes that are expected to start, also if the flags leave it open. */
+  readonly superNodeCount: number;
+  readonly data: string | undefined;
+  readonly storage: SetStorageRequest | undefined;
+  readonly front: WantedFront | undefined;
+  readonly mirror: UpMirror | undefined;
+  readonly secretsFile: string | undefined;
+  readonly hooks: StartupHooks | undefined;
+  readonly log: LogFlags;
+  /** These are shown when the servers start. */
+  readonly notices: readonly string[];
+}
+
+/** It also applies this process's share of --memory. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export async function upOptionsOf(flags: UpFlags, childArguments: ChildArguments, output: Output): Promise<UpOptions> {
+  const { data, temp, secretsFile, hooks } = flags;
+  const nodes = nodeCountOf(flags);
+  const supernodes = flags.supernodes === undefined ? undefined : parseCount(flags.supernodes, "--supernodes", 1, SUPERNODES_MAX);
+  const port = parseCount(flags.port, "--port", 0, FIRST_PORT_MAX);
+  const quorum = quorumFor(flags.quorum, nodes);
+  const storage = storageFor(flags, nodes);
+  checkChildFlags(flags);
+  const front = frontOf(flags, port);
+  const superNodeCount = supernodes ?? lastSuperNodeCount(flags);
+  const processes = { gateway: front?.gateways ?? 1, datanode: nodes, supernode: superNodeCount };
+  const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
+  const mirror = await prepareMirror(flags, output);
+  const keyFiles = keyFilesOf(flags);
+  if (temp && data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
+  if (secretsFile !== undefined) requireWritable(secretsFile, resolve(data ?? DATA_DEFAULT));
+
+  // The servers get all flags that they know. UpCluster chooses their directories and ports, and who gets --restored.
+  const chosen = { host: undefined, data: undefined, port: undefined, restored: undefined };
+  const passedOn = { ...flags, ...NOT_FOR_CHILDREN, ...chosen, quorum };
+  const servers: UpOptions["servers"] = {
+    nodes,
+    supernodes,
+    port,
+    temporary: temp,
+    restart: flags.restartNodes ?? flags.host !== undefined,
+    restored: flags.restored,
+    nodeFlags: childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
+    superFlags: childArguments("supernode", { ...passedOn, memory: memoryOf("supernode") }),
+    keyFiles,
+  };
+  const notices = flags.quorum === undefined || flags.quorum === quorum ? [] : [`--quorum ${flags.quorum} means ${quorum}`];
+  return { servers, superNodeCount, data, storage, front, mirror, secretsFile, hooks, log: flags, notices };
+}
+
+/** The number of DataNodes, by default as at the last start. Adding DataNodes moves data permanently, so it must be explicit. */
+function nodeCountOf({ nodes, temp, data = DATA_DEFAULT, nodesDefault }: UpFlags): number {
+  if (nodes !== undefined) return parseCount(nodes, "--nodes", 1, NODES_MAX);
+  return (temp ? undefined : readNodeCount(data)) ?? nodesDefault;
+}
+
+function lastSuperNodeCount({ temp, data = DATA_DEFAULT }: UpFlags): number {
+  return temp ? 1 : Math.max(1, superNodeDirectories(data).length);
+}

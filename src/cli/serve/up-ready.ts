@@ -1,0 +1,50 @@
+/** The ready line of `qdfs up`. */
+import { existsSync } from "node:fs";
+import { addressesIn, tokenIn } from "../../core/access/token.ts";
+import { shellCommand } from "../../core/base/shell.ts";
+import { formatMany } from "../../core/base/units.ts";
+import type { Ready } from "../../host/supervisor/child-protocol.ts";
+import type { Output } from "../output/output.ts";
+import { accessOf, formatAccess } from "./s3-access.ts";
+import { localUrl } from "./service-command.ts";
+import type { Front } from "./up-front.ts";
+
+interface Running {
+  readonly processes: readonly Ready[];
+  /** The cluster's address, including the administrator's token if the cluster is secure. */
+  readonly address: string;
+  readonly dataDir: string;
+  readonly front: Front | undefined;
+}
+
+/** Prints how to reach the running cluster. Secrets are left out if they go to --secrets-file. */
+export function printReady(
+  output: Output,
+  { processes, address, dataDir, front }: Running,
+  secretsFile: string | undefined,
+): void {
+  const isShown = secretsFile === undefined;
+  const supernode = isShown ? address : addressesIn([address]).join(",");
+  const ownPage = tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console";
+  const supernodes = processes.filter(({ role }) => role === "supernode").length;
+  const words = [
+    `A cluster of ${formatMany(supernodes, "SuperNode")} and ${formatMany(processes.length - supernodes, "DataNode")} is running; its data is in ${dataDir}. Press Ctrl-C to stop it.`,
+    ...processes.map(
+      ({ id, role, grpc, http, pid }) =>
+        `  ${(role === "supernode" && supernodes === 1 ? role : id).padEnd(10)} ${grpc.padEnd(22)} http ${http.padEnd(22)} pid ${pid}`,
+    ),
+    ...(supernode === address ? [shellCommand`  export QDFS_SUPERNODE=${address}`] : []),
+    ...(!isShown && existsSync(secretsFile) ? [`  its secrets are in ${secretsFile}`] : []),
+    `To see it in your browser: ${front?.page === undefined ? ownPage : `${localUrl(front.page)} (sign in with the root key)`}`,
+    ...(front === undefined ? [] : formatAccess(front.s3, isShown && front.isKeyGenerated)),
+  ];
+  const ready = {
+    event: "ready",
+    role: "cluster",
+    supernode,
+    processes: isShown ? processes : processes.map(({ admin: _, join: __, recoveryKey: ___, ...rest }) => rest),
+    s3: front && { ...accessOf(front.s3), ...(!isShown && { secretKey: undefined }) },
+    console: front?.page,
+  };
+  output.row(ready, words.join("\n"));
+}
