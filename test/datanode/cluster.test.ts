@@ -4,7 +4,7 @@ import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { codeOf } from "../../src/core/base/errors.ts";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { HEDGE_MS } from "../../src/core/limits.ts";
-import { WINDOW_OPERATIONS } from "../../src/core/register/head.ts";
+import { WINDOW_OPERATIONS } from "../../src/core/register/decide.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
 import type { AnswerBody } from "../../src/core/wire/messages.ts";
 import { ANYONE } from "../client/fakes.ts";

@@ -2,7 +2,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
-import { WINDOW_OPERATIONS } from "../../src/core/register/head.ts";
+import { WINDOW_OPERATIONS } from "../../src/core/register/decide.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
 import type { AnswerBody, Mutate, OperationId } from "../../src/core/wire/messages.ts";
 import { HOUSEKEEPING_MS } from "../../src/datanode/housekeeping.ts";

@@ -8,7 +8,7 @@ import { isErrorCode, QdfsError } from "../../src/core/base/errors.ts";
 import { checkedMap } from "../../src/core/cluster/levels/check-map.ts";
 import { configurationOf, nodeOf, replicasOf } from "../../src/core/cluster/map/map.ts";
 import { distinctSets } from "../../src/core/cluster/map/replica-sets.ts";
-import { decide } from "../../src/core/register/head.ts";
+import { decide } from "../../src/core/register/decide.ts";
 import { codecOf, headCodec, mapCodec } from "../../src/core/wire/codec.ts";
 import { errorOf, failureOf } from "../../src/core/wire/failure.ts";
 import { operationsNamed, summarizeHead } from "../../src/core/wire/head-summary.ts";

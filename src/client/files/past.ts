@@ -1,6 +1,6 @@
 /**
  * Files as they were at a time. The time of a version is stamped by its coordinator, and is never earlier than that of the
- * version before (register/head.ts). So the newest version that is not later than the requested time was current then.
+ * version before (mutations.ts). So the newest version that is not later than the requested time was current then.
  */
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";

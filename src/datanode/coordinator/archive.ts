@@ -9,7 +9,7 @@
  * **Only the head counts** (register/archived.ts). A register whose number the head does not list is a leftover.
  *
  * **Slow coordinators.** Each change of a register carries the counter of the ballot at which the coordinator read the head.
- * A register refuses a change that is older than its last one (register/head.ts). So a coordinator that lost a race cannot
+ * A register refuses a change that is older than its last one (register/decide.ts). So a coordinator that lost a race cannot
  * bring back a discarded version, or undo an amendment. It reads the head again.
  *
  * **Discarding a version.** First its register is deleted, then the head forgets the number. A number without a register

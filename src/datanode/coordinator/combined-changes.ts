@@ -5,7 +5,8 @@
 
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { KIB } from "../../core/limits.ts";
-import { type Decision, isInline } from "../../core/register/head.ts";
+import type { Decision } from "../../core/register/decide.ts";
+import { isInline } from "../../core/register/head.ts";
 import type { Proposed } from "../../core/register/proposer.ts";
 import type { Head } from "../../core/wire/messages.ts";
 import type { Attempt } from "./attempt.ts";

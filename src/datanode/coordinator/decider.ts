@@ -1,5 +1,5 @@
 /**
- * Decides one change of a file (register/head.ts). Usually the head is enough. Sometimes the answer also depends on the settings
+ * Decides one change of a file (register/decide.ts). Usually the head is enough. Sometimes the answer also depends on the settings
  * of the file's bucket, or on the archive (P37).
  */
 
@@ -12,15 +12,11 @@ import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import { HEAD_BYTES_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { fromArchive } from "../../core/register/archived.ts";
-import {
-  archiving,
-  type Decision,
-  decide,
-  type ExternalLookups,
-  keptVersion,
-  versionsBeyondRetention,
-} from "../../core/register/head.ts";
+import { type Decision, decide } from "../../core/register/decide.ts";
+import { keptVersion } from "../../core/register/head.ts";
+import { archiving, versionsBeyondRetention } from "../../core/register/history.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
+import type { ExternalLookups } from "../../core/register/mutations.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import type { Discard, Head, Mutate, Version } from "../../core/wire/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

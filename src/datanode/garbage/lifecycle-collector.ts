@@ -25,7 +25,7 @@ import type { NodeStore } from "../../core/datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { archivedAt, archivedCount, newestArchived } from "../../core/register/archived.ts";
-import { mustStay } from "../../core/register/head.ts";
+import { mustStay } from "../../core/register/history.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";

@@ -1,6 +1,6 @@
 /**
  * One file as promised to users: a versioned register that performs one operation at a time. This model does not depend on
- * how qdfs keeps the promise. It is used to check `register/head.ts`.
+ * how qdfs keeps the promise. It is used to check `register/decide.ts`.
  */
 import { unreachable } from "../../core/base/errors.ts";
 import type { RecordedOperation } from "./history.ts";

@@ -9,15 +9,9 @@ import {
   HEAD_BYTES_MAX,
   HEADERS_BYTES_MAX,
 } from "../../../src/core/limits.ts";
-import {
-  absentHead,
-  archiving,
-  decide,
-  isLive,
-  keptVersion,
-  versionsBeyondRetention,
-  WINDOW_OPERATIONS,
-} from "../../../src/core/register/head.ts";
+import { decide, WINDOW_OPERATIONS } from "../../../src/core/register/decide.ts";
+import { absentHead, isLive, keptVersion } from "../../../src/core/register/head.ts";
+import { archiving, versionsBeyondRetention } from "../../../src/core/register/history.ts";
 import { HISTORY_BYTES_MAX } from "../../../src/core/register/history-room.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
 import type { Amend, Extent, Head, Mutate, OperationId, Version } from "../../../src/core/wire/messages.ts";

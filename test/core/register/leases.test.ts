@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { newVersion } from "../../../src/client/files/new-version.ts";
 import { LEASE_MS, LEASES_MAX } from "../../../src/core/limits.ts";
-import { absentHead, decide } from "../../../src/core/register/head.ts";
+import { decide } from "../../../src/core/register/decide.ts";
+import { absentHead } from "../../../src/core/register/head.ts";
 import { leasesOfCurrent } from "../../../src/core/register/leases.ts";
 
 const put = (fileId) => ({ put: { version: newVersion({ sizeBytes: 0, checksum: "", extents: [] }, { fileId }, 0) } });

@@ -35,7 +35,7 @@ export const FEW_PROMISES: Edit = {
 };
 /** Heads remember three operations only, so stamps are forgotten all the time. */
 export const SHORT_WINDOW: Edit = {
-  file: "src/core/register/head.ts",
+  file: "src/core/register/decide.ts",
   find: "WINDOW_OPERATIONS = 32",
   replace: "WINDOW_OPERATIONS = 3",
 };

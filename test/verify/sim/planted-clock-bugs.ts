@@ -68,7 +68,9 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
   {
     name: "version-dated-before-versioning",
     wrong: "after a step back, a version is dated before its bucket's versioning began (P59)",
-    edits: [{ file: "src/core/register/head.ts", find: "keptFromMs(besides.periods ?? [], earliestMs)", replace: "nowMs" }],
+    edits: [
+      { file: "src/core/register/mutations.ts", find: "keptFromMs(lookups.periods ?? [], earliestMs)", replace: "terms.nowMs" },
+    ],
     test: "test/datanode/clocks.test.ts",
   },
   {

@@ -31,7 +31,7 @@ export const COPY_PART_BUGS: readonly PartBug[] = [
     wrong: "a client's write or delete keeps the mark of a left-out object (P62)",
     edits: [
       {
-        file: "src/core/register/head.ts",
+        file: "src/core/register/mutations.ts",
         find: "leftOut: mutate.leftOut?.next,",
         replace: "leftOut: mutate.leftOut?.next ?? base.leftOut,",
       },
@@ -43,7 +43,7 @@ export const COPY_PART_BUGS: readonly PartBug[] = [
     wrong: "a fetch stores a version although the mark has changed (P62)",
     edits: [
       {
-        file: "src/core/register/head.ts",
+        file: "src/core/register/decide.ts",
         find: 'if (mutate.leftOut?.expected && mutate.leftOut.expected !== base.leftOut) return "VERSION_DIFFERS";',
         replace: "",
       },

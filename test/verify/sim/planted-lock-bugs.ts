@@ -60,13 +60,15 @@ export const LOCK_PART_BUGS: readonly PartBug[] = [
   {
     name: "fence-overlooked",
     wrong: "a coordinator takes the change of a mount whose lease was taken over (P51); the mount usually notices first",
-    edits: [{ file: "src/core/register/head.ts", find: "if (!passesFence(base, mutate))", replace: "if (false)" }],
+    edits: [{ file: "src/core/register/decide.ts", find: "if (!passesFence(base, mutate))", replace: "if (false)" }],
     test: "test/core/register/leases.test.ts",
   },
   {
     name: "leases-dropped-by-a-version",
     wrong: "a new version or a move of a file ends its leases (P53); in a run, that looks like a takeover",
-    edits: [{ file: "src/core/register/head.ts", find: "leases: leasesAfterVersion(base, mutate),", replace: "leases: []," }],
+    edits: [
+      { file: "src/core/register/mutations.ts", find: "leases: leasesAfterVersion(base, mutate),", replace: "leases: []," },
+    ],
     test: "test/core/register/leases.test.ts",
   },
 ];

@@ -50,7 +50,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "replacing-drops-history",
     "a commit that replaces its own version also drops the one before it (P49)",
     13,
-    "core/register/head.ts",
+    "core/register/mutations.ts",
     "? base.history :",
     "? base.history.slice(1) :",
   ),
@@ -59,7 +59,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     wrong: "a commit replaces the version that another mount has written (P49)",
     edits: [
       { file: "src/frontends/mount/commit.ts", find: "file.mayReplace(expected, reason) && ", replace: "" },
-      { file: "src/core/register/head.ts", find: "put.version.by === current.by && ", replace: "" },
+      { file: "src/core/register/mutations.ts", find: "put.version.by === current.by && ", replace: "" },
     ],
     recipe: "mounts",
     seed: 1,

@@ -420,7 +420,7 @@ export const PART_BUGS: readonly PartBug[] = [
     wrong: "a coordinator that was overtaken writes or deletes an archived version (P37)",
     edits: [
       {
-        file: "src/core/register/head.ts",
+        file: "src/core/register/decide.ts",
         find: "mutate.operation.stamp <= newestStamp(base)) return",
         replace: "false) return",
       },
@@ -430,7 +430,7 @@ export const PART_BUGS: readonly PartBug[] = [
   {
     name: "claim-overlooked",
     wrong: "a mover gets its claim although the file has another (P47)",
-    edits: [{ file: "src/core/register/head.ts", find: "claimIdOf(base.current) !== mutate.claim.expected", replace: "false" }],
+    edits: [{ file: "src/core/register/mutations.ts", find: "claimIdOf(base.current) !== claim.expected", replace: "false" }],
     test: "test/datanode/move.test.ts",
   },
   {
@@ -442,7 +442,7 @@ export const PART_BUGS: readonly PartBug[] = [
   {
     name: "attributes-left-behind",
     wrong: "a move removes a file whose attributes were set after its copy (P47)",
-    edits: [{ file: "src/core/register/head.ts", find: "!sameAttributes(base.current, moved.copy)", replace: "false" }],
+    edits: [{ file: "src/core/register/mutations.ts", find: "!sameAttributes(base.current, moved.copy)", replace: "false" }],
     test: "test/datanode/move.test.ts",
   },
   {

@@ -138,7 +138,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     name: "operation-not-looked-up",
     wrong: "the coordinator does not check whether the head already lists the operation (P12)",
     edits: [
-      { file: "src/core/register/head.ts", find: "if (recorded !== undefined) {", replace: "if (recorded?.version === -1) {" },
+      { file: "src/core/register/decide.ts", find: "if (recorded !== undefined) {", replace: "if (recorded?.version === -1) {" },
     ],
     recipe: "lossy",
     seed: 1,
@@ -296,7 +296,11 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     wrong: "an operation leaves the head's list without raising `forgotten` (P12)",
     edits: [
       SHORT_WINDOW,
-      { file: "src/core/register/head.ts", find: "forgotten = Math.max(forgotten, evicted?.operation.stamp ?? 0);", replace: "" },
+      {
+        file: "src/core/register/decide.ts",
+        find: "forgotten = Math.max(forgotten, evicted?.operation.stamp ?? 0);",
+        replace: "",
+      },
     ],
     recipe: "lossy",
     seed: 4,
@@ -377,7 +381,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     edits: [
       SHORT_WINDOW,
       {
-        file: "src/core/register/head.ts",
+        file: "src/core/register/decide.ts",
         find: 'if (mutate.operation.stamp <= base.forgotten) return { kind: "stale" };',
         replace: "",
       },

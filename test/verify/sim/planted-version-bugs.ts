@@ -5,7 +5,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
   {
     name: "versioning-overlooked",
     wrong: "a head drops versions that the bucket must keep (P37)",
-    edits: [{ file: "src/core/register/head.ts", find: "if (isWanted || mustStay(", replace: "if (isWanted && mustStay(" }],
+    edits: [{ file: "src/core/register/history.ts", find: "if (isWanted || mustStay(", replace: "if (isWanted && mustStay(" }],
     recipe: "versions",
     seed: 1,
   },
@@ -27,7 +27,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
     wrong: "the number of a discarded version is given to the next one (I3)",
     edits: [
       {
-        file: "src/core/register/head.ts",
+        file: "src/core/register/mutations.ts",
         find: "const version = lastNumber(base) + 1;",
         replace: "const version = base.current.version + 1;",
       },

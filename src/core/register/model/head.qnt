@@ -1,4 +1,4 @@
-/// The change function: from the head that phase 1 showed to the head that is proposed (src/core/register/head.ts; P12, P13).
+/// The change function: from the head that phase 1 showed to the head that is proposed (src/core/register/decide.ts; P12, P13).
 module head {
   import words.* from "./words"
 

@@ -7,7 +7,7 @@ import { keptUntilMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { MOVED_TYPE } from "../../../core/register/file-id.ts";
-import { mustStay } from "../../../core/register/head.ts";
+import { mustStay } from "../../../core/register/history.ts";
 import type { ListEntry } from "../../../core/wire/messages.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { hasBegun, storedVersions } from "../../buckets/versions.ts";

@@ -4,7 +4,7 @@ import { codeOf } from "../../../core/base/errors.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
-import { mustStay } from "../../../core/register/head.ts";
+import { mustStay } from "../../../core/register/history.ts";
 import type { Version } from "../../../core/wire/messages.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { statusOf } from "../../buckets/versions.ts";
