@@ -96,7 +96,7 @@ export class Housekeeping {
     this.#watchPeers(wasStalled, nowMs);
     this.#parts.repairs.scrub.tick();
     this.#parts.stripes.tick();
-    this.#parts.garbage.autoPurge.tick(this.#freeBytes < FREE_BYTES_MIN || this.#parts.alarms.lacksInodes);
+    this.#parts.garbage.autoPurge.tick({ isFull: this.#freeBytes < FREE_BYTES_MIN || this.#parts.alarms.lacksInodes });
     this.#parts.garbage.reclaims.tick();
     this.#worker.advance();
   }

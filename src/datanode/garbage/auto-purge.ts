@@ -66,7 +66,7 @@ export class AutoPurge {
   #before = { usableBytes: 0, untilMs: 0 };
   /** Whether the last periodic check has found the disk full. Chunks are then refused until the next one. */
   #wasFull = false;
-  #isLow = false;
+  #isLowOnBytes = false;
   #isLowOnInodes = false;
   #isPurging = false;
   #hasWaitingWriter = false;
@@ -79,7 +79,7 @@ export class AutoPurge {
   }
 
   /** Called with each periodic check of the disk. */
-  tick(isFull: boolean): void {
+  tick({ isFull }: { readonly isFull: boolean }): void {
     this.#wasFull = isFull;
     this.#wake();
   }
@@ -103,7 +103,7 @@ export class AutoPurge {
     if (!maps.map.policy.autoPurge) return false;
     const limitMs = this.#nowMs + FREEING_WAIT_MS;
     if (this.#isPurging || this.#leaving.some(({ isPurged, dueMs }) => isPurged && dueMs <= limitMs)) return true;
-    const takesSmall = this.#isLow && !store.needsRewrite();
+    const takesSmall = this.#isLowOnBytes && !store.needsRewrite();
     const isSoon = ({ sample, dueMs }: Candidate): boolean => (sample === undefined ? takesSmall : dueMs <= limitMs);
     return release.hasScheduled(limitMs) || this.#dropped.nextDueMs <= limitMs || this.#candidates.some(isSoon);
   }
@@ -178,9 +178,9 @@ export class AutoPurge {
     const isRecent = this.#nowMs < this.#before.untilMs;
     const unreportedBytes = isRecent && spareBytes > lowBytes / 2 ? Math.max(0, this.#before.usableBytes - usableBytes) : 0;
     const expectedBytes = counted.reduce((sum, { candidate }) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
-    this.#isLow = expectedBytes < (this.#isLow ? goalBytes : lowBytes);
-    if (this.#isLow && !isRecent) this.#before = { usableBytes, untilMs: this.#nowMs + REPORTED_MS };
-    return this.#isLow ? goalBytes - expectedBytes : 0;
+    this.#isLowOnBytes = expectedBytes < (this.#isLowOnBytes ? goalBytes : lowBytes);
+    if (this.#isLowOnBytes && !isRecent) this.#before = { usableBytes, untilMs: this.#nowMs + REPORTED_MS };
+    return this.#isLowOnBytes ? goalBytes - expectedBytes : 0;
   }
 
   #isStored({ sample }: Candidate): boolean {
@@ -247,10 +247,10 @@ export class AutoPurge {
     const databaseBytes = databaseBytesOf(store);
     const smallBytesMin = this.#isTight && !store.needsRewrite() ? SMALL_FILES_BYTES_MIN : this.#poolBytes;
     try {
-      this.#dropped.beginScan(this.#wasFull || this.#hasWaitingWriter);
+      this.#dropped.beginScan({ isFull: this.#wasFull || this.#hasWaitingWriter });
       await large.chunks(this.#dropped);
       await large.shards();
-      if (this.#isLow && databaseBytes >= smallBytesMin) await small.smallFiles();
+      if (this.#isLowOnBytes && databaseBytes >= smallBytesMin) await small.smallFiles();
       const found = [...large.candidates, ...(small.totalBytes >= smallBytesMin ? small.candidates : [])];
       this.#candidates = found.sort((a, b) => a.replacedAtMs - b.replacedAtMs);
     } finally {

@@ -31,7 +31,7 @@
  * again after a put had spared it, and the first would delete it on the strength of its earlier settle.
  */
 
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { assert, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isUpload } from "../../core/base/register-name.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
@@ -121,12 +121,12 @@ export class ChunkCollector {
     this.recentPuts = new RecentPuts(parts.runtime.clock);
     parts.chunks.onArrival((row) => {
       this.#orphans.delete(keyOf(row)); // its upload is alive
-      this.recentPuts.note(keyOf(row), false);
-      if (!isUpload(row.owner) && !this.recentPuts.of(keyOf(row))?.isConfirmed) parts.unfinishedPuts.add(uploadOf(row));
+      this.recentPuts.note(keyOf(row), "arrived");
+      if (!isUpload(row.owner) && this.recentPuts.of(keyOf(row))?.stage === "uploading") parts.unfinishedPuts.add(uploadOf(row));
     });
     parts.chunks.onConfirm(({ upload, path, stripes }) => {
-      if (stripes) return; // repairs and moves ask for stripes, even while the put is under way
-      this.recentPuts.note(keyFor(upload, path), true);
+      if (stripes) return; // repair and rebalancing ask for stripes, even while the put is under way
+      this.recentPuts.note(keyFor(upload, path), "confirmed");
       parts.unfinishedPuts.delete(upload);
     });
   }
@@ -179,22 +179,22 @@ export class ChunkCollector {
     for await (const page of chunkPages(this.#parts, { isStopped: () => this.worker.isStopped })) {
       for (const row of page) {
         if (uploadOf(row) !== upload || size >= GROUPED_ROWS_MAX) {
-          await this.#lookAll(groups);
+          await this.#examineUpload(groups);
           [upload, size] = [uploadOf(row), 0];
         }
         size += 1;
         addTo(groups, row);
       }
     }
-    await this.#lookAll(groups);
+    await this.#examineUpload(groups);
     if (this.worker.isStopped) return;
     this.unfinished = this.#unfinishedSoFar;
     for (const key of this.#orphans.keys()) if (!this.#met.has(key)) this.#orphans.delete(key);
   }
 
-  async #lookAll(groups: Map<string, Group>): Promise<void> {
+  async #examineUpload(groups: Map<string, Group>): Promise<void> {
     const unowned = new Set<ChunkRow>();
-    for (const group of groups.values()) await this.#look(group, unowned);
+    for (const group of groups.values()) await this.#examine(group, unowned);
     // A chunk's bytes go with its last row. So it counts once, and only if no owner needs it.
     const all = [...groups.values()].flatMap(({ rows }) => rows);
     const passed = new Set(all.filter((row) => !unowned.has(row)).map(({ chunk }) => chunk));
@@ -209,7 +209,7 @@ export class ChunkCollector {
   }
 
   /** Adds the rows whose chunk the owner does not name to `unowned`, and collects them when it is time. */
-  async #look({ key, owner, rows: all }: Group, unowned: Set<ChunkRow>): Promise<void> {
+  async #examine({ key, owner, rows: all }: Group, unowned: Set<ChunkRow>): Promise<void> {
     const { maps, chunks, runtime } = this.#parts;
     const rows = all.filter(({ chunk }) => maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined);
     if (this.worker.isStopped || rows.length === 0) return; // data of other nodes is dropped elsewhere (unowned-data-sweep.ts)
@@ -268,6 +268,14 @@ export class ChunkCollector {
     const { chunks, store } = this.#parts;
     if (suspected[0] === undefined) return;
     const upload = uploadOf(suspected[0]);
+    assert(
+      suspected.every((row) => row.owner === owner),
+      "rows are deleted only after their own owner is settled",
+    );
+    assert(
+      suspected.every((row) => uploadOf(row) === upload),
+      "rows are deleted only under the lock of their own upload",
+    );
     const waiting = this.#collecting.get(upload);
     if (waiting === undefined) this.#collecting.set(upload, []);
     else await new Promise<void>((go) => waiting.push(go));

@@ -13,7 +13,8 @@ import { partsOfId } from "../../core/wire/extents.ts";
 import type { Head } from "../../core/wire/messages.ts";
 import type { Group } from "./chunk-collector.ts";
 import { downloadGraceMs } from "./chunk-release.ts";
-import { ACCEPT_MS, type PurgeParts } from "./purge.ts";
+import type { PurgeParts } from "./purge.ts";
+import type { RecentPut } from "./recent-puts.ts";
 
 const WATCHED_MAX = 16_384;
 
@@ -22,6 +23,18 @@ interface Watched {
   readonly sinceMs: number;
   /** An estimate of the size of their version. */
   readonly sizeBytes: number;
+}
+
+/** Why a file owns chunks that its head does not name. Those of a proposed put are left alone. */
+type Origin = "dropped-version" | "unfinished-put" | "proposed-put";
+
+/** `mayBeUnfinished` consults the stored list of unfinished puts, which outlasts a restart. */
+function originOf(head: Head, put: RecentPut | undefined, mayBeUnfinished: () => boolean): Origin {
+  if (put?.stage === "proposing") return "proposed-put";
+  if (put !== undefined) return put.stage === "finished" ? "dropped-version" : "unfinished-put";
+  if (mayBeUnfinished()) return "unfinished-put";
+  // An older release does not keep that list up to date. So the head must also show that it has dropped a version.
+  return lastNumber(head) > 1 + head.history.length ? "dropped-version" : "unfinished-put";
 }
 
 export class DroppedChunks {
@@ -38,7 +51,7 @@ export class DroppedChunks {
   }
 
   /** `isFull` says whether chunks are being refused, or have to wait. */
-  beginScan(isFull: boolean): void {
+  beginScan({ isFull }: { readonly isFull: boolean }): void {
     this.#isFull = isFull;
     [this.#before, this.#watched] = [this.#watched, new Map()];
     this.nextDueMs = Number.POSITIVE_INFINITY;
@@ -46,15 +59,19 @@ export class DroppedChunks {
 
   /** Collects rows that their owner's head does not name, if it is time. @throws as ChunkCollector.collect */
   async examine(group: Group, head: Head): Promise<void> {
-    const { orphans, release, runtime, unfinishedPuts } = this.#parts;
+    const { orphans, release, unfinishedPuts } = this.#parts;
     const { key, owner, rows } = group;
     if (rows.some(({ chunk }) => release.isScheduled(fileOf(owner), partsOfId(chunk).upload))) return;
     const put = orphans.recentPuts.of(key);
-    if (!put && !isUpload(owner) && rows.some(({ chunk }) => unfinishedPuts.mayHave(partsOfId(chunk).upload)))
-      return await this.#examineUnfinished(group);
-    // An older release does not keep that list up to date. So the head must also show that it has dropped a version.
-    const isFinished = put ? put.isConfirmed && put.quietMs >= ACCEPT_MS : lastNumber(head) > 1 + head.history.length;
-    if (!isFinished && !isUpload(owner)) return put?.isConfirmed ? undefined : await this.#examineUnfinished(group);
+    const mayBeUnfinished = (): boolean => rows.some(({ chunk }) => unfinishedPuts.mayHave(partsOfId(chunk).upload));
+    const origin = isUpload(owner) ? "dropped-version" : originOf(head, put, mayBeUnfinished);
+    if (origin === "dropped-version") await this.#examineDropped(group, head, put);
+    else if (origin === "unfinished-put") await this.#examineUnfinished(group);
+  }
+
+  async #examineDropped(group: Group, head: Head, put: RecentPut | undefined): Promise<void> {
+    const { orphans, runtime } = this.#parts;
+    const { key, rows } = group;
     const nowMs = runtime.clock.monotonicMs();
     const known = this.#watched.get(key) ?? this.#before.get(key) ?? { sinceMs: nowMs, sizeBytes: 0 };
     const sizeBytes = Math.max(

@@ -1,7 +1,7 @@
 /**
  * Applies the lifecycle rules of buckets (cluster/lifecycle.ts) to the files whose home this DataNode is. No S3 gateway has to
  * run. A file is changed only if it still has the version that the rule was about. So nothing is lost that was written meanwhile.
- * It also discards what the copy of a mirror has kept for long enough (cluster/mirror-keep.ts).
+ * It also discards what a mirror target has kept for long enough (cluster/mirror-keep.ts).
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -123,7 +123,7 @@ export class LifecycleCollector {
       if (head === undefined || head.leftOut) return;
       for (const rule of settings.rules) {
         if (isMultipart(path)) await this.#abort(path, key, head.current, rule);
-        else await this.#applyOne(path, key, head, rule, settings);
+        else await this.#applyRule(path, key, head, rule, settings);
       }
       if (!isMultipart(path) && hasKeptVersions(settings)) await this.#expireKept(path, head, settings);
     } catch (error) {
@@ -143,17 +143,13 @@ export class LifecycleCollector {
     await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, current);
   }
 
-  async #applyOne(path: Path, key: string, head: Head, rule: LifecycleRule, settings: Settings): Promise<void> {
+  async #applyRule(path: Path, key: string, head: Head, rule: LifecycleRule, settings: Settings): Promise<void> {
     const { coordinator, clusterTime } = this.#parts;
     const { current } = head;
-    const isDue = ruleApplies(rule, key, current) && isExpired(rule, current, clusterTime.passedMs);
-    if (!current.tombstone && isDue) {
-      await this.#rate.spend(1);
-      await coordinator.remove(path, OPERATION_BUDGET_MS, current);
-    } else if (current.tombstone && hasOneVersion(head) && (isDue || (rule.expireMarkers && key.startsWith(rule.prefix)))) {
-      await this.#rate.spend(1);
-      await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
-    }
+    const step = nextStep(rule, key, head, clusterTime.passedMs);
+    if (step !== "keep") await this.#rate.spend(1);
+    if (step === "expire") await coordinator.remove(path, OPERATION_BUDGET_MS, current);
+    if (step === "discard-marker") await coordinator.discard(path, current, OPERATION_BUDGET_MS, current);
     if (rule.discardAfterMs === undefined) return;
     await this.#discardOld(path, head, settings, {
       isDue: (next, index) => isOldVersionExpired(rule, next.writtenAtMs, index, clusterTime.passedMs(next.writtenAtMs)),
@@ -214,6 +210,21 @@ export class LifecycleCollector {
       version = next;
     }
   }
+}
+
+/** What a rule does with the current version of a file. */
+function nextStep(
+  rule: LifecycleRule,
+  key: string,
+  head: Head,
+  passedMs: ClusterTime["passedMs"],
+): "keep" | "expire" | "discard-marker" {
+  const { current } = head;
+  const isDue = ruleApplies(rule, key, current) && isExpired(rule, current, passedMs);
+  if (!current.tombstone) return isDue ? "expire" : "keep";
+  // Without its delete marker, an older version would become current again.
+  if (!hasOneVersion(head)) return "keep";
+  return isDue || (rule.expireMarkers && key.startsWith(rule.prefix)) ? "discard-marker" : "keep";
 }
 
 function hasOneVersion(head: Head): boolean {

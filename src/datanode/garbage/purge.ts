@@ -9,7 +9,7 @@
 
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, uploadOfPart } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -26,6 +26,7 @@ import { pathPages } from "../replica/store-pages.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts, type Group } from "./chunk-collector.ts";
 import type { ChunkRelease } from "./chunk-release.ts";
 import { purgeCandidates } from "./purge-scan.ts";
+import { ACCEPT_MS, type RecentPut } from "./recent-puts.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
 
 export interface PurgeParts extends ChunkCollectorParts {
@@ -37,8 +38,6 @@ export interface PurgeParts extends ChunkCollectorParts {
 const FILES_AT_ONCE = 16;
 const CAUSES_MAX = 5;
 const SKIPPED_MAX = 1_000;
-/** The accept of a put follows the confirmation of its chunks within this time, or they are confirmed again. */
-export const ACCEPT_MS = 3_000;
 /** Waits before a tombstone is offered again to replicas that were behind. */
 const ERASE_PAUSES_MS = [50, 250, 1_000];
 
@@ -64,16 +63,16 @@ export class Purge {
   /** `absent`: see PurgeRequest. */
   async heads(absent: readonly NodeNumber[]): Promise<void> {
     const { trash, versions, uploads } = this.#scope;
-    if (trash || versions) await this.#eachHead(this.#files(absent), absent, (path, head) => this.#file(path, head));
+    if (trash || versions) await this.#eachHead(this.#files(absent), absent, (path, head) => this.#purgeFile(path, head));
     if (uploads) await this.#eachHead(this.#internal(["upload", "multipart"]), absent, (name, head) => this.#abort(name, head));
     if (uploads) await this.#eachHead(this.#internal(["part"]), absent, (name, head) => this.#removePart(name, head));
     await this.#parts.replica.flush(); // the inline bytes of dropped versions go with the next commit (P23)
   }
 
-  async #file(path: Path, head: Head): Promise<void> {
+  async #purgeFile(path: Path, head: Head): Promise<void> {
     const { coordinator, release } = this.#parts;
     const { counts } = this;
-    if (!this.#covers(head) || (await this.#skips(path, head))) return;
+    if (!covers(this.#scope, head) || (await this.#skips(path, head))) return;
     let locked = 0;
     const count = (dropped: readonly Version[]): void => {
       const sizeBytes = dropped.reduce((sum, version) => sum + version.sizeBytes, 0);
@@ -86,9 +85,9 @@ export class Purge {
         count([version]);
     }
     // The coordinator asks again with the newest head, in which a version may be locked, or current again.
-    const choose = (newest: Head) => this.#dueIn(newest).filter((version) => !this.#isLocked(version));
+    const choose = (newest: Head) => dueIn(this.#scope, newest).filter((version) => !this.#isLocked(version));
     let dropped: readonly Version[] = choose(head);
-    locked += this.#dueIn(head).length - dropped.length;
+    locked += dueIn(this.#scope, head).length - dropped.length;
     if (dropped.length > 0 && !this.#scope.dryRun) {
       dropped = await coordinator.dropVersions(path, choose, OPERATION_BUDGET_MS);
       release.announce(path, dropped, this.#isAutomatic ? "replaced" : "purged");
@@ -98,21 +97,7 @@ export class Purge {
     if (!isLive(head) && locked === 0 && !isMarker(path)) counts.trashFiles += 1;
   }
 
-  /** Whether the purge is about this file. */
-  #covers(head: Head): boolean {
-    const { trash, versions, beforeMs } = this.#scope;
-    if (!head.current.tombstone) return versions && (head.history.length > 0 || newestArchived(head) > 0);
-    return trash && head.current.version > 0 && head.current.writtenAtMs <= beforeMs;
-  }
-
-  /** The old versions in the head that were replaced in time. */
-  #dueIn(head: Head): readonly Version[] {
-    const { current, history } = head;
-    if (!this.#covers(head)) return [];
-    return history.filter((_, at) => (history[at - 1] ?? current).writtenAtMs <= this.#scope.beforeMs);
-  }
-
-  /** As `#dueIn`, the oldest first. Versions were replaced in order, so the search ends at the first that is too young. */
+  /** As `dueIn`, the oldest first. Versions were replaced in order, so the search ends at the first that is too young. */
   async *#dueInArchive(path: Path, head: Head): AsyncGenerator<Version, undefined> {
     let older: Version | undefined;
     for (let index = archivedCount(head) - 1; index >= -1 && !this.#isStopped(); index -= 1) {
@@ -143,13 +128,9 @@ export class Purge {
   }
 
   async #abort(upload: Path, head: Head): Promise<void> {
-    if (!this.#aborts(head)) return;
+    if (!aborts(this.#scope, head)) return;
     if (this.#scope.dryRun || (await this.#parts.coordinator.remove(upload, OPERATION_BUDGET_MS, head.current)))
       this.counts.abortedUploads += 1;
-  }
-
-  #aborts(upload: Head): boolean {
-    return this.#scope.uploads && isLive(upload) && upload.current.writtenAtMs <= this.#scope.beforeMs;
   }
 
   /** A part stays as long as its upload does. */
@@ -166,26 +147,27 @@ export class Purge {
     await this.#each(
       groups,
       ({ owner }) => owner,
-      (group) => this.#collect(group),
+      (group) => this.#collect(group, { whileProposing: "wait" }),
     );
   }
 
-  async #collect(group: Group, mayWait = true): Promise<void> {
+  async #collect(group: Group, { whileProposing }: { readonly whileProposing: "wait" | "skip" }): Promise<void> {
     const { orphans, maps, runtime } = this.#parts;
-    const { uploads, beforeMs, dryRun } = this.#scope;
+    const { dryRun } = this.#scope;
     const { head, rows } = await orphans.unnamedIn(group);
-    if (isUpload(group.owner) && isLive(head) && !(dryRun && this.#aborts(head)))
+    if (isUpload(group.owner) && isLive(head) && !(dryRun && aborts(this.#scope, head)))
       this.counts.unfinishedBytes += bytesIn(group.rows);
     if (rows.length === 0) return;
     const put = isUpload(group.owner) ? undefined : orphans.recentPuts.of(group.key);
-    if (put?.isConfirmed === false && put.quietMs < orphanAgeMs(maps.map.policy)) {
-      const isAborted = uploads && runtime.clock.wallMs() - put.quietMs <= beforeMs;
-      if (!isAborted) this.counts.unfinishedBytes += bytesIn(rows);
-      if (!isAborted) return;
+    if (put && isSpared(put, this.#scope, { nowMs: runtime.clock.wallMs(), abandonedAfterMs: orphanAgeMs(maps.map.policy) })) {
+      this.counts.unfinishedBytes += bytesIn(rows);
+      return;
     }
     if (dryRun) return;
-    if (put?.isConfirmed !== true || put.quietMs >= ACCEPT_MS) await orphans.collect({ ...group, rows });
-    else if (mayWait) await sleep(runtime.timers, ACCEPT_MS + 1 - put.quietMs).then(() => this.#collect(group, false));
+    if (put?.stage !== "proposing") return await orphans.collect({ ...group, rows });
+    if (whileProposing === "skip") return;
+    await sleep(runtime.timers, ACCEPT_MS + 1 - put.quietMs);
+    await this.#collect(group, { whileProposing: "skip" });
   }
 
   // ------------------------------------------------------------------------------------------------------- tombstones
@@ -199,14 +181,12 @@ export class Purge {
 
   async #erase(name: Path, seen: Head, absent: readonly NodeNumber[]): Promise<void> {
     const { maps, runtime, tombstones } = this.#parts;
-    // Nobody can restore an internal register, or a file that never had a version.
-    const isFile = (head: Head): boolean => !isInternalName(name) && head.current.version > 0;
-    const isDue = (head: Head): boolean =>
-      head.current.tombstone &&
-      (!isFile(head) || (this.#covers(head) && head.history.length === 0 && newestArchived(head) === 0));
-    if (!isDue(seen) || (isFile(seen) && (await this.#skips(name, seen)))) return;
+    assert(!this.#scope.dryRun, "a dry run erases no tombstone");
+    const isFile = isRestorable(name, seen);
+    const isDue = (head: Head): boolean => isErasable(this.#scope, name, head);
+    if (!isDue(seen) || (isFile && (await this.#skips(name, seen)))) return;
     if (replicasOf(maps.configurationOf(name)).some((node) => absent.includes(node))) {
-      if (isFile(seen)) this.counts.waitingTombstones += 1;
+      if (isFile) this.counts.waitingTombstones += 1;
       return;
     }
     let waitsFor = await tombstones.eraseNow(name, isDue);
@@ -215,7 +195,7 @@ export class Purge {
       await sleep(runtime.timers, pauseMs);
       waitsFor = await tombstones.eraseNow(name, isDue);
     }
-    if (waitsFor === undefined || !isFile(seen)) return;
+    if (waitsFor === undefined || !isFile) return;
     this.counts.waitingTombstones += 1;
     this.#explain(waitsFor);
   }
@@ -294,4 +274,43 @@ export class Purge {
   #explain(cause: string): void {
     if (this.causes.length < CAUSES_MAX) this.causes.push(cause);
   }
+}
+
+/** Whether the purge is about this file. */
+function covers(scope: PurgeScope, head: Head): boolean {
+  const { trash, versions, beforeMs } = scope;
+  if (!head.current.tombstone) return versions && (head.history.length > 0 || newestArchived(head) > 0);
+  return trash && head.current.version > 0 && head.current.writtenAtMs <= beforeMs;
+}
+
+/** The old versions in the head that were replaced in time. */
+function dueIn(scope: PurgeScope, head: Head): readonly Version[] {
+  const { current, history } = head;
+  if (!covers(scope, head)) return [];
+  return history.filter((_, at) => (history[at - 1] ?? current).writtenAtMs <= scope.beforeMs);
+}
+
+function aborts({ uploads, beforeMs }: PurgeScope, upload: Head): boolean {
+  return uploads && isLive(upload) && upload.current.writtenAtMs <= beforeMs;
+}
+
+/** Whether a put may still be uploading its chunks, and the purge does not abort it. */
+function isSpared(
+  { stage, quietMs }: RecentPut,
+  { uploads, beforeMs }: PurgeScope,
+  { nowMs, abandonedAfterMs }: { readonly nowMs: number; readonly abandonedAfterMs: number },
+): boolean {
+  const isAborted = uploads && nowMs - quietMs <= beforeMs;
+  return stage === "uploading" && quietMs < abandonedAfterMs && !isAborted;
+}
+
+/** Nobody can restore an internal register, or a file that never had a version. */
+function isRestorable(name: Path, head: Head): boolean {
+  return !isInternalName(name) && head.current.version > 0;
+}
+
+function isErasable(scope: PurgeScope, name: Path, head: Head): boolean {
+  if (!head.current.tombstone) return false;
+  if (!isRestorable(name, head)) return true;
+  return covers(scope, head) && head.history.length === 0 && newestArchived(head) === 0;
 }

@@ -5,12 +5,21 @@
 import type { Clock } from "../../core/ports.ts";
 
 const KNOWN_MAX = 32_768;
+/** The accept of a put follows the confirmation of its chunks within this time, or they are confirmed again. */
+export const ACCEPT_MS = 3_000;
+
+type PutStage =
+  /** Chunks have arrived, but no coordinator has asked for their confirmation. */
+  | "uploading"
+  /** All chunks are stored, and a coordinator has begun to propose the version. */
+  | "proposing"
+  /** The time for the proposal is over. If no head names the chunks now, the put has failed or its version was dropped. */
+  | "finished";
 
 export interface RecentPut {
   /** For how long this store has heard nothing of it. */
   readonly quietMs: number;
-  /** All its chunks are stored, and a coordinator has begun to propose it. */
-  readonly isConfirmed: boolean;
+  readonly stage: PutStage;
 }
 
 export class RecentPuts {
@@ -24,8 +33,8 @@ export class RecentPuts {
   }
 
   /** The third copy of a chunk may arrive after the put was confirmed. It stays confirmed. */
-  note(key: string, isConfirmed: boolean): void {
-    const known = this.#confirmed.delete(key) || isConfirmed ? this.#confirmed : this.#unconfirmed;
+  note(key: string, event: "arrived" | "confirmed"): void {
+    const known = this.#confirmed.delete(key) || event === "confirmed" ? this.#confirmed : this.#unconfirmed;
     this.#unconfirmed.delete(key);
     known.set(key, this.#clock.monotonicMs());
     if (known.size <= KNOWN_MAX) return;
@@ -35,6 +44,9 @@ export class RecentPuts {
 
   of(key: string): RecentPut | undefined {
     const atMs = this.#confirmed.get(key) ?? this.#unconfirmed.get(key);
-    return atMs === undefined ? undefined : { quietMs: this.#clock.monotonicMs() - atMs, isConfirmed: this.#confirmed.has(key) };
+    if (atMs === undefined) return undefined;
+    const quietMs = this.#clock.monotonicMs() - atMs;
+    if (!this.#confirmed.has(key)) return { quietMs, stage: "uploading" };
+    return { quietMs, stage: quietMs >= ACCEPT_MS ? "finished" : "proposing" };
   }
 }

@@ -1,6 +1,6 @@
 /** Answers the requests of a DataNode whose disk is low (P60). That may be this DataNode itself. */
 
-import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { assert, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -140,6 +140,7 @@ export class ReclaimService {
       versions = [head.current, ...head.history];
       // In a bucket that has had versioning, the tombstone may be a delete marker, which S3 lists.
       isEmptied = at === 0 && head.current.tombstone && periods?.length === 0;
+      assert(!purgeable.includes(head.current), "the current version is never purged");
       return purgeable.slice(at);
     };
     const dropped = await coordinator.dropVersions(path, choose, CONTROL_CALL_MS);

@@ -14,7 +14,7 @@
  * The search runs after each start, and once a day.
  */
 
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { assert, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
 import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
@@ -116,6 +116,7 @@ export class StrayCollector {
     // Unreferenced files are deleted first, because indexing the others again needs disk space.
     for (const chunk of strayChunks) {
       if (owners.has(chunk) || !this.#isStray(chunk)) continue;
+      assert(!isShardName(chunk), "no head names a shard, so only the shard collector may delete one");
       await chunks.dropCopy(chunk);
       runtime.log.info("deleted a chunk file that has no index row, and that no version names", { chunk });
     }

@@ -19,7 +19,7 @@
  * cluster time (P59). It is never due before this node has watched it for a while.
  */
 
-import { codeOf, messageOf } from "../../core/base/errors.ts";
+import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { fileOf, isUpload } from "../../core/base/register-name.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
@@ -50,7 +50,7 @@ const TOMBSTONE_WATCH_MS = 3_600_000;
 /** Files that one DataNode erases per second. Collecting garbage is a background job. */
 const ERASE_FILES_PER_SEC = 200;
 /** The share of the time for reading the change log while clients are active. The first round after a start reads all of it. */
-const GATHER_BUSY_SHARE = 0.25;
+const CHANGE_LOG_BUSY_SHARE = 0.25;
 
 export interface TombstoneCollectorParts {
   readonly runtime: Runtime;
@@ -97,7 +97,7 @@ export class TombstoneCollector {
       unit: "files",
       step: () => this.#round(),
       intervalMs: () => roundIntervalMs(tombstoneGraceMs(parts.maps.map.policy)),
-      busyShare: () => GATHER_BUSY_SHARE,
+      busyShare: () => CHANGE_LOG_BUSY_SHARE,
       remaining: () => this.waiting,
     });
     this.#rate = new RateLimit(this.worker, ERASE_FILES_PER_SEC, () => 1);
@@ -109,7 +109,7 @@ export class TombstoneCollector {
   }
 
   async #round(): Promise<void> {
-    await this.#gather();
+    await this.#readChangeLog();
     let waitsFor = "";
     for (const [path, watched] of [...this.#watched]) {
       if (this.worker.isStopped) return;
@@ -144,7 +144,7 @@ export class TombstoneCollector {
   }
 
   /** Reads the changes since the last round. If many tombstones are watched already, the rest waits in the log. */
-  async #gather(): Promise<void> {
+  async #readChangeLog(): Promise<void> {
     const { store, replica, runtime } = this.#parts;
     while (!this.worker.isStopped && this.#watched.size < TOMBSTONES_WATCHED_MAX) {
       const { beganMs, changes } = await replica.readBetweenCommits(() => ({
@@ -231,19 +231,22 @@ export class TombstoneCollector {
 
   async #eraseEverywhere(path: Path, ballot: Ballot, head: Head): Promise<string | undefined> {
     const { maps } = this.#parts;
+    assert(head.history.length === 0, "the versions of a file are dropped before its tombstone is erased");
     const configuration = maps.configurationOf(path);
     const forgotten = newestStamp(head);
     const replicas = replicasOf(configuration);
-    const late = await this.#allBut(replicas, (node) =>
+    const late = await this.#notReady(replicas, (node) =>
       this.#ask(node, configuration, { path, ballot, forgotten, remove: false }),
     );
     if (late.length > 0) {
-      for (const { node } of late) this.#bring(node, configuration, path, ballot);
+      for (const { node } of late) this.#askToFetch(node, configuration, path, ballot);
       return formatLate(path, late);
     }
     const others = replicas.filter((node) => node !== maps.self);
     for (const some of [others, [maps.self]]) {
-      const left = await this.#allBut(some, (node) => this.#ask(node, configuration, { path, ballot, forgotten, remove: true }));
+      const left = await this.#notReady(some, (node) =>
+        this.#ask(node, configuration, { path, ballot, forgotten, remove: true }),
+      );
       if (left.length > 0) return formatLate(path, left);
     }
     this.#watched.delete(path);
@@ -253,7 +256,7 @@ export class TombstoneCollector {
   }
 
   /** The replicas that are not ready, and why. */
-  async #allBut(
+  async #notReady(
     nodes: readonly NodeNumber[],
     ask: (node: NodeNumber) => Promise<string | undefined>,
   ): Promise<readonly { readonly node: NodeNumber; readonly cause: string }[]> {
@@ -276,7 +279,7 @@ export class TombstoneCollector {
   }
 
   /** Makes a replica that is behind fetch the tombstone. The next round asks it again. */
-  #bring(node: NodeNumber, { number }: Configuration, path: Path, ballot: Ballot): void {
+  #askToFetch(node: NodeNumber, { number }: Configuration, path: Path, ballot: Ballot): void {
     if (node === this.#parts.maps.self) return;
     this.#parts.peers.call(node, number, { complete: { path, ballot } }, COMPLETE_MS).catch((error: unknown) => {
       if (codeOf(error) === undefined) this.#parts.onFatal(error);

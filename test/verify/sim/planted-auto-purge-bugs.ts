@@ -46,7 +46,7 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
     "unfinished-put-purged",
     "the chunks of a slow put are taken for those of a dropped version",
     1,
-    edit("dropped-chunks", "put.isConfirmed && put.quietMs >= ACCEPT_MS", "put.quietMs >= ACCEPT_MS"),
+    edit("dropped-chunks", 'put.stage === "finished"', "put.quietMs >= 3_000"),
   ),
   bug(
     "keep-alive-ignored",

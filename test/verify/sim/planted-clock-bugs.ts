@@ -79,8 +79,8 @@ export const CLOCK_PART_BUGS: readonly PartBug[] = [
     edits: [
       {
         file: "src/datanode/garbage/lifecycle-collector.ts",
-        find: "current, clusterTime.passedMs",
-        replace: "current, () => clusterTime.report().systemMs",
+        find: "head, clusterTime.passedMs",
+        replace: "head, () => clusterTime.report().systemMs",
       },
     ],
     test: "test/datanode/clocks.test.ts",
