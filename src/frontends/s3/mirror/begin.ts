@@ -16,8 +16,8 @@ import { BOUNDS } from "../import/copy-bucket.ts";
 import { isCopy, matcher, ownOrigin, timeOf } from "../import/matching.ts";
 import { filesIn, keyOf, pairsOf } from "../import/pairing.ts";
 import { ancestorsOf, copiedFromHereAtMs, isHere, OwnCopy, refuseLoop } from "./ancestry.ts";
-import { type CopyParts, MIRROR_AUTHOR, throwIfAborted } from "./copy.ts";
 import { hasVersioning } from "./settings.ts";
+import { MIRROR_AUTHOR, type MirrorParts, throwIfAborted } from "./target.ts";
 
 export interface BeginOptions {
   /** Follow the source as it is now, even if it has another address or identity, or has lost many objects. */
@@ -30,7 +30,7 @@ export interface BeginOptions {
  * Stores the first state of a mirror. `ended`: the state of the bucket's earlier mirror.
  * @throws QdfsError WRONG_STATE: the bucket has other content; BAD_USAGE: it is the source; and what the source answers
  */
-export async function beginMirror(parts: CopyParts, ended: MirrorState | undefined, options: BeginOptions): Promise<void> {
+export async function beginMirror(parts: MirrorParts, ended: MirrorState | undefined, options: BeginOptions): Promise<void> {
   const isAgain = ended !== undefined;
   const { client, runtime, source, bucket } = parts;
   const feed = await source.changes("");
@@ -78,7 +78,7 @@ export async function beginMirror(parts: CopyParts, ended: MirrorState | undefin
 }
 
 /** False if a client has written an object. The bucket is then in use, and a mirror would bring back what was deleted in it. */
-async function hasOnlyImported(parts: CopyParts): Promise<boolean> {
+async function hasOnlyImported(parts: MirrorParts): Promise<boolean> {
   let isImported = true;
   await visitCurrent(parts, async (_, { headers }) => {
     isImported &&= originIn(headers) !== undefined;
@@ -87,7 +87,7 @@ async function hasOnlyImported(parts: CopyParts): Promise<boolean> {
 }
 
 async function visitCurrent(
-  { client, bucket, signal }: CopyParts,
+  { client, bucket, signal }: MirrorParts,
   visit: (path: Path, current: FileVersion) => Promise<void>,
 ): Promise<void> {
   await inParallel(
@@ -103,7 +103,7 @@ async function visitCurrent(
 }
 
 /** Checks that the source, which was a complete copy of this bucket at `copiedAtMs`, has also received the later objects. */
-async function requireReceived(parts: CopyParts, hasVersions: boolean, copiedAtMs: number): Promise<void> {
+async function requireReceived(parts: MirrorParts, hasVersions: boolean, copiedAtMs: number): Promise<void> {
   const { source, bucket } = parts;
   await visitCurrent(parts, async (path, current) => {
     if (current.writtenAtMs < copiedAtMs) return;
@@ -119,7 +119,7 @@ async function requireReceived(parts: CopyParts, hasVersions: boolean, copiedAtM
 }
 
 /** Gives an origin to the objects that were written here, because a mirror replaces no object without one. */
-async function adoptOriginals(parts: CopyParts): Promise<void> {
+async function adoptOriginals(parts: MirrorParts): Promise<void> {
   await visitCurrent(parts, async (path, current) => {
     if (originIn(current.headers) !== undefined) return;
     await parts.client.amend(path, storedId(current), { [UPLOAD]: formatOrigin(ownOrigin(current)) }, { by: MIRROR_AUTHOR });
@@ -130,7 +130,7 @@ async function adoptOriginals(parts: CopyParts): Promise<void> {
  * Accepts a bucket that an import has filled without leaving a record, if each of its objects is one of the source. Objects
  * without an origin get one, so that the mirror knows them as its own.
  */
-async function adoptImported(parts: CopyParts, hasVersions: boolean): Promise<void> {
+async function adoptImported(parts: MirrorParts, hasVersions: boolean): Promise<void> {
   const { client, source, bucket, signal } = parts;
   const directory = `/${bucket}`;
   const foreign = (path: string) => notEmpty(bucket, `it has ${JSON.stringify(path)}, which is not the same at the source`);
@@ -164,12 +164,12 @@ function notEmpty(bucket: string, why: string, hint?: string): QdfsError {
 }
 
 /** Whether the bucket lacks the mark of a copy, as it does at the beginning, and after somebody has deleted it. */
-export async function isUnmarked({ client, runtime, bucket, source }: CopyParts): Promise<boolean> {
+export async function isUnmarked({ client, runtime, bucket, source }: MirrorParts): Promise<boolean> {
   return (await new Buckets(client, runtime).readSettings(bucket))?.copyOf !== source.address;
 }
 
 /** Makes gateways refuse writes to the bucket, and DataNodes keep its current objects. */
-export async function markAsCopy({ client, runtime, bucket, source }: CopyParts): Promise<void> {
+export async function markAsTarget({ client, runtime, bucket, source }: MirrorParts): Promise<void> {
   const buckets = new Buckets(client, runtime);
   await buckets.makeDirectory(bucket, MIRROR_AUTHOR);
   await buckets.changeEverywhere(bucket, () => ({ copyOf: source.address, importedFrom: undefined }), MIRROR_AUTHOR);

@@ -1,6 +1,6 @@
 /**
- * Keeps a copy up to date while this process holds the lease of its mirror. It follows the source's change feed. At the beginning
- * and after a gap, or periodically if there is no feed, it makes a full pass. docs/internals/mirror.md has the rules.
+ * Keeps a mirror target up to date while this process holds the mirror's lease. It follows the source's change feed, or makes a
+ * full pass, as next-step.ts decides. docs/internals/mirror.md has the rules.
  */
 import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
 import { inParallel, several } from "../../../core/base/concurrency/parallel.ts";
@@ -12,13 +12,23 @@ import { COPY_IS_FULL, type FailedKey, type MirrorState } from "../../buckets/mi
 import { storedVersions } from "../../buckets/versions.ts";
 import { BOUNDS, weigh } from "../import/copy-bucket.ts";
 import { ancestorsOf, refuseLoop } from "./ancestry.ts";
-import { isUnmarked, markAsCopy } from "./begin.ts";
-import { Copy, type CopyParts, type Depth, type Item, isSame, keepsAllVersions, throwIfAborted } from "./copy.ts";
+import { isUnmarked, markAsTarget } from "./begin.ts";
 import { applyKeep, type KeepOptions } from "./keep.ts";
 import type { MirrorLease } from "./lease.ts";
-import { LossWindow, PASS_LOSSES_MIN } from "./losses.ts";
+import { type LossScope, LossWindow, PASS_LOSSES_MIN } from "./losses.ts";
+import { IDLE_PAUSE_MS, isBetweenPasses, isRepairRequested, type LoopState, nextStep, pauseMsAfter } from "./next-step.ts";
 import { copySettings, hasVersioning } from "./settings.ts";
 import type { Changes } from "./source.ts";
+import {
+  type Depth,
+  type Item,
+  isSame,
+  keepsAllVersions,
+  type MirrorParts,
+  MirrorTarget,
+  throwIfAborted,
+  type UpdateOptions,
+} from "./target.ts";
 
 export interface FollowOptions extends KeepOptions {
   /** The interval of full passes, if the source has no change feed. */
@@ -27,9 +37,6 @@ export interface FollowOptions extends KeepOptions {
   readonly lossMax: number;
 }
 
-/** The pauses between two requests to the feed: after changes, and after none. */
-const BUSY_PAUSE_MS = 200;
-const IDLE_PAUSE_MS = 1_000;
 const ERROR_PAUSE_MS_MAX = 10_000;
 const SETTINGS_MS = 60_000;
 const HOUR_MS = 3_600_000;
@@ -67,8 +74,16 @@ class Outcome {
   }
 }
 
+interface LossOptions {
+  /** The page of the feed that was read before the losses were found. */
+  readonly page: Changes | undefined;
+  readonly window: LossWindow;
+  readonly depth: Depth;
+  readonly scope: LossScope;
+}
+
 export class Follower {
-  readonly #parts: CopyParts;
+  readonly #parts: MirrorParts;
   readonly #lease: MirrorLease;
   readonly #options: FollowOptions;
   /** When each periodic task is due, by the monotonic clock. */
@@ -84,7 +99,7 @@ export class Follower {
   #compared: { readonly suspects: ReadonlySet<string>; readonly atMs: number } | undefined;
   readonly #said = new Set<string>();
 
-  constructor(parts: CopyParts, lease: MirrorLease, options: FollowOptions) {
+  constructor(parts: MirrorParts, lease: MirrorLease, options: FollowOptions) {
     this.#parts = { ...parts, signal: lease.signal };
     this.#lease = lease;
     this.#options = options;
@@ -122,36 +137,46 @@ export class Follower {
 
   /** Does the next piece of work, and returns how long to pause after it. */
   async #step(): Promise<number> {
-    const { runtime, source } = this.#parts;
-    const { everyMs, isAccepted, repairAskedAtMs = 0, comparedAtMs, overflow } = this.#lease.state;
-    const isAsked = isAccepted === true || repairAskedAtMs > comparedAtMs;
-    if (everyMs !== undefined && !isAsked && !this.#isDue("pass") && this.#compared === undefined) return IDLE_PAUSE_MS;
+    const stored = this.#lease.state;
+    const hasComparison = this.#compared !== undefined;
+    if (isBetweenPasses(stored, { isPassDue: this.#isDue("pass"), hasComparison })) return IDLE_PAUSE_MS;
     if (this.#isDue("settings") && (await isUnmarked(this.#parts))) await this.#mark();
     // The time is taken before the source is asked, and by our clock, so the clocks of the two sites need not agree.
-    const askedAtMs = runtime.clock.wallMs();
-    const page = await source.changes(this.#lease.state.position ?? "");
+    const askedAtMs = this.#parts.runtime.clock.wallMs();
+    const page = await this.#readFeed();
+    const target = await this.#prepareTarget(stored, page);
+    const mayReadMore = (this.#lease.state.unreadable?.length ?? 0) > this.#unreadable.length;
+    const suspects = await this.#repairSuspects(target, page);
+    const step = nextStep({ stored, isPassDue: this.#isDue("pass"), mayReadMore, suspects }, page);
+    if (step.kind === "follow-feed") await this.#follow(target, step.page, askedAtMs);
+    else await this.#pass(target, page, askedAtMs, step.kind === "compare-all" ? "all" : "none");
+    this.#compareIfDue(target, page);
+    return pauseMsAfter(page);
+  }
+
+  /** Returns the next page, or undefined if the source has no change feed. @throws Stop if it is no longer the same source */
+  async #readFeed(): Promise<Changes | undefined> {
+    const page = await this.#parts.source.changes(this.#lease.state.position ?? "");
     await refuseLoop(this.#parts, page);
     if (page !== undefined) this.#checkIdentity(page);
     this.#lease.note({ ancestors: page && ancestorsOf(this.#parts, page) });
-    const fetchesEarlier = repairAskedAtMs > comparedAtMs && (await keepsAllVersions(this.#parts));
-    const copy = new Copy(this.#parts, page?.hasVersions ?? (await hasVersioning(source)), fetchesEarlier);
-    await this.#keepSettings(copy.hasVersions);
+    return page;
+  }
+
+  /** Gives the target the settings of the source, and records whether the source must be polled. */
+  async #prepareTarget(stored: MirrorState, page: Changes | undefined): Promise<MirrorTarget> {
+    const fetchesEarlier = isRepairRequested(stored) && (await keepsAllVersions(this.#parts));
+    const hasVersions = page?.hasVersions ?? (await hasVersioning(this.#parts.source));
+    await this.#keepSettings(hasVersions);
     this.#lease.note({ everyMs: page === undefined ? this.#options.everyMs : undefined });
-    const mayReadMore = (this.#lease.state.unreadable?.length ?? 0) > this.#unreadable.length;
-    const needsHeaders = (await this.#repairSuspects(copy, page)) || isAsked || mayReadMore || comparedAtMs === 0;
-    if (page === undefined || page.isGap || needsHeaders || (overflow !== undefined && this.#isDue("pass")))
-      await this.#pass(copy, page, askedAtMs, needsHeaders || page !== undefined ? "all" : "none");
-    else await this.#follow(copy, page, askedAtMs);
-    this.#compareIfDue(copy, page !== undefined);
-    if (page?.hasMore) return 0;
-    return page === undefined || (page.keys.length === 0 && !page.isGap) ? IDLE_PAUSE_MS : BUSY_PAUSE_MS;
+    return new MirrorTarget(this.#parts, { hasVersions, fetchesEarlier });
   }
 
   /** A bucket without the mark is new, or was deleted with its settings, so nothing is known about its content. */
   async #mark(): Promise<void> {
     await this.#lease.save({ position: undefined, reachedAtMs: 0 });
     if (this.#options.keepMs !== undefined) await applyKeep(this.#parts, this.#options);
-    await markAsCopy(this.#parts);
+    await markAsTarget(this.#parts);
   }
 
   #checkIdentity({ identity: now, restoreId, isGap }: Changes): void {
@@ -193,7 +218,7 @@ export class Follower {
   }
 
   /** `page` was read before the listing begins, so the feed after its position has whatever the listing misses. */
-  async #pass(copy: Copy, page: Changes | undefined, beganAtMs: number, depth: Depth): Promise<void> {
+  async #pass(target: MirrorTarget, page: Changes | undefined, beganAtMs: number, depth: Depth): Promise<void> {
     const { clock } = this.#parts.runtime;
     const { everyMs, say } = this.#options;
     const { isAccepted = false, failed, overflow, repairAskedAtMs = 0 } = this.#lease.state;
@@ -204,17 +229,19 @@ export class Follower {
     window.count = await this.#count();
     const outcome = new Outcome();
     const suspects = new Set(failed.map(({ key }) => key));
-    await copy.visitAll(page !== undefined, async (item, looksSame) => {
+    await target.visitAll({ isListingTrusted: page !== undefined }, async (item, looksSame) => {
       const own = suspects.has(item.key) ? "all" : depth;
-      if (!looksSame || own === "all" || overflow !== undefined) await this.#update(copy, item, own, outcome);
+      if (!looksSame || own === "all" || overflow !== undefined)
+        await this.#update(target, item, outcome, { depth: own, losses: "withhold" });
     });
     // The listing may be hours old, so these objects are listed again.
     for (const key of outcome.withheld.keys()) outcome.withheld.set(key, { key });
-    if (isAccepted) await this.#updateAll(copy, [...outcome.withheld.values()], depth, outcome, true);
-    else if (window.count + outcome.withheld.size > 0) await this.#applyLosses(copy, page, window, depth, outcome, true);
+    if (isAccepted) await this.#updateAll(target, [...outcome.withheld.values()], outcome, { depth, losses: "apply" });
+    else if (window.count + outcome.withheld.size > 0)
+      await this.#applyLosses(target, outcome, { page, window, depth, scope: "pass" });
     this.#dueMs.pass = page === undefined ? nextMs : clock.monotonicMs() + everyMs;
     await this.#lease.save({
-      ...this.#failuresAfter(outcome, () => true, true),
+      ...this.#failuresAfter(outcome, "all"),
       ...(page !== undefined && { position: page.position }),
       ...(depth === "all" && { comparedAtMs: Math.max(beganAtMs, repairAskedAtMs), unreadable: this.#unreadable }),
       ...(isAccepted && { isAccepted: undefined, baselines: undefined, identity: page?.identity }),
@@ -227,7 +254,7 @@ export class Follower {
     if (depth === "all") say(`the copy is complete${except}`);
   }
 
-  async #follow(copy: Copy, page: Changes, askedAtMs: number): Promise<void> {
+  async #follow(target: MirrorTarget, page: Changes, askedAtMs: number): Promise<void> {
     const { clock } = this.#parts.runtime;
     const { failed } = this.#lease.state;
     const failedKeys = new Set(failed.map(({ key }) => key));
@@ -238,18 +265,18 @@ export class Follower {
     // The objects are counted before the page adds any, or a renamed one would count twice.
     const hasDeletions = changed.some(({ versions }) => versions.length === 0 || versions.at(-1)?.isDeleteMarker);
     if (hasDeletions || (changed.length > 0 && window.isBaselineDue)) window.count = await this.#count();
-    await this.#updateAll(copy, changed, "changed", outcome, false);
-    await this.#applyLosses(copy, page, window, "changed", outcome);
+    await this.#updateAll(target, changed, outcome, { depth: "changed", losses: "withhold" });
+    await this.#applyLosses(target, outcome, { page, window, depth: "changed", scope: "keys" });
     this.#pageTries = outcome.overflow === 0 ? 0 : this.#pageTries + 1;
     if (outcome.overflow > 0 && this.#pageTries < PAGE_TRIES_MAX)
       throw new QdfsError("NODE_UNREACHABLE", `many objects cannot be copied: ${outcome.failures.values().next().value}`);
     const beganMs = clock.monotonicMs();
-    await this.#updateAll(copy, retried, "all", outcome, false);
-    await this.#applyLosses(copy, page, this.#window(), "all", outcome);
+    await this.#updateAll(target, retried, outcome, { depth: "all", losses: "withhold" });
+    await this.#applyLosses(target, outcome, { page, window: this.#window(), depth: "all", scope: "keys" });
     if (retried.length > 0) this.#dueMs.retry = clock.monotonicMs() + Math.max(RETRY_MS, 10 * (clock.monotonicMs() - beganMs));
     const isStuck = !page.isComplete && !page.hasMore;
     this.#lease.note({
-      ...this.#failuresAfter(outcome, () => retried.length > 0, false),
+      ...this.#failuresAfter(outcome, () => retried.length > 0),
       ...(page.isComplete && { reachedAtMs: askedAtMs }),
       position: page.position,
       problem: isStuck
@@ -265,39 +292,32 @@ export class Follower {
   }
 
   /** Applies the withheld updates, and records them in the window. @throws Stop before any of them is applied */
-  async #applyLosses(
-    copy: Copy,
-    page: Changes | undefined,
-    window: LossWindow,
-    depth: Depth,
-    outcome: Outcome,
-    isPass = false,
-  ): Promise<void> {
+  async #applyLosses(target: MirrorTarget, outcome: Outcome, { page, window, depth, scope }: LossOptions): Promise<void> {
     const items = [...outcome.withheld.values()];
     outcome.withheld.clear();
     const arrivalsMs = new Map<string, number>();
-    // The number of a copy's objects leaves out directory markers, too.
+    // The number of a target's objects leaves out directory markers, too.
     await several(items, BOUNDS.count, async ({ key }) => {
-      if (!key.endsWith("/")) arrivalsMs.set(key, await this.#arrivalMs(copy, key, window.beganAtMs));
+      if (!key.endsWith("/")) arrivalsMs.set(key, await this.#arrivalMs(target, key, window.beganAtMs));
     });
     if (items.length > 0) {
       window.count ??= await this.#count();
       await this.#confirmSource(page);
     }
-    const why = window.whyStop([...arrivalsMs.values()], this.#options.lossMax, isPass);
+    const why = window.whyStop([...arrivalsMs.values()], this.#options.lossMax, scope);
     if (why !== undefined) throw new Stop(why);
     const appliedMs: number[] = [];
     await inParallel(items, BOUNDS, weightOf, async (item) => {
       const atMs = arrivalsMs.get(item.key);
-      if ((await this.#update(copy, item, depth, outcome, true)) && atMs !== undefined) appliedMs.push(atMs);
+      if ((await this.#update(target, item, outcome, { depth, losses: "apply" })) && atMs !== undefined) appliedMs.push(atMs);
     }).finally(() => this.#lease.note({ baselines: window.after(appliedMs) }));
   }
 
-  /** Since when the copy has had an object of this key, however often it was overwritten. The search ends at `oldestMs`. */
-  async #arrivalMs(copy: Copy, key: string, oldestMs: number): Promise<number> {
+  /** Since when the target has had an object of this key, however often it was overwritten. The search ends at `oldestMs`. */
+  async #arrivalMs(target: MirrorTarget, key: string, oldestMs: number): Promise<number> {
     throwIfAborted(this.#parts.signal);
     let atMs = 0;
-    for await (const version of storedVersions(this.#parts, copy.pathOf(key))) {
+    for await (const version of storedVersions(this.#parts, target.pathOf(key))) {
       if (version.tombstone) break;
       atMs = version.writtenAtMs;
       if (atMs <= oldestMs) break;
@@ -305,20 +325,19 @@ export class Follower {
     return atMs;
   }
 
-  /** The number of current objects in the copy. */
+  /** The number of current objects in the target. */
   async #count(): Promise<number> {
     return (await this.#parts.client.usage(`/${this.#parts.bucket}`)).files;
   }
 
-  async #updateAll(copy: Copy, items: readonly Item[], depth: Depth, outcome: Outcome, mayLose: boolean): Promise<void> {
-    await inParallel(items, BOUNDS, weightOf, async (item) => void (await this.#update(copy, item, depth, outcome, mayLose)));
+  async #updateAll(target: MirrorTarget, items: readonly Item[], outcome: Outcome, options: UpdateOptions): Promise<void> {
+    await inParallel(items, BOUNDS, weightOf, async (item) => void (await this.#update(target, item, outcome, options)));
   }
 
   /** Returns false if the update has failed. */
-  async #update(copy: Copy, item: Item, depth: Depth, outcome: Outcome, mayLose = false): Promise<boolean> {
+  async #update(target: MirrorTarget, item: Item, outcome: Outcome, options: UpdateOptions): Promise<boolean> {
     try {
-      if ((await copy.update(item, depth, mayLose, () => this.#lease.confirm())) === "withheld")
-        outcome.withheld.set(item.key, item);
+      if ((await target.update(item, options, () => this.#lease.confirm())) === "withheld") outcome.withheld.set(item.key, item);
       return true;
     } catch (error) {
       if (!isExpected(error) || codeOf(error) === "STORAGE_FULL") throw error;
@@ -334,16 +353,13 @@ export class Follower {
 
   /**
    * The failed keys after some work. Each holds the time back at what was reached before it first failed.
-   * `wasTried`: whether the work included a key that had failed before. `wasAll`: it included every key.
+   * `tried` is "all" after a pass. Otherwise it tells whether the work included a key that had failed before.
    */
-  #failuresAfter(
-    outcome: Outcome,
-    wasTried: (key: string) => boolean,
-    wasAll: boolean,
-  ): Pick<MirrorState, "failed" | "overflow"> {
+  #failuresAfter(outcome: Outcome, tried: "all" | ((key: string) => boolean)): Pick<MirrorState, "failed" | "overflow"> {
     const { failed: before, overflow, reachedAtMs } = this.#lease.state;
     const sinceMs = Math.min(reachedAtMs, overflow?.sinceMs ?? reachedAtMs);
-    const all: FailedKey[] = before.filter(({ key }) => !wasTried(key) && !outcome.failures.has(key));
+    const wasAll = tried === "all";
+    const all: FailedKey[] = wasAll ? [] : before.filter(({ key }) => !tried(key) && !outcome.failures.has(key));
     for (const [key, why] of outcome.failures) {
       const known = before.find((one) => one.key === key);
       if (known === undefined) this.#options.say(`${JSON.stringify(key)} cannot be copied: ${why}`, true);
@@ -360,7 +376,7 @@ export class Follower {
   }
 
   /** Starts the daily comparison of all headers. It takes long, so it must not hold up the changes. */
-  #compareIfDue(copy: Copy, hasFeed: boolean): void {
+  #compareIfDue(target: MirrorTarget, page: Changes | undefined): void {
     const { clock } = this.#parts.runtime;
     const atMs = clock.wallMs();
     if (atMs - this.#lease.state.comparedAtMs < DAY_MS || !this.#isDue("comparison")) return;
@@ -368,11 +384,11 @@ export class Follower {
     const suspects = new Set<string>();
     const look = async (item: Item): Promise<void> => {
       if (suspects.size > SUSPECTS_MAX) return;
-      const difference = await copy.compare(item, "all").catch(ifFailure);
+      const difference = await target.compare(item, "all").catch(ifFailure);
       if (difference === undefined || !isSame(difference)) suspects.add(item.key);
     };
     const compare = async (): Promise<void> => {
-      await copy.visitAll(hasFeed, look);
+      await target.visitAll({ isListingTrusted: page !== undefined }, look);
       this.#compared = { suspects, atMs };
     };
     void compare()
@@ -382,20 +398,20 @@ export class Follower {
       });
   }
 
-  /** Updates the objects in which the daily comparison has found a difference. Returns true if they need a full pass instead. */
-  async #repairSuspects(copy: Copy, page: Changes | undefined): Promise<boolean> {
-    if (this.#compared === undefined) return false;
+  /** Updates the objects in which the daily comparison has found a difference, unless they need a full pass. */
+  async #repairSuspects(target: MirrorTarget, page: Changes | undefined): Promise<LoopState["suspects"]> {
+    if (this.#compared === undefined) return "none";
     const { suspects, atMs } = this.#compared;
     this.#compared = undefined;
-    if (suspects.size > SUSPECTS_MAX || page?.isGap || this.#lease.state.isAccepted) return true;
+    if (suspects.size > SUSPECTS_MAX || page?.isGap || this.#lease.state.isAccepted) return "need-pass";
     const outcome = new Outcome();
     const items = [...suspects].map((key) => ({ key }));
-    await this.#updateAll(copy, items, "all", outcome, false);
+    await this.#updateAll(target, items, outcome, { depth: "all", losses: "withhold" });
     // These may be ordinary deletions that the feed is about to report, so a full pass judges them if they are many.
-    if (outcome.withheld.size > PASS_LOSSES_MIN) return true;
-    await this.#applyLosses(copy, page, this.#window(), "all", outcome);
-    await this.#lease.save({ ...this.#failuresAfter(outcome, (key) => suspects.has(key), false), comparedAtMs: atMs });
-    return false;
+    if (outcome.withheld.size > PASS_LOSSES_MIN) return "need-pass";
+    await this.#applyLosses(target, outcome, { page, window: this.#window(), depth: "all", scope: "keys" });
+    await this.#lease.save({ ...this.#failuresAfter(outcome, (key) => suspects.has(key)), comparedAtMs: atMs });
+    return "handled";
   }
 }
 

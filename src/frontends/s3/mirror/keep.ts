@@ -5,7 +5,7 @@ import { DAY_MS } from "../../../core/cluster/retention/lifecycle.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { Mirrors } from "../../buckets/mirrors.ts";
 import type { BeginOptions } from "./begin.ts";
-import { type CopyParts, MIRROR_AUTHOR } from "./copy.ts";
+import { MIRROR_AUTHOR, type MirrorParts } from "./target.ts";
 
 export const KEEP_DEFAULT_MS = 30 * DAY_MS;
 
@@ -21,7 +21,7 @@ export interface KeepOptions extends Pick<BeginOptions, "beginsAgain"> {
  * gets its earlier value or the default. Returns the value that the bucket has now.
  * @throws QdfsError WRONG_STATE: `keepMs` is given, and some servers are too old
  */
-export async function applyKeep(parts: CopyParts, { keepMs, beginsAgain, say }: KeepOptions): Promise<number | undefined> {
+export async function applyKeep(parts: MirrorParts, { keepMs, beginsAgain, say }: KeepOptions): Promise<number | undefined> {
   const { client, runtime, bucket } = parts;
   const buckets = new Buckets(client, runtime);
   const { keep, copyOf } = (await buckets.readSettings(bucket)) ?? {};
@@ -47,7 +47,7 @@ export async function applyKeep(parts: CopyParts, { keepMs, beginsAgain, say }: 
  * Whether other buckets of the source are mirrored here since release 0.3.0, to which the cluster can still go back. A new bucket
  * at that source must not raise the store level, because no operator of this cluster has asked for anything new.
  */
-async function joinsOlderMirror({ client, source }: CopyParts, buckets: Buckets): Promise<boolean> {
+async function joinsOlderMirror({ client, source }: MirrorParts, buckets: Buckets): Promise<boolean> {
   if (hasFeature(client.map, "mirrorKeep")) return false;
   const service = source.address.slice(0, source.address.lastIndexOf("/") + 1);
   return (await buckets.list()).some(({ copyOf, keep }) => keep === undefined && copyOf?.startsWith(service));

@@ -5,7 +5,7 @@ import { pause } from "../../../core/base/concurrency/sleep.ts";
 import { ignoreFailure } from "../../../core/base/errors.ts";
 import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../buckets/lease.ts";
 import { type MirrorState, mirrorRegister } from "../../buckets/mirrors.ts";
-import { type CopyParts, MIRROR_AUTHOR, throwIfAborted } from "./copy.ts";
+import { MIRROR_AUTHOR, type MirrorParts, throwIfAborted } from "./target.ts";
 
 /** How often a process that waits for the lease reads the register. */
 const WAIT_MS = 1_000;
@@ -17,7 +17,7 @@ const CODEC: LeaseCodec<MirrorState> = {
 };
 
 export class MirrorLease {
-  readonly #parts: CopyParts;
+  readonly #parts: MirrorParts;
   readonly #lease: Lease<MirrorState>;
   readonly #lost = new AbortController();
   readonly #writing = new Semaphore(1);
@@ -28,7 +28,7 @@ export class MirrorLease {
   readonly signal: AbortSignal;
 
   /** Waits for the lease. Undefined: the mirror has ended, is stopped, or has another source. @throws QdfsError INTERRUPTED */
-  static async take(parts: CopyParts, onWait: () => void): Promise<MirrorLease | undefined> {
+  static async take(parts: MirrorParts, onWait: () => void): Promise<MirrorLease | undefined> {
     const { client, runtime, source, bucket, signal } = parts;
     const lease = new Lease(runtime, mirrorRegister(client, bucket), CODEC, { by: MIRROR_AUTHOR });
     for (; ; await pause(runtime.timers, WAIT_MS, signal)) {
@@ -43,7 +43,7 @@ export class MirrorLease {
     }
   }
 
-  private constructor(parts: CopyParts, lease: Lease<MirrorState>, stored: MirrorState) {
+  private constructor(parts: MirrorParts, lease: Lease<MirrorState>, stored: MirrorState) {
     this.#parts = parts;
     this.#lease = lease;
     this.#stored = stored;

@@ -9,7 +9,7 @@ import type { Baseline } from "../../buckets/mirrors.ts";
 /** The window has this many intervals, each of five minutes or one pass. Each interval with changes gets a baseline. */
 const INTERVALS = 12;
 const INTERVAL_MS_MIN = 5 * 60_000;
-/** A copy that has grown by this factor gets a further baseline before its next loss. */
+/** A target that has grown by this factor gets a further baseline before its next loss. */
 const GROWTH_MAX = 1.1;
 const BASELINES_MAX = 100;
 /** The share and the number of objects that may always be lost within the window. */
@@ -17,6 +17,9 @@ const WINDOW_SHARE_MIN = 0.5;
 const WINDOW_LOSSES_MIN = 20;
 /** A pass may always lose this many objects, or a small bucket would stop its mirror with each deletion. */
 export const PASS_LOSSES_MIN = 2;
+
+/** Whether losses were found by a pass over all objects, or by updating some keys. */
+export type LossScope = "pass" | "keys";
 
 export class LossWindow {
   readonly #intervalMs: number;
@@ -42,7 +45,7 @@ export class LossWindow {
     return last === undefined || Math.abs(this.#nowMs - last.atMs) >= this.#intervalMs;
   }
 
-  /** The baselines after some losses. `arrivalsMs` says for each lost object since when the copy had it. */
+  /** The baselines after some losses. `arrivalsMs` says for each lost object since when the target had it. */
   after(arrivalsMs: readonly number[]): Baseline[] {
     const { count } = this;
     const hasGrown = arrivalsMs.length > 0 && (count ?? 0) > GROWTH_MAX * (this.#baselines.at(-1)?.count ?? 0);
@@ -56,10 +59,10 @@ export class LossWindow {
   }
 
   /** Says why these losses must not be applied. `lossMax` is `--max-delete` from 0 to 1, which also limits a single pass. */
-  whyStop(arrivalsMs: readonly number[], lossMax: number, isPass: boolean): string | undefined {
+  whyStop(arrivalsMs: readonly number[], lossMax: number, scope: LossScope): string | undefined {
     if (lossMax >= 1 || arrivalsMs.length === 0) return undefined;
     const { count = 0 } = this;
-    if (isPass && arrivalsMs.length > Math.max(PASS_LOSSES_MIN, lossMax * count))
+    if (scope === "pass" && arrivalsMs.length > Math.max(PASS_LOSSES_MIN, lossMax * count))
       return `${formatCount(arrivalsMs.length)} of ${formatMany(count, "object")} are gone or older at the source`;
     const share = Math.max(WINDOW_SHARE_MIN, lossMax);
     const found = this.after(arrivalsMs).find((one) => one.lost > Math.max(WINDOW_LOSSES_MIN, share * one.count));

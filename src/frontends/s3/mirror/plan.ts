@@ -1,5 +1,5 @@
 /**
- * Decides what the copy of one object lacks. The mirror only ever adds versions, so the copy may have versions that the source
+ * Decides what the mirror target lacks of one object. The mirror only adds versions, so the target may have some that the source
  * has discarded. Each copied version records its origin, which is its ID and time at the source. Pure.
  */
 import type { FileVersion } from "../../../client/types.ts";
@@ -13,7 +13,7 @@ type Headers = FileVersion["headers"];
 export interface Plan {
   /** The versions and delete markers to add, oldest first. */
   readonly missing: readonly RemoteObject[];
-  /** The source has nothing of the object any more, so the copy gets a deletion. */
+  /** The source has nothing of the object any more, so the target gets a deletion. */
   readonly removes: boolean;
   /** The current object is deleted, or goes back to an older version. */
   readonly isLoss: boolean;
@@ -27,7 +27,7 @@ export function originTimeOf({ headers }: FileVersion): number | undefined {
   return origin && (timeOf(origin) ?? 0);
 }
 
-/** `versions`: those of the source, oldest first. `stored`: those of the copy, newest first, down to the first that matches. */
+/** `versions`: those of the source, oldest first. `stored`: those of the target, newest first, down to the first that matches. */
 export function planFor(versions: readonly RemoteObject[], stored: readonly FileVersion[]): Plan {
   const [top] = stored;
   const isLive = top !== undefined && !top.tombstone;
@@ -37,7 +37,7 @@ export function planFor(versions: readonly RemoteObject[], stored: readonly File
   const { later, isCurrent } = unseenVersions(versions, stored, indexOf);
   const times = stored.map((version) => timeOf(versions[indexOf(version)] ?? {}) ?? originTimeOf(version));
   const newestMs = times.find((atMs) => atMs !== undefined) ?? 0;
-  // Older versions are not fetched, because the copy's own rules may have discarded them.
+  // Older versions are not fetched, because the target's own rules may have discarded them.
   const missing = later.filter((version) => (timeOf(version) ?? newestMs) >= newestMs);
   const setBack = new Set(missing.at(-1) !== latest && (missing.length > 0 || !isCurrent) ? [latest] : []);
   missing.push(...setBack);
@@ -51,7 +51,7 @@ export function lackingVersions(versions: readonly RemoteObject[], stored: reado
   return versions.filter(({ isDeleteMarker }, at) => !isDeleteMarker && !found.has(at));
 }
 
-/** Adds the earlier versions that the copy lacks. Versions can only be appended, so the current one must follow them again. */
+/** Adds the earlier versions that the target lacks. Versions can only be appended, so the current one must follow them again. */
 export function withEarlierVersions(plan: Plan, versions: readonly RemoteObject[], stored: readonly FileVersion[]): Plan {
   const planned = new Set(plan.missing);
   const earlier = lackingVersions(versions, stored).filter((version) => !planned.has(version));

@@ -7,11 +7,11 @@ import { Mirrors } from "../../buckets/mirrors.ts";
 import { ALL_BUCKETS, UnbegunMirrors } from "../../buckets/unbegun-mirrors.ts";
 import { OwnCopy } from "./ancestry.ts";
 import { type BeginOptions, beginMirror, isUnmarked } from "./begin.ts";
-import { type CopyParts, MIRROR_AUTHOR } from "./copy.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
 import { applyKeep } from "./keep.ts";
 import { MirrorLease } from "./lease.ts";
 import type { MirrorSource } from "./source.ts";
+import { MIRROR_AUTHOR, type MirrorParts } from "./target.ts";
 
 /** How long a mirror waits after it could not begin, or could not read its register. */
 const RETRY_MS = 5_000;
@@ -25,7 +25,7 @@ export type RunOptions = FollowOptions & BeginOptions;
  * Runs the mirror of one bucket until the signal fires or the mirror is ended.
  * @throws QdfsError WRONG_STATE: it cannot begin, or has stopped; and what the source answers to the first requests of a new one
  */
-export async function runMirror(parts: CopyParts, options: RunOptions): Promise<"ended" | "interrupted"> {
+export async function runMirror(parts: MirrorParts, options: RunOptions): Promise<"ended" | "interrupted"> {
   const { client, runtime, source, bucket, signal } = parts;
   const mirrors = new Mirrors(client, runtime);
   const first = await mirrors.state(bucket);
@@ -49,7 +49,7 @@ export async function runMirror(parts: CopyParts, options: RunOptions): Promise<
   return "interrupted";
 }
 
-async function followWithLease(parts: CopyParts, options: RunOptions): Promise<void> {
+async function followWithLease(parts: MirrorParts, options: RunOptions): Promise<void> {
   let isWaiting = false;
   const lease = await MirrorLease.take(parts, () => {
     if (!isWaiting) options.say("another process runs this mirror, or did until a moment ago; waiting to take over");
@@ -92,7 +92,7 @@ export interface ServiceOptions extends Omit<RunOptions, "say" | "beginsAgain"> 
  * begin or has stopped is reported and tried again. One that was ended does not begin again.
  */
 export async function runMirrors(
-  parts: Omit<CopyParts, "source" | "bucket">,
+  parts: Omit<MirrorParts, "source" | "bucket">,
   service: SourceService,
   options: ServiceOptions,
 ): Promise<void> {

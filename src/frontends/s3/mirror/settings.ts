@@ -14,8 +14,8 @@ import { bucketTagsIn } from "../gateway/tags.ts";
 import { refusalIn } from "../import/connection.ts";
 import { importedRules } from "../import/lifecycle.ts";
 import { ALWAYS_VERSIONED, isUnreadable, whyInvalid } from "../import/settings.ts";
-import { type CopyParts, MIRROR_AUTHOR } from "./copy.ts";
 import type { MirrorSource } from "./source.ts";
+import { MIRROR_AUTHOR, type MirrorParts } from "./target.ts";
 
 const SETTINGS = {
   "object-lock": "the object lock configuration (s3:GetBucketObjectLockConfiguration)",
@@ -50,7 +50,11 @@ export async function unreadableOfObjects(source: MirrorSource, hasVersions: boo
 }
 
 /** Returns what the key may not read. `onSkipped` is called with everything that cannot be copied, and why. */
-export async function copySettings(parts: CopyParts, hasVersions: boolean, onSkipped: (what: string) => void): Promise<string[]> {
+export async function copySettings(
+  parts: MirrorParts,
+  hasVersions: boolean,
+  onSkipped: (what: string) => void,
+): Promise<string[]> {
   const { client, runtime, source, bucket } = parts;
   const unreadable = await unreadableOfObjects(source, hasVersions);
   const read = async <Value>(name: keyof typeof SETTINGS, parse: (node: XmlNode) => Value): Promise<Value | undefined> => {

@@ -1,4 +1,4 @@
-/** Compares a copy with its source, and changes nothing: the work of `qdfs mirror verify`. */
+/** Compares a mirror target with its source, and changes nothing: the work of `qdfs mirror verify`. */
 
 import { several } from "../../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
@@ -6,9 +6,9 @@ import { isExpected, messageOf } from "../../../core/base/errors.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { TAGGING } from "../../s3-protocol/attributes.ts";
 import { BOUNDS } from "../import/copy-bucket.ts";
-import { Copy, type CopyParts, type Item, keepsAllVersions } from "./copy.ts";
 import { lackingVersions } from "./plan.ts";
 import { hasVersioning, unreadableOfObjects } from "./settings.ts";
+import { type Item, keepsAllVersions, type MirrorParts, MirrorTarget } from "./target.ts";
 
 /** An object that differs is compared again after this time, because its change may have been on its way. */
 const SECOND_LOOK_MS = 3_000;
@@ -23,13 +23,13 @@ export interface Verified {
 }
 
 /** Compares the versions, tags, locks and metadata of all objects. The content is compared by its size and ETag. */
-export async function verifyCopy(parts: CopyParts, onDifferent: (key: string, what: string) => void): Promise<Verified> {
+export async function verifyCopy(parts: MirrorParts, onDifferent: (key: string, what: string) => void): Promise<Verified> {
   const { runtime, source } = parts;
-  const copy = new Copy(parts, await hasVersioning(source));
+  const target = new MirrorTarget(parts, { hasVersions: await hasVersioning(source) });
   const keepsAll = await keepsAllVersions(parts);
   const differenceOf = async (item: Item): Promise<string | undefined> => {
     try {
-      const { versions, stored, missing, removes, amendments } = await copy.compare(item, "all");
+      const { versions, stored, missing, removes, amendments } = await target.compare(item, "all");
       if (removes) return "only the copy has it";
       if (missing.at(-1)?.isDeleteMarker) return "it is deleted at the source";
       if (missing.length > 0) return stored[0]?.tombstone === false ? "the source has another version" : "the copy lacks it";
@@ -49,7 +49,7 @@ export async function verifyCopy(parts: CopyParts, onDifferent: (key: string, wh
     onDifferent(key, what);
   };
   const suspects = new Set<string>();
-  await copy.visitAll(false, async (item) => {
+  await target.visitAll({ isListingTrusted: false }, async (item) => {
     // An item without versions is a second visit, for a listing that may have skipped the object.
     if (item.versions !== undefined) counts.compared += 1;
     const what = await differenceOf(item);
@@ -58,5 +58,5 @@ export async function verifyCopy(parts: CopyParts, onDifferent: (key: string, wh
   });
   if (suspects.size > 0) await sleep(runtime.timers, SECOND_LOOK_MS);
   await several(suspects, BOUNDS.count, async (key) => report(key, await differenceOf({ key })));
-  return { ...counts, unreadable: await unreadableOfObjects(source, copy.hasVersions) };
+  return { ...counts, unreadable: await unreadableOfObjects(source, target.hasVersions) };
 }

@@ -54,7 +54,7 @@ test("only the objects of a baseline count as its losses, for an hour or twelve 
   const stops = (nowMs: number, arrivalMs: number, everyMs?: number, lossMax = 0.1) => {
     const window = new LossWindow([{ atMs: 10, count: 100, lost: 50 }], everyMs, nowMs);
     window.count = 100;
-    return window.whyStop([arrivalMs], lossMax, false) !== undefined;
+    return window.whyStop([arrivalMs], lossMax, "keys") !== undefined;
   };
   expect([stops(HOUR_MS, 5), stops(11 * HOUR_MS, 5, HOUR_MS)]).toEqual([true, true]);
   expect([stops(HOUR_MS, 20), stops(2 * HOUR_MS, 5), stops(HOUR_MS, 5, undefined, 0.6)]).toEqual([false, false, false]);

@@ -1,11 +1,11 @@
-/** Compares single objects of a mirror's source with their copies, and brings the copies up to date. */
+/** The mirror target is the bucket that a mirror fills. This compares its objects with the source's, and updates them. */
 
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { inParallel, several } from "../../../core/base/concurrency/parallel.ts";
 import { retry } from "../../../core/base/concurrency/retry.ts";
-import { codeOf, lostRace, QdfsError } from "../../../core/base/errors.ts";
+import { assert, codeOf, lostRace, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { rulesInForce } from "../../../core/bucket-settings/settings.ts";
@@ -41,7 +41,7 @@ const TRIES_MAX = 3;
 /** A source may round the time of a version, and take it shortly before it acknowledges the write. */
 const SOURCE_TIME_ERROR_MS = 2_000;
 
-export interface CopyParts {
+export interface MirrorParts {
   readonly client: Client;
   readonly runtime: Pick<Runtime, "clock" | "timers" | "random">;
   readonly source: MirrorSource;
@@ -63,7 +63,7 @@ interface Amendment {
 
 export interface Difference extends Plan {
   readonly versions: readonly SourceVersion[];
-  /** The versions of the copy that were read, newest first. */
+  /** The versions of the target that were read, newest first. */
   readonly stored: readonly FileVersion[];
   /** New tags and locks. */
   readonly amendments: readonly Amendment[];
@@ -75,21 +75,32 @@ export function isSame({ missing, removes, amendments, newOrigins }: Difference)
   return missing.length === 0 && !removes && amendments.length === 0 && newOrigins.length === 0;
 }
 
-/** Whether the copy should have every version of its source, which it does unless its own rules discard old versions. */
-export async function keepsAllVersions({ client, runtime, bucket }: CopyParts): Promise<boolean> {
+/** Whether the target should have every version of its source, which it does unless its own rules discard old versions. */
+export async function keepsAllVersions({ client, runtime, bucket }: MirrorParts): Promise<boolean> {
   const settings = await new Buckets(client, runtime).requireCurrent(bucket);
   return rulesInForce(settings).every(({ discardAfterMs }) => discardAfterMs === undefined);
 }
 
-export class Copy {
-  readonly #parts: CopyParts;
+interface TargetOptions {
+  readonly hasVersions: boolean;
+  /** At the depth "all", versions are also fetched if they are older than the newest one of the target. */
+  readonly fetchesEarlier?: boolean;
+}
+
+export interface UpdateOptions {
+  readonly depth: Depth;
+  /** What happens to an update that would delete the current object, or set it back to an older version. */
+  readonly losses: "withhold" | "apply";
+}
+
+export class MirrorTarget {
+  readonly #parts: MirrorParts;
   readonly #scope: Scope;
   /** Whether the source has versioning. */
   readonly hasVersions: boolean;
   readonly #fetchesEarlier: boolean;
 
-  /** `fetchesEarlier`: at the depth "all", versions are also fetched if they are older than the newest one of the copy. */
-  constructor(parts: CopyParts, hasVersions: boolean, fetchesEarlier = false) {
+  constructor(parts: MirrorParts, { hasVersions, fetchesEarlier = false }: TargetOptions) {
     this.#fetchesEarlier = fetchesEarlier;
     this.#parts = parts;
     this.#scope = { prefix: "", directory: `/${parts.bucket}` };
@@ -101,10 +112,13 @@ export class Copy {
   }
 
   /**
-   * Visits every object of the source and of the copy, several at a time. `looksSame`: both listings show the same write.
+   * Visits every object of the source and of the target, several at a time. `looksSame`: both listings show the same write.
    * `isListingTrusted`: the version listing is known to skip no object between its pages, unlike that of SeaweedFS.
    */
-  async visitAll(isListingTrusted: boolean, visit: (item: Item, looksSame: boolean) => Promise<void>): Promise<void> {
+  async visitAll(
+    { isListingTrusted }: { readonly isListingTrusted: boolean },
+    visit: (item: Item, looksSame: boolean) => Promise<void>,
+  ): Promise<void> {
     const { client, source, signal } = this.#parts;
     const unlisted = new Map<Path, number>();
     const visitPairs = (pairs: AsyncIterable<Pair>, work: (key: string, pair: Pair) => Promise<void>) =>
@@ -122,7 +136,7 @@ export class Copy {
     await several(unlisted.keys(), BOUNDS.count, (path) => visit({ key: keyOf(this.#scope, path), versions: [] }, false));
   }
 
-  /** Changes nothing. @throws QdfsError WRONG_STATE: somebody else has written the current version of the copy */
+  /** Changes nothing. @throws QdfsError WRONG_STATE: somebody else has written the current version of the target */
   async compare(item: Item, depth: Depth): Promise<Difference> {
     const { source, signal } = this.#parts;
     throwIfAborted(signal);
@@ -175,7 +189,7 @@ export class Copy {
     return isCopy(headers.etag, sizeBytes, { ...object, etag: parseEtag((await source.headers(object)).get("etag")) });
   }
 
-  /** The copy's versions, newest first, as far down as they can match one of `versions` that matters at this depth. */
+  /** The target's versions, newest first, as far down as they can match one of `versions` that matters at this depth. */
   async #stored(key: string, versions: readonly RemoteObject[], depth: Depth): Promise<readonly FileVersion[]> {
     const indexOf = originMatcher(versions);
     const unmatched = new Set(versions.flatMap(({ isDeleteMarker }, at) => (isDeleteMarker ? [] : [at])));
@@ -225,13 +239,12 @@ export class Copy {
   }
 
   /**
-   * Brings the copy of an object up to date. Resolves with "withheld", and changes nothing, if that would be a loss and
-   * `mayLose` is false. `confirmLease` rejects if this mirror may no longer write.
+   * Brings an object of the target up to date. Resolves with "withheld", and changes nothing, if that would be a loss that must
+   * be withheld. `confirmLease` rejects if this mirror may no longer write.
    */
   async update(
     item: Item,
-    depth: Depth,
-    mayLose: boolean,
+    { depth, losses }: UpdateOptions,
     confirmLease: () => Promise<MirrorState>,
   ): Promise<"done" | "withheld"> {
     let next = item;
@@ -241,21 +254,18 @@ export class Copy {
       next = { key: item.key };
       const difference = await this.compare(asked, depth);
       if (isSame(difference)) return "done";
-      if (difference.isLoss && !mayLose) return "withheld";
-      // The copy was read before the lease is confirmed, and every write depends on what was read. So the mirror cannot
+      if (difference.isLoss && losses === "withhold") return "withheld";
+      // The target was read before the lease is confirmed, and every write depends on what was read. So the mirror cannot
       // overwrite what a client writes after `qdfs mirror end`, however long it is frozen in between.
       const completeMs = difference.stored.length > 0 ? completeAtMs(await confirmLease()) : 0;
-      await this.#apply(item.key, difference, completeMs - SOURCE_TIME_ERROR_MS);
+      await this.#write(item.key, difference, completeMs - SOURCE_TIME_ERROR_MS);
+      if (difference.removes) await this.#remove(item.key, difference, losses);
       return "done";
     });
   }
 
   /** A version from before `earliestMs` gets the present time, so a source cannot change what `--at` finds by backdating it. */
-  async #apply(
-    key: string,
-    { missing, setBack, removes, amendments, newOrigins, stored }: Difference,
-    earliestMs: number,
-  ): Promise<void> {
+  async #write(key: string, { missing, setBack, amendments, newOrigins, stored }: Difference, earliestMs: number): Promise<void> {
     const { client, source, signal } = this.#parts;
     const path = this.pathOf(key);
     const by = MIRROR_AUTHOR;
@@ -272,10 +282,19 @@ export class Copy {
       });
       condition = { ifVersion: { version: number, random } };
     }
-    if (!removes) return;
+  }
+
+  async #remove(key: string, { versions, missing, stored }: Difference, losses: UpdateOptions["losses"]): Promise<void> {
+    const { client, source } = this.#parts;
+    const [current] = stored;
+    const { ifVersion } = unchanged(current);
+    assert(losses === "apply", "a mirror deletes nothing while it withholds losses");
+    assert(versions.length === 0 && missing.length === 0, "a mirror deletes only objects of which the source lists no version");
+    assert(current !== undefined && originIn(current.headers) !== undefined, "a mirror deletes only what came from a source");
+    assert(ifVersion !== undefined, "a mirror deletes only the version that it has read");
     // A listing can look whole and still lack objects.
     if (await source.has(key)) throw changedMeanwhile(`the source ${await whyUnlisted(source, key)}`);
-    await client.remove(path, { ifVersion: condition.ifVersion, by });
+    await client.remove(this.pathOf(key), { ifVersion, by: MIRROR_AUTHOR });
   }
 }
 
