@@ -16,7 +16,7 @@ import { senderTo } from "../adapters/transport/anchor-sender.ts";
 import type { OpenFiles } from "../adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../adapters/transport/grpc/server.ts";
 import { HttpControlDialer } from "../adapters/transport/http/control.ts";
-import { type PageHandler, portOf, startHttpServer } from "../adapters/transport/http/server.ts";
+import { type HttpServer, type PageHandler, portOf, startHttpServer } from "../adapters/transport/http/server.ts";
 import { WebSocketSessionDialer } from "../adapters/transport/http/web-socket-session.ts";
 import { ownHosts } from "../adapters/transport/own-hosts.ts";
 import { AuditAnchor } from "../core/access/audit-anchor.ts";
@@ -33,7 +33,7 @@ import type { QuorumSpec } from "../core/cluster/quorum/quorum-spec.ts";
 import type { Retention } from "../core/cluster/retention/retention.ts";
 import { withClusterTime } from "../core/cluster/time/running-time.ts";
 import { DRAIN_MS, RECOVERY_TIMEOUT_MS, SUPERNODE_RESERVE_BYTES } from "../core/limits.ts";
-import type { Runtime } from "../core/ports.ts";
+import type { Credentials, Runtime } from "../core/ports.ts";
 import { HeardCounter } from "../core/register/heard-counter.ts";
 import type { ClusterMap, Launch } from "../core/wire/messages.ts";
 import { SecurityMode } from "../core/wire/messages.ts";
@@ -46,7 +46,15 @@ import { awaitNetwork, type OwnAddress, reachableHost } from "./own-address.ts";
 import type { AdaptivePace } from "./rebalancing/quorum-controller.ts";
 import { beginMap } from "./recovery/begin.ts";
 import { refuseIfLeftOut } from "./recovery/generation-guard.ts";
-import { accessOf, clusterKeyHolder, foundedBy, type KeyOptions, keysAtStart, signerOf } from "./secure-start.ts";
+import {
+  accessOf,
+  clusterKeyHolder,
+  foundedBy,
+  type KeyOptions,
+  type KeysAtStart,
+  keysAtStart,
+  signerOf,
+} from "./secure-start.ts";
 import { type Access, SuperNode } from "./supernode.ts";
 import { NewAddresses } from "./voting/new-addresses.ts";
 
@@ -123,174 +131,269 @@ export async function serveSuperNode(options: SuperNodeOptions): Promise<ServedS
   return await retry({ limit: SUPERNODES_MAX, on: hasCode("ALREADY_EXISTS") }, () => serveOnce(options));
 }
 
+/** Closes what a failed start has opened. The steps run in reverse order. */
+type Undo = (() => unknown)[];
+
+/** Each stage of the start adds its parts to those of the stage before. */
 async function serveOnce(options: SuperNodeOptions): Promise<ServedSuperNode> {
-  const { runtime, host, retention, recoveryTimeoutMs: timeoutMs = RECOVERY_TIMEOUT_MS } = options;
-  const undo: (() => unknown)[] = [];
+  const undo: Undo = [];
   try {
-    if (options.existing) requireIdentity(options.dataDir);
-    const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
-    undo.push(() => dataDir.close());
-    const maps = new SqliteMapStore(dataDir.file("map.db"), dataDir.key);
-    undo.push(() => maps.close());
-    const stored = maps.load();
-    checkOwn(dataDir, stored);
-    const { diskId } = dataDir.identity;
-    await awaitNetwork(runtime, ownHosts, options, stored);
-    const reachable = reachableHost(host, ownHosts, stored && (memberWith(stored, diskId)?.address ?? stored.supernodes[0]));
-    const keysNow = await keysAtStart({ ...options, host: reachable, timeoutMs }, dataDir, maps, stored);
-    const { keys, kept, former, before, name } = keysNow;
-    const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
-    undo.push(() => audit?.close());
-    const anchor = anchorOf(options, name, audit);
-    undo.push(() => anchor?.cancel());
-    // Tokens expire by the cluster time, as soon as this server has one.
-    let timeMs = (): number => runtime.clock.wallMs();
-    const serving = withClusterTime(runtime, () => timeMs());
-    const gate = keys && new Gatekeeper(keys, serving.clock, audit);
-    const credentials = keys && serverCredentials(keys, () => gate?.isMixed ?? false, former);
-    const know = (access: Access): void => {
-      gate?.know(access);
-      credentials?.know(access);
-    };
-    if (before !== undefined) know(before);
-    const lastSeen = gate && new LastSeenAccounts(serving, gate, lastSeenFile(dataDir.path));
-    undo.push(() => lastSeen?.save());
-    const gatewayPorts = new GatewayPorts(runtime.clock);
-    const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts, launch: options.launch });
-    const { httpPort, page, openFiles } = options;
-    const metrics = () => front.metrics();
-    const ownCluster = () => dataDir.identity.clusterId;
-    let isServing = false;
-    const served = { control: front.calls, clusterId: ownCluster, isServing: () => isServing, metrics, page, gate };
-    const http = startHttpServer(serving, { host, port: httpPort, ...served });
-    undo.push(() => http.stop());
-    const redirect = options.advertiseHttp ?? portOf(http.address);
-    const files = openFiles && (() => openFiles({ runtime, http: http.address, credentials }));
-    const grpc = new GrpcServer(serving, { host, port: options.port, control: front.calls, files, http: redirect, gate });
-    grpc.setServing(false);
-    const address = await grpc.start();
-    undo.push(() => grpc.stop());
-    const at = options.advertise ?? formatAddress(reachable, parseAddress(address).port);
-    const newAddresses = new NewAddresses(options.moves ?? [], stored);
-    const control = newAddresses.dialer(new HttpControlDialer(runtime, credentials));
-    const isEncrypted = dataDir.key !== undefined;
-    const getsKeys = keysNow.replacesKeys || (keysNow.wasOpen && keys !== undefined); // which the others would lack
-    const begun = await beginMap({
-      runtime,
-      control,
-      maps,
-      quorum: options.quorum,
-      weightsBySize: options.weightsBySize,
-      recoverFrom: options.recoverFrom,
-      lostNodes: options.lostNodes,
-      newAddresses,
-      restored: options.restored,
-      dropCatalogue: () => deleteDatabase(dataDir.file("catalogue.db")),
-      join: options.join && { addresses: options.join, number: parseSuperNodeName(name), isEncrypted, retention },
-      withoutOthers: options.withoutOthers === true || getsKeys,
-      diskId,
-      incarnation: runtime.random.hex(INCARNATION_DIGITS),
-      alone: dataDir.isAlone,
-      early: front,
-      address: at,
-      onMap: (map) => gate?.know(map),
-      timeoutMs,
-    });
-    const founded = foundedBy(keysNow, begun, at, options);
-    if (keys && keys !== kept) writeServerKeys(dataDir, keys);
-    if (founded !== undefined) writeAdminToken(dataDir, founded.admin);
-    const access = founded ?? accessOf(begun, keysNow);
-    know(access);
-    await refuseIfLeftOut(runtime, control, begun, diskId);
-    const signing = keys ?? (access.security ? kept : undefined); // DataNodes that still use their keys trust no other signer
-    const notice = otherQuorum(begun, options.quorum);
-    if (notice !== undefined) runtime.log.warn(notice);
-    const catalogue = SqliteCatalogueStore.open(dataDir.file("catalogue.db"), dataDir.key);
-    undo.push(() => catalogue.close());
-    const events = SqliteEventStore.open(dataDir.file("events.db"), dataDir.key);
-    undo.push(() => events.close());
-
-    const counter = new HeardCounter();
-    const { clusterId } = begun;
-    const hello = () => ({ clusterId, node: 0, version: VERSION });
-    const dialer = new WebSocketSessionDialer(runtime, counter, hello, undefined, credentials);
-    undo.push(() => dialer.close());
-    const superNode = new SuperNode({
-      runtime,
-      maps,
-      catalogue,
-      events,
-      dialer,
-      // The cluster ID keeps calls from being passed on to another cluster.
-      control: newAddresses.dialer(new HttpControlDialer(runtime, credentials, () => clusterId)),
-      newAddresses,
-      counter,
-      map: begun,
-      diskId,
-      isEncrypted,
-      audit,
-      lastSeen,
-      retention,
-      expect: options.expect,
-      replaceAfterMs: options.replaceAfterMs,
-      adaptive: options.adaptive,
-      rebalance: { awaitedCopies: options.awaitedCopies },
-      onFatal: options.onFatal ?? endProcess,
-      backups: options.keyFiles === undefined ? maps : sealedBackups(maps, options.keyFiles),
-      isExposed: !isLoopback(host),
-      anonymousCallers: () => gate?.anonymousCallers ?? [],
-      clusterKey: keys && clusterKeyHolder(keys, runtime.random),
-      sign: signing && signerOf(signing, former),
-      checkMap: credentials?.checkMap,
-      alarms: () => [audit, anchor].flatMap((one) => one?.trouble || []),
-      onMap: (newest) => {
-        know(newest);
-        newAddresses.know(newest);
-        if (former && !newest.security?.former) removeFormerKeys(dataDir);
-        http.recheck();
-        grpc.recheck();
-        options.onMap?.(newest);
-      },
-    });
-    undo.push(() => superNode.stop());
-    await superNode.start(at, access);
-    dataDir.joinCluster(clusterId, 0);
-    dataDir.saveFingerprint();
-    const stopReserve = keepReserve(runtime.timers, dataDir.path, SUPERNODE_RESERVE_BYTES);
-    timeMs = () => superNode.timeMs();
-    front.serve(superNode);
-    gate?.onUnknown(() => superNode.catchUp());
-    isServing = true;
-    grpc.setServing(true);
-
-    const close = () => {
-      stopReserve();
-      superNode.stop();
-      for (const port of [dialer, catalogue, events, maps, dataDir]) port.close();
-    };
-    return {
-      id: superNode.name,
-      clusterId,
-      grpc: address,
-      http: http.address,
-      dataDir: dataDir.path,
-      founded,
-      isSecure: access.security?.mode === SecurityMode.SECURE,
-      drain: async () => {
-        await grpc.drainFiles();
-        superNode.endWatches();
-        await superNode.resign();
-        await Promise.all([grpc.drain(DRAIN_MS / 2), http.drain()]);
-        await audit?.close();
-        lastSeen?.save();
-        close();
-        await anchor?.stop();
-      },
-    };
+    const opened = await openDirectory(options, undo);
+    const secured = setUpSecurity(options, opened, undo);
+    const listening = await listen(options, secured, undo);
+    const joined = await joinCluster(options, listening);
+    const assembled = assemble(options, joined, undo);
+    return await startServing(options, assembled);
   } catch (error) {
     for (const step of undo.reverse()) step();
     throw error;
   }
+}
+
+interface Opened {
+  readonly dataDir: DataDir;
+  readonly diskId: string;
+  readonly maps: SqliteMapStore;
+  readonly stored: ClusterMap | undefined;
+  /** The host at which other servers reach this one. */
+  readonly reachable: string;
+  readonly keysNow: KeysAtStart;
+  readonly isEncrypted: boolean;
+  /** The time limit of a recovery or a join. */
+  readonly timeoutMs: number;
+}
+
+async function openDirectory(options: SuperNodeOptions, undo: Undo): Promise<Opened> {
+  const { runtime, host, recoveryTimeoutMs: timeoutMs = RECOVERY_TIMEOUT_MS } = options;
+  if (options.existing) requireIdentity(options.dataDir);
+  const dataDir = openDataDir(options.dataDir, "supernode", runtime.random, options.keyFiles);
+  undo.push(() => dataDir.close());
+  const maps = new SqliteMapStore(dataDir.file("map.db"), dataDir.key);
+  undo.push(() => maps.close());
+  const stored = maps.load();
+  checkOwn(dataDir, stored);
+  const { diskId } = dataDir.identity;
+  await awaitNetwork(runtime, ownHosts, options, stored);
+  const reachable = reachableHost(host, ownHosts, stored && (memberWith(stored, diskId)?.address ?? stored.supernodes[0]));
+  const keysNow = await keysAtStart({ ...options, host: reachable, timeoutMs }, dataDir, maps, stored);
+  return { dataDir, diskId, maps, stored, reachable, keysNow, isEncrypted: dataDir.key !== undefined, timeoutMs };
+}
+
+interface Secured extends Opened {
+  readonly audit: AuditLog | undefined;
+  readonly anchor: AuditAnchor | undefined;
+  readonly gate: Gatekeeper | undefined;
+  readonly credentials: Credentials | undefined;
+  readonly lastSeen: LastSeenAccounts | undefined;
+  /** Holds the SuperNode from the moment that it serves. The ports open before that. */
+  readonly active: { superNode?: SuperNode };
+  /** The runtime of the ports, whose clock shows the cluster time. */
+  readonly serving: Runtime;
+  /** Applies the cluster's accounts and security mode to incoming and outgoing connections. */
+  readonly know: (access: Access) => void;
+}
+
+function setUpSecurity(options: SuperNodeOptions, opened: Opened, undo: Undo): Secured {
+  const { runtime } = options;
+  const { dataDir } = opened;
+  const { keys, former, before, name } = opened.keysNow;
+  const audit = openAuditLog(runtime, dataDir, keys?.server, options.audit);
+  undo.push(() => audit?.close());
+  const anchor = anchorOf(options, name, audit);
+  undo.push(() => anchor?.cancel());
+  const active: Secured["active"] = {};
+  // Tokens expire by the cluster time, as soon as this server has one.
+  const serving = withClusterTime(runtime, () => active.superNode?.timeMs() ?? runtime.clock.wallMs());
+  const gate = keys && new Gatekeeper(keys, serving.clock, audit);
+  const credentials = keys && serverCredentials(keys, () => gate?.isMixed ?? false, former);
+  const know = (access: Access): void => {
+    gate?.know(access);
+    credentials?.know(access);
+  };
+  if (before !== undefined) know(before);
+  const lastSeen = gate && new LastSeenAccounts(serving, gate, lastSeenFile(dataDir.path));
+  undo.push(() => lastSeen?.save());
+  return { ...opened, audit, anchor, gate, credentials, lastSeen, active, serving, know };
+}
+
+interface Listening extends Secured {
+  readonly front: SuperNodeFront;
+  readonly http: HttpServer;
+  readonly grpc: GrpcServer;
+  /** The HOST:PORT that the gRPC server has bound, and the one that other servers are told. */
+  readonly address: string;
+  readonly advertised: string;
+}
+
+async function listen(options: SuperNodeOptions, secured: Secured, undo: Undo): Promise<Listening> {
+  const { runtime, host, httpPort, page, openFiles } = options;
+  const { dataDir, diskId, reachable, audit, gate, credentials, lastSeen, active, serving } = secured;
+  const gatewayPorts = new GatewayPorts(runtime.clock);
+  const front = new SuperNodeFront(runtime.log, { diskId, audit, gate, lastSeen, gatewayPorts, launch: options.launch });
+  const metrics = () => front.metrics();
+  const ownCluster = () => dataDir.identity.clusterId;
+  const isServing = () => active.superNode !== undefined;
+  const served = { control: front.calls, clusterId: ownCluster, isServing, metrics, page, gate };
+  const http = startHttpServer(serving, { host, port: httpPort, ...served });
+  undo.push(() => http.stop());
+  const redirect = options.advertiseHttp ?? portOf(http.address);
+  const files = openFiles && (() => openFiles({ runtime, http: http.address, credentials }));
+  const grpc = new GrpcServer(serving, { host, port: options.port, control: front.calls, files, http: redirect, gate });
+  grpc.setServing(false);
+  const address = await grpc.start();
+  undo.push(() => grpc.stop());
+  const advertised = options.advertise ?? formatAddress(reachable, parseAddress(address).port);
+  return { ...secured, front, http, grpc, address, advertised };
+}
+
+interface Joined extends Listening {
+  readonly newAddresses: NewAddresses;
+  /** The cluster map with which the SuperNode begins. */
+  readonly begun: ClusterMap;
+  readonly founded: Founded | undefined;
+  readonly access: Access;
+}
+
+/** Founds, resumes, recovers or joins the cluster, and stores the keys that result from that. */
+async function joinCluster(options: SuperNodeOptions, listening: Listening): Promise<Joined> {
+  const { runtime, retention } = options;
+  const { dataDir, diskId, maps, stored, keysNow, isEncrypted, timeoutMs } = listening;
+  const { gate, credentials, know, front, advertised } = listening;
+  const { keys, kept, name } = keysNow;
+  const newAddresses = new NewAddresses(options.moves ?? [], stored);
+  const control = newAddresses.dialer(new HttpControlDialer(runtime, credentials));
+  const getsKeys = keysNow.replacesKeys || (keysNow.wasOpen && keys !== undefined); // which the others would lack
+  const begun = await beginMap({
+    runtime,
+    control,
+    maps,
+    quorum: options.quorum,
+    weightsBySize: options.weightsBySize,
+    recoverFrom: options.recoverFrom,
+    lostNodes: options.lostNodes,
+    newAddresses,
+    restored: options.restored,
+    dropCatalogue: () => deleteDatabase(dataDir.file("catalogue.db")),
+    join: options.join && { addresses: options.join, number: parseSuperNodeName(name), isEncrypted, retention },
+    withoutOthers: options.withoutOthers === true || getsKeys,
+    diskId,
+    incarnation: runtime.random.hex(INCARNATION_DIGITS),
+    alone: dataDir.isAlone,
+    early: front,
+    address: advertised,
+    onMap: (map) => gate?.know(map),
+    timeoutMs,
+  });
+  const founded = foundedBy(keysNow, begun, advertised, options);
+  if (keys && keys !== kept) writeServerKeys(dataDir, keys);
+  if (founded !== undefined) writeAdminToken(dataDir, founded.admin);
+  const access = founded ?? accessOf(begun, keysNow);
+  know(access);
+  await refuseIfLeftOut(runtime, control, begun, diskId);
+  const notice = otherQuorum(begun, options.quorum);
+  if (notice !== undefined) runtime.log.warn(notice);
+  return { ...listening, newAddresses, begun, founded, access };
+}
+
+interface Assembled extends Joined {
+  readonly catalogue: SqliteCatalogueStore;
+  readonly events: SqliteEventStore;
+  readonly dialer: WebSocketSessionDialer;
+  readonly superNode: SuperNode;
+}
+
+function assemble(options: SuperNodeOptions, joined: Joined, undo: Undo): Assembled {
+  const { runtime, host, retention } = options;
+  const { dataDir, diskId, maps, isEncrypted, http, grpc, newAddresses, begun } = joined;
+  const { audit, anchor, gate, credentials, lastSeen, know, access } = joined;
+  const { keys, kept, former } = joined.keysNow;
+  const signing = keys ?? (access.security ? kept : undefined); // DataNodes that still use their keys trust no other signer
+  const catalogue = SqliteCatalogueStore.open(dataDir.file("catalogue.db"), dataDir.key);
+  undo.push(() => catalogue.close());
+  const events = SqliteEventStore.open(dataDir.file("events.db"), dataDir.key);
+  undo.push(() => events.close());
+
+  const counter = new HeardCounter();
+  const { clusterId } = begun;
+  const hello = () => ({ clusterId, node: 0, version: VERSION });
+  const dialer = new WebSocketSessionDialer(runtime, counter, hello, undefined, credentials);
+  undo.push(() => dialer.close());
+  const superNode = new SuperNode({
+    runtime,
+    maps,
+    catalogue,
+    events,
+    dialer,
+    // The cluster ID keeps calls from being passed on to another cluster.
+    control: newAddresses.dialer(new HttpControlDialer(runtime, credentials, () => clusterId)),
+    newAddresses,
+    counter,
+    map: begun,
+    diskId,
+    isEncrypted,
+    audit,
+    lastSeen,
+    retention,
+    expect: options.expect,
+    replaceAfterMs: options.replaceAfterMs,
+    adaptive: options.adaptive,
+    rebalance: { awaitedCopies: options.awaitedCopies },
+    onFatal: options.onFatal ?? endProcess,
+    backups: options.keyFiles === undefined ? maps : sealedBackups(maps, options.keyFiles),
+    isExposed: !isLoopback(host),
+    anonymousCallers: () => gate?.anonymousCallers ?? [],
+    clusterKey: keys && clusterKeyHolder(keys, runtime.random),
+    sign: signing && signerOf(signing, former),
+    checkMap: credentials?.checkMap,
+    alarms: () => [audit, anchor].flatMap((one) => one?.trouble || []),
+    onMap: (newest) => {
+      know(newest);
+      newAddresses.know(newest);
+      if (former && !newest.security?.former) removeFormerKeys(dataDir);
+      http.recheck();
+      grpc.recheck();
+      options.onMap?.(newest);
+    },
+  });
+  undo.push(() => superNode.stop());
+  return { ...joined, catalogue, events, dialer, superNode };
+}
+
+async function startServing({ runtime }: SuperNodeOptions, parts: Assembled): Promise<ServedSuperNode> {
+  const { superNode, dataDir, gate, active, front, http, grpc, address, advertised, founded, access } = parts;
+  const { clusterId } = parts.begun;
+  await superNode.start(advertised, access);
+  dataDir.joinCluster(clusterId, 0);
+  dataDir.saveFingerprint();
+  const stopReserve = keepReserve(runtime.timers, dataDir.path, SUPERNODE_RESERVE_BYTES);
+  active.superNode = superNode;
+  front.serve(superNode);
+  gate?.onUnknown(() => superNode.catchUp());
+  grpc.setServing(true);
+  return {
+    id: superNode.name,
+    clusterId,
+    grpc: address,
+    http: http.address,
+    dataDir: dataDir.path,
+    founded,
+    isSecure: access.security?.mode === SecurityMode.SECURE,
+    drain: () => shutDown(parts, stopReserve),
+  };
+}
+
+async function shutDown(parts: Assembled, stopReserve: () => void): Promise<void> {
+  const { superNode, grpc, http, audit, anchor, lastSeen, dialer, catalogue, events, maps, dataDir } = parts;
+  await grpc.drainFiles();
+  superNode.endWatches();
+  await superNode.resign();
+  await Promise.all([grpc.drain(DRAIN_MS / 2), http.drain()]);
+  await audit?.close();
+  lastSeen?.save();
+  stopReserve();
+  superNode.stop();
+  for (const port of [dialer, catalogue, events, maps, dataDir]) port.close();
+  await anchor?.stop();
 }
 
 /** @throws QdfsError BAD_USAGE */

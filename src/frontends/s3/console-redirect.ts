@@ -1,7 +1,7 @@
 /** Sends a person who opens the S3 port in a browser to the web console, as MinIO does. Pure. */
 import type { IncomingMessage } from "node:http";
 
-interface RedirectOptions {
+export interface RedirectOptions {
   readonly consoleAt?: { readonly port: number } | undefined;
   readonly consoleUrl?: string | false | undefined;
   readonly domain?: string | undefined;

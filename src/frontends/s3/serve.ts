@@ -3,8 +3,8 @@
  * streamed answers.
  */
 
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { createServer as createSecureServer } from "node:https";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import { localChunkFiles } from "../../adapters/storage/datanode/local-chunk-files.ts";
 import { type AccessLogOptions, openAccessLog } from "../../adapters/storage/files/access-log-file.ts";
 import { systemCode } from "../../adapters/storage/files/file-failure.ts";
@@ -18,24 +18,23 @@ import {
   watchCertificate,
 } from "../../adapters/transport/certificate-files.ts";
 import { ConnectionGuard } from "../../adapters/transport/connection-guard.ts";
+import type { Client } from "../../client/client.ts";
 import { connect } from "../../client/connect.ts";
 import { tokenIn } from "../../core/access/token.ts";
 import { parseAddressRange } from "../../core/base/address-range.ts";
-import { codeOf, QdfsError } from "../../core/base/errors.ts";
-import { formatAddress, isLoopback } from "../../core/base/units.ts";
+import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
+import { formatAddress } from "../../core/base/units.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { GatewayPort } from "../../core/wire/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
-import { type KeyAlias, keysOfAccounts } from "../iam/access-keys.ts";
+import { type AccessKeys, type KeyAlias, keysOfAccounts } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";
-import { parseRequest } from "../s3-protocol/request.ts";
 import { AdminApi } from "./admin/admin-api.ts";
 import { GatewayCache } from "./cache.ts";
 import { certificateMetrics } from "./certificate-metrics.ts";
 import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
 import { connectionLimits, OpenResponses, superviseConnections } from "./connections.ts";
-import { consoleLocation } from "./console-redirect.ts";
 import { Gateway, type GatewayAuthority, type GatewayParts } from "./gateway/gateway.ts";
 import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
@@ -47,6 +46,7 @@ import { PortReporter } from "./port-reporter.ts";
 import { requestMemory } from "./request-memory.ts";
 import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
+import { answerServiceRoute, type ServiceRoutes } from "./service-routes.ts";
 import { currentTraceparent } from "./tracing.ts";
 import { webhookMetrics } from "./webhooks/metrics.ts";
 import { Notifier } from "./webhooks/notifier.ts";
@@ -119,21 +119,53 @@ export interface S3Server extends AccessKey {
   drain(): Promise<void>;
 }
 
-/** The path of the gateway's own metrics. It is not a valid bucket name, so it cannot collide with one. */
-const METRICS_TARGET = "/.metrics";
-
 /**
  * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE, CLUSTER_UNREACHABLE; WRONG_STATE: some DataNodes do not support objects yet;
  * ACCESS_DENIED: this is not the token of a gateway; LOCAL_FILE: the certificate or the cache cannot be used
  */
 export async function serveS3(options: S3Options): Promise<S3Server> {
-  const { host, port, addresses, region, requiredRegion, domain, key, tls, webhooks = [], siblings, runtime } = options;
-  const isFirst = siblings === undefined || siblings.number === 1;
+  const resources = await openResources(options);
+  try {
+    resources.cache?.follow(resources.client);
+    const parts = await assembleGateway(options, resources);
+    const listener = new S3Listener(options, parts);
+    const endpoint = await listener.start();
+    return {
+      endpoint,
+      region: options.region,
+      ...parts.newestKey,
+      addAlias: async (alias) => {
+        await options.siblings?.tell({ kind: "alias", alias });
+        return parts.keys.addAlias(alias);
+      },
+      authority: () => parts.gateway.authority(),
+      drain: () => listener.drain(),
+    };
+  } catch (error) {
+    await closeResources(resources);
+    throw asListenFailure(error, options.host, options.port);
+  }
+}
+
+/** Of the gateways that share a port, only the first writes the access log, notifies of changes and watches the certificate. */
+function isFirstOnPort({ siblings }: S3Options): boolean {
+  return siblings === undefined || siblings.number === 1;
+}
+
+/** The files and connections that the options name. */
+interface Resources {
+  readonly certificate: Certificate | undefined;
+  readonly writeAccessLog: ((lines: string) => Promise<void>) | undefined;
+  readonly cache: GatewayCache | undefined;
+  readonly client: Client;
+}
+
+async function openResources(options: S3Options): Promise<Resources> {
+  const { addresses, tls, nodeDirectory, siblings, runtime } = options;
   const certificate = tls && (siblings?.certificate ?? readCertificate(tls));
   const toFirst = async (lines: string): Promise<void> => await siblings?.tell({ kind: "accessLog", lines });
-  const access = options.accessLog && (isFirst ? openAccessLog(options.accessLog) : toFirst);
+  const writeAccessLog = options.accessLog && (isFirstOnPort(options) ? openAccessLog(options.accessLog) : toFirst);
   const cache = options.cache && (await openCache(options.cache, runtime));
-  const { nodeDirectory } = options;
   const localFiles =
     nodeDirectory === undefined ? undefined : (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log);
   const connecting = connect({
@@ -149,146 +181,196 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
     await cache?.close();
     throw error;
   });
-  const close = () => Promise.all([cache?.close(), client.close()]);
-  try {
-    cache?.follow(client);
-    const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
-    if (isSecure && key !== undefined) throw foreignKey();
-    const { keys, newest } = isSecure
-      ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
-      : await openKeys(client, runtime, key, options.keyUse);
-    const names = new Set(webhooks.map(({ name }) => name));
-    const forward = (operation: string, address: string): void => void siblings?.tell({ kind: "source", operation, address });
-    const sources = webhooks.length === 0 ? undefined : new SourceAddresses(isFirst ? undefined : forward);
-    const readNotifier = new ReadNotifier(webhooks, runtime, region);
-    const common = { client, runtime, region, sources, readNotifier };
-    const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
-    const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
-    const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };
-    const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
-      new AdminApi({ callers, owners, runtime, requiredRegion, siblings, webhooks: names });
-    const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
-    const requestLog = (access ?? audit) && new RequestLog(runtime, { access, audit });
-    const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
+  return { certificate, writeAccessLog, cache, client };
+}
+
+async function closeResources({ cache, client }: Resources): Promise<void> {
+  await Promise.all([cache?.close(), client.close()]);
+}
+
+interface AssembledGateway extends Resources {
+  readonly gateway: Gateway;
+  readonly keys: AccessKeys;
+  readonly newestKey: AccessKey;
+  readonly sources: SourceAddresses | undefined;
+  readonly readNotifier: ReadNotifier;
+  readonly requestLog: RequestLog | undefined;
+}
+
+async function assembleGateway(options: S3Options, resources: Resources): Promise<AssembledGateway> {
+  const { addresses, region, requiredRegion, domain, key, tls, webhooks = [], siblings, runtime } = options;
+  const { client, writeAccessLog: access } = resources;
+  const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
+  if (isSecure && key !== undefined) throw foreignKey();
+  const { keys, newest } = isSecure
+    ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
+    : await openKeys(client, runtime, key, options.keyUse);
+  const names = new Set(webhooks.map(({ name }) => name));
+  const forward = (operation: string, address: string): void => void siblings?.tell({ kind: "source", operation, address });
+  const sources = webhooks.length === 0 ? undefined : new SourceAddresses(isFirstOnPort(options) ? undefined : forward);
+  const readNotifier = new ReadNotifier(webhooks, runtime, region);
+  const common = { client, runtime, region, sources, readNotifier };
+  const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
+  const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
+  const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };
+  const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
+    new AdminApi({ callers, owners, runtime, requiredRegion, siblings, webhooks: names });
+  const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
+  const requestLog = (access ?? audit) && new RequestLog(runtime, { access, audit });
+  const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
+  return { ...resources, gateway, keys, newestKey: newest, sources, readNotifier, requestLog };
+}
+
+/** The HTTP server of a gateway, and the background work that runs while it listens. */
+class S3Listener {
+  readonly #options: S3Options;
+  readonly #parts: AssembledGateway;
+  readonly #meter = new RequestMeter();
+  readonly #responses = new OpenResponses();
+  readonly #reporter: PortReporter;
+  readonly #mirrors: MirrorMetrics;
+  readonly #routes: ServiceRoutes;
+  readonly #server: Server;
+  /** The same server, if it speaks HTTPS. */
+  readonly #secure: SecureServer | undefined;
+  #validity: ReturnType<typeof validityOf> | undefined;
+  // The remaining fields are set as soon as the port is bound.
+  #notifiers: readonly Notifier[] = [];
+  #loop: EventLoopWatch | undefined;
+  #guard: ConnectionGuard | undefined;
+  #stopWatchingCertificate: (() => void) | undefined;
+  #stopRefreshingKeys: (() => void) | undefined;
+
+  constructor(options: S3Options, parts: AssembledGateway) {
+    const { runtime } = options;
+    const { client, gateway, certificate } = parts;
+    this.#options = options;
+    this.#parts = parts;
     const health = new Health(client, runtime.clock, options.isWholeCluster ?? false, options.machine);
-    const meter = new RequestMeter();
-    let validity = certificate && validityOf(certificate);
-    const reporter = new PortReporter(client, runtime, portsOf(options));
-    let notifiers: readonly Notifier[] = [];
-    let loop: EventLoopWatch | undefined;
-    const ownMetrics = (): string => {
-      const ofRequests = meter.metrics() + requestMemory().metrics() + requestLogMetrics(requestLog);
-      const ofWebhooks = webhookMetrics(notifiers, client.timeMs());
-      return ofRequests + (cache?.metrics() ?? "") + ofWebhooks + (loop?.metrics() ?? "") + processMetrics(runtime.tracer);
-    };
-    const mirrors = new MirrorMetrics(client, runtime);
-    const ofPort = async () => {
-      const text = siblings === undefined ? ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics();
-      return text === undefined ? undefined : text + (validity ? certificateMetrics(validity) : "") + (await mirrors.text());
-    };
+    this.#validity = certificate && validityOf(certificate);
+    this.#reporter = new PortReporter(client, runtime, portsOf(options));
+    this.#mirrors = new MirrorMetrics(client, runtime);
     const clusterMetrics = new ClusterMetrics({
       ...options.metricsAccess,
       client,
       callers: gateway.callers,
       clock: runtime.clock,
-      own: ofPort,
+      own: () => this.#portMetrics(),
     });
-    const responses = new OpenResponses();
-    const answer = (request: IncomingMessage, response: ServerResponse, begin: () => void) => {
-      const { method = "", url = "", headers, socket } = request;
-      responses.add(response);
-      const location = consoleLocation(request, options);
-      if (location !== undefined) {
-        response.writeHead(307, { location, "content-length": 0 }).end();
-        return;
-      }
-      const { remoteAddress = "", remotePort = 0 } = socket;
-      const isForOwnMetrics =
-        url === METRICS_TARGET && headers.authorization === undefined && (isLoopback(remoteAddress) || remoteAddress === host);
-      const arrival = () => gateway.arrivalOf(parseRequest("GET", "/", request.rawHeaders), { address: remoteAddress });
-      const checked = isForOwnMetrics
-        ? clusterMetrics.ofGateway()
-        : (health.answer(method, url, headers.authorization) ??
-          clusterMetrics.answer(method, url, arrival, headers.authorization));
-      if (checked !== undefined) {
-        void checked.then(({ status, text }) => {
-          const length = Buffer.byteLength(text) + 1;
-          const type = isForOwnMetrics ? "text/plain; charset=utf-8" : "text/plain";
-          response.writeHead(status, { "content-type": type, "content-length": length, "cache-control": "no-store" });
-          response.end(`${text}\n`);
-        });
-        return;
-      }
-      const onAccepted = (): void => guard.proved(remoteAddress, remotePort);
-      const onChecked = guard.spare(remoteAddress, remotePort);
-      respond(gateway, meter, runtime, request, response, { begin, onAccepted, onChecked }).catch((error: unknown) => {
-        onChecked();
-        // When a client disconnects, a write may fail before the response is marked as destroyed.
-        const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));
-        if (!hasLeft) runtime.log.warn("an answer was not sent completely", { error });
-        // The status has been sent, so only a broken connection can report the failure. If it has not, response.destroy() would
-        // send status 200.
-        request.socket.destroy();
-      });
-    };
+    this.#routes = { options, gateway, health, clusterMetrics };
     const limits = connectionLimits();
-    const onRequest = (request: IncomingMessage, response: ServerResponse) => answer(request, response, () => {});
-    const secure = certificate && createSecureServer({ ...limits, ...certificate }, onRequest);
-    const server = secure ?? createServer(limits, onRequest);
-    superviseConnections(server);
-    server.on("checkContinue", (request, response) => answer(request, response, () => response.writeContinue()));
-    const use = (renewed: Certificate): void => {
-      secure?.setSecureContext(renewed);
-      validity = validityOf(renewed);
-    };
-    const hear = (news: News): void => {
-      if (news.kind === "alias") keys.addAlias(news.alias);
-      else if (news.kind === "certificate") use(news.certificate);
-      else if (news.kind === "accessLog") requestLog?.append(news.lines);
-      else if (news.kind === "source") sources?.add(news.operation, news.address);
-      else gateway.hear(news);
-    };
-    siblings?.join({ hear, metrics: ownMetrics });
-    const own = await listenOn(server, options, runtime.timers, siblings);
-    loop = new EventLoopWatch(runtime);
-    const buckets = new Buckets(client, runtime);
-    if (isFirst)
-      notifiers = webhooks.map((webhook) => new Notifier({ ...common, buckets, webhook: new Webhook(webhook, runtime) }));
-    const guard = new ConnectionGuard(runtime, own);
+    const onRequest = (request: IncomingMessage, response: ServerResponse) => this.#answer(request, response, () => {});
+    this.#secure = certificate && createSecureServer({ ...limits, ...certificate }, onRequest);
+    this.#server = this.#secure ?? createServer(limits, onRequest);
+    superviseConnections(this.#server);
+    this.#server.on("checkContinue", (request, response) => this.#answer(request, response, () => response.writeContinue()));
+  }
+
+  /** Binds the port, starts the background work, and returns the endpoint. */
+  async start(): Promise<string> {
+    const { host, siblings, runtime } = this.#options;
+    siblings?.join({ hear: (news) => this.#hear(news), metrics: () => this.#ownMetrics() });
+    const port = await listenOn(this.#server, this.#options, runtime.timers, siblings);
+    this.#loop = new EventLoopWatch(runtime);
+    this.#guard = new ConnectionGuard(runtime, port);
+    if (isFirstOnPort(this.#options)) {
+      this.#startNotifiers();
+      this.#watchCertificate();
+      this.#reporter.report(this.#validity);
+    }
+    this.#stopRefreshingKeys = this.#parts.keys.keepFresh(runtime.timers);
+    return `${this.#secure ? "https" : "http"}://${formatAddress(host, port)}`;
+  }
+
+  async drain(): Promise<void> {
+    const { runtime } = this.#options;
+    const { gateway, readNotifier, requestLog } = this.#parts;
+    this.#responses.drain();
+    gateway.drain();
+    this.#loop?.stop();
+    this.#guard?.stop();
+    this.#reporter.stop();
+    this.#stopRefreshingKeys?.();
+    this.#stopWatchingCertificate?.();
+    const late = new Promise<void>((resolve) => runtime.timers.after(DRAIN_MS, resolve));
+    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve())).then(() => readNotifier.flush());
+    await Promise.race([Promise.all([closed, ...this.#notifiers.map((notifier) => notifier.stop())]), late]);
+    this.#server.closeAllConnections();
+    await requestLog?.flush();
+    await closeResources(this.#parts);
+  }
+
+  #answer(request: IncomingMessage, response: ServerResponse, begin: () => void): void {
+    this.#responses.add(response);
+    if (answerServiceRoute(this.#routes, request, response)) return;
+    const { runtime } = this.#options;
+    const { gateway } = this.#parts;
+    const { remoteAddress = "", remotePort = 0 } = request.socket;
+    const guard = this.#guard;
+    assert(guard !== undefined, "requests arrive only after the port is bound");
+    const onAccepted = (): void => guard.proved(remoteAddress, remotePort);
+    const onChecked = guard.spare(remoteAddress, remotePort);
+    respond(gateway, this.#meter, runtime, request, response, { begin, onAccepted, onChecked }).catch((error: unknown) => {
+      onChecked();
+      // When a client disconnects, a write may fail before the response is marked as destroyed.
+      const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));
+      if (!hasLeft) runtime.log.warn("an answer was not sent completely", { error });
+      // The status has been sent, so only a broken connection can report the failure. If it has not, response.destroy() would
+      // send status 200.
+      request.socket.destroy();
+    });
+  }
+
+  #hear(news: News): void {
+    const { keys, requestLog, sources, gateway } = this.#parts;
+    if (news.kind === "alias") keys.addAlias(news.alias);
+    else if (news.kind === "certificate") this.#useCertificate(news.certificate);
+    else if (news.kind === "accessLog") requestLog?.append(news.lines);
+    else if (news.kind === "source") sources?.add(news.operation, news.address);
+    else gateway.hear(news);
+  }
+
+  #startNotifiers(): void {
+    const { webhooks = [], region, runtime } = this.#options;
+    const { client, sources } = this.#parts;
+    const common = { client, runtime, region, sources, buckets: new Buckets(client, runtime) };
+    this.#notifiers = webhooks.map((webhook) => new Notifier({ ...common, webhook: new Webhook(webhook, runtime) }));
+  }
+
+  /** Passes the certificate on to the other gateways of the port, now and after each renewal. */
+  #watchCertificate(): void {
+    const { tls, siblings, runtime } = this.#options;
+    const { certificate } = this.#parts;
+    if (tls === undefined || certificate === undefined) return;
     const share = (current: Certificate): void => void siblings?.tell({ kind: "certificate", certificate: current });
-    const renew = (renewed: Certificate): void => {
-      use(renewed);
+    this.#stopWatchingCertificate = watchCertificate(runtime, tls, certificate, (renewed) => {
+      this.#useCertificate(renewed);
       share(renewed);
-      reporter.report(validity);
-    };
-    const stopWatching = isFirst ? tls && certificate && watchCertificate(runtime, tls, certificate, renew) : undefined;
-    if (isFirst && certificate !== undefined) share(certificate);
-    if (isFirst) reporter.report(validity);
-    const stopReading = keys.keepFresh(runtime.timers);
-    const drain = async () => {
-      responses.drain();
-      gateway.drain();
-      loop?.stop();
-      guard.stop();
-      reporter.stop();
-      stopReading();
-      stopWatching?.();
-      const late = new Promise<void>((resolve) => runtime.timers.after(DRAIN_MS, resolve));
-      const closed = new Promise<void>((resolve) => server.close(() => resolve())).then(() => readNotifier.flush());
-      await Promise.race([Promise.all([closed, ...notifiers.map((notifier) => notifier.stop())]), late]);
-      server.closeAllConnections();
-      await requestLog?.flush();
-      await close();
-    };
-    const addAlias = async (alias: KeyAlias): Promise<boolean> => {
-      await siblings?.tell({ kind: "alias", alias });
-      return keys.addAlias(alias);
-    };
-    const endpoint = `${secure ? "https" : "http"}://${formatAddress(host, own)}`;
-    return { endpoint, region, ...newest, addAlias, authority: () => gateway.authority(), drain };
-  } catch (error) {
-    await close();
-    throw asListenFailure(error, host, port);
+      this.#reporter.report(this.#validity);
+    });
+    share(certificate);
+  }
+
+  #useCertificate(renewed: Certificate): void {
+    this.#secure?.setSecureContext(renewed);
+    this.#validity = validityOf(renewed);
+  }
+
+  /** The metrics of this process. */
+  #ownMetrics(): string {
+    const { runtime } = this.#options;
+    const { client, cache, requestLog } = this.#parts;
+    const ofRequests = this.#meter.metrics() + requestMemory().metrics() + requestLogMetrics(requestLog);
+    const ofWebhooks = webhookMetrics(this.#notifiers, client.timeMs());
+    return ofRequests + (cache?.metrics() ?? "") + ofWebhooks + (this.#loop?.metrics() ?? "") + processMetrics(runtime.tracer);
+  }
+
+  /** The metrics of all gateways on the port. */
+  async #portMetrics(): Promise<string | undefined> {
+    const { siblings } = this.#options;
+    const text = siblings === undefined ? this.#ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics();
+    if (text === undefined) return undefined;
+    return text + (this.#validity ? certificateMetrics(this.#validity) : "") + (await this.#mirrors.text());
   }
 }
 
