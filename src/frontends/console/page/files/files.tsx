@@ -1,6 +1,6 @@
 /** The file browser: a folder's listing, the actions on its entries, and the details of one file beside it. */
 
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { directoriesAbove, markerOf } from "../../../../core/base/register-name.ts";
 import { shellCommand } from "../../../../core/base/shell.ts";
 import { formatCount, formatFiles, formatMany } from "../../../../core/base/units.ts";
@@ -13,22 +13,21 @@ import { Icon } from "../common/icons.tsx";
 import { NewBucket } from "../common/new-bucket.tsx";
 import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
-import { directoryOf, nameOf, routeOf, titleOf } from "../common/routes.ts";
+import { directoryOf, routeOf, titleOf } from "../common/routes.ts";
 import { addressOf, post, reasonOf } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { FolderAccess } from "../sharing/access.tsx";
 import { PublicMarks, PublicUrl } from "../sharing/public.tsx";
-import { Entries, type Order, sorted, storedName } from "./entries.tsx";
+import { Entries, storedName } from "./entries.tsx";
 import { OneFile } from "./file.tsx";
 import { DIALOGS, NewFolderDialog } from "./file-dialogs.tsx";
 import { useFolderRights } from "./folder-rights.ts";
+import { type FolderView, NOTHING, useFolderView } from "./folder-view.ts";
 import { announce, announceSuccess } from "./jobs.tsx";
-import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type Listed, useListing } from "./listing.ts";
+import { hasMore, type Listed } from "./listing.ts";
 import { OwnFolders } from "./own-folders.tsx";
 import { enqueue } from "./upload-queue.ts";
 import { Chooser, type Chosen, useDrop } from "./uploads.tsx";
-
-const NOTHING: ReadonlySet<string> = new Set();
 
 interface FilesProps {
   /** A directory, or with `isFile` a file in it. */
@@ -50,9 +49,8 @@ export function Files(props: FilesProps) {
 
 function Browser({ path, isFile, need, copyOf }: FilesProps) {
   const directory = isFile ? directoryOf(path) : path;
-  const { isOperator, mayCreateBuckets } = useSession();
   const isRoot = directory === "/";
-  const isOutside = !isInBucket(markerOf(directory));
+  const isOutside = isOutsideBuckets(directory);
   const granted = useFolderRights(directory);
   const isReadOnly = copyOf !== undefined;
   const rights = {
@@ -60,134 +58,32 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
     mayWrite: granted.mayWrite && !isReadOnly && !isOutside,
     mayDelete: granted.mayDelete && !isReadOnly,
   };
-  const [search, setSearch] = useState("");
-  const [order, setOrder] = useState<Order>({ by: "name", isDescending: false });
-  const [selected, select] = useState(NOTHING);
-  const [isSelectingAll, setSelectingAll] = useState(false);
-  const [reached, reach] = useState(0);
+  const view = useFolderView(directory);
+  const { listed, failure, isEmpty } = view;
   const [isCreating, setCreating] = useState(false);
-  // The server lists by name, so any other order needs all entries.
-  const needsAll = isSelectingAll || order.by !== "name" || order.isDescending;
-  const { listed, failure, isLarge, matches } = useFolder(directory, search, needsAll ? LISTED_MAX : reached + AHEAD);
-  const isLoading = listed !== undefined && needsAll && hasMore(listed);
-  const entries = useMemo(() => sorted(matches, order, isLarge), [matches, order, isLarge]);
-  const chosen = useMemo(
-    () => (selected.size === 0 ? [] : entries.filter((one) => selected.has(storedName(one)))),
-    [entries, selected],
-  );
-  useEffect(() => {
-    if (!isSelectingAll || listed === undefined || isLoading) return;
-    select(new Set(entries.map(storedName)));
-    setSelectingAll(false);
-  }, [isSelectingAll, isLoading, entries]);
   const add = (files: readonly Chosen[]): void => enqueue(files.map(([name, file]) => [markerOf(directory) + name, file]));
   const mayAdd = rights.mayWrite;
   const refuse = (): void => announce(isOutside ? "Open a bucket first." : "You may not upload into this folder.");
   const isOver = useDrop((files) => void files.then(mayAdd ? add : refuse, (error: unknown) => announce(reasonOf(error))));
-  const hint = isLarge ? "Search by prefix" : isRoot ? "Search buckets" : "Search this folder";
-  const searched = (text: string): void => {
-    setSearch(text);
-    select(NOTHING);
-    setSelectingAll(false);
-  };
-  // The headings stay in sight, so they can be clicked far down the list.
-  const sortBy = (next: Order): void => {
-    setOrder(next);
-    scrollTo(0, 0);
-  };
-  const isEmpty = listed?.entries.length === 0 && search === "" && !listed.incomplete;
   return (
     <div class={`files${isFile ? " with-file" : ""}${isOver && mayAdd ? " over" : ""}`}>
       <header>
         {directory !== "/" && <Above path={directory} />}
         <div class="row apart">
           <h1>{titleOf(directory)}</h1>
-          <div class="row tools">
-            <input
-              type="search"
-              placeholder={hint}
-              aria-label={hint}
-              value={search}
-              onInput={(event) => searched(event.currentTarget.value)}
-            />
-            {rights.maySeeTrash && (
-              <a class="button" href={routeOf("trash", directory)}>
-                Trash
-              </a>
-            )}
-            {!isOutside && <FolderAccess directory={directory} mayPublish={rights.mayPublish} />}
-            {isRoot && mayCreateBuckets && <NewBucket />}
-            {mayAdd && (
-              <button type="button" onClick={() => setCreating(true)}>
-                New folder
-              </button>
-            )}
-            {mayAdd && <Chooser label="Upload folder" takes="folder" onChoose={add} />}
-            {mayAdd && <Chooser label="Upload" kind="main" takes="files" onChoose={add} />}
-          </div>
+          <Tools directory={directory} view={view} rights={rights} onNewFolder={() => setCreating(true)} onUpload={add} />
         </div>
       </header>
       {isCreating && <NewFolderDialog directory={directory} entries={listed?.entries ?? []} onClose={() => setCreating(false)} />}
-      {copyOf !== undefined && (
-        <p class="banner warning">
-          A mirror keeps this bucket as a copy of {copyOf}. The copy is read-only, so make changes there.
-        </p>
-      )}
-      {isOutside && !isRoot && (
-        <p class="banner warning">
-          This folder is not in a valid bucket, so S3 clients may not see it, and you cannot upload here. Select its files to move
-          them into a bucket.
-        </p>
-      )}
+      <Warnings directory={directory} mirrorSource={copyOf} />
       {!isFile && <FirstSteps isEmpty={isRoot && isEmpty} directory={directory} />}
       {!isFile && <PublicUrl name={markerOf(directory)} />}
-      {failure !== undefined && listed === undefined && !isOperator && !isFile ? (
-        <OwnFolders inside={directory}>
-          <Failure>{failure}</Failure>
-          <OpenFolder inside={directory} />
-        </OwnFolders>
-      ) : (
-        <Failure>{failure}</Failure>
-      )}
+      <ListingFailure directory={directory} failure={failure} isDeadEnd={listed === undefined && !isFile} />
       {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}
       <div class="browser">
         <div class="listing">
           {isEmpty && <Empty directory={directory} mayAdd={mayAdd} />}
-          {!isEmpty && listed !== undefined && (
-            <>
-              <Selection
-                directory={directory}
-                entries={chosen}
-                rights={rights}
-                isWholeFolder={directory !== "/" && search === "" && listed.next === "" && chosen.length === entries.length}
-                count={isLoading ? `Loading the whole folder: ${countOf(listed, entries)} …` : countOf(listed, entries)}
-                onClear={() => select(NOTHING)}
-              />
-              <Entries
-                entries={entries}
-                isComplete={!hasMore(listed)}
-                opened={isFile ? path : ""}
-                need={need}
-                order={order}
-                onOrder={sortBy}
-                selected={selected}
-                onSelect={select}
-                onSelectAll={() => setSelectingAll(true)}
-                onReach={reach}
-              />
-              {entries.length === 0 && search !== "" && (
-                <p class="soft">
-                  {isLarge ? `No name here begins with “${search}”.` : `Nothing here has “${search}” in its name.`}
-                </p>
-              )}
-              {need > 1 && entries.some(({ isDirectory }) => !isDirectory) && (
-                <p class="copies-legend soft wide">
-                  Each square is a copy or a shard: filled if current, half filled if outdated, empty if missing, and crossed out
-                  if unreachable. The line below the squares marks a quorum.
-                </p>
-              )}
-            </>
-          )}
+          {!isEmpty && <Listing directory={directory} view={view} rights={rights} opened={isFile ? path : ""} need={need} />}
         </div>
         {isFile && <OneFile path={path} need={need} mayWrite={granted.mayWrite} isReadOnly={isReadOnly} key={path} />}
       </div>
@@ -195,20 +91,131 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
   );
 }
 
-/** A small folder is searched in the browser, for any part of a name. A large one is searched by the server, for a prefix. */
-function useFolder(path: string, search: string, wanted: number) {
-  const all = useListing({ call: "files", query: { path } }, search === "" ? wanted : 0);
-  const isLarge = all.listed !== undefined && (all.listed.next !== "" || all.listed.entries.length > FIRST_PAGE);
-  const isRemote = isLarge && search !== "";
-  const found = useListing(isRemote ? { call: "names", query: { path, begin: search } } : undefined, wanted);
-  const { listed, failure } = isRemote ? found : all;
-  const matches = useMemo(() => {
-    const entries = listed?.entries ?? [];
-    return isRemote || search === ""
-      ? entries
-      : entries.filter((one) => nameOf(one.path).toLowerCase().includes(search.toLowerCase()));
-  }, [listed, search]);
-  return { listed, failure, isLarge, matches };
+function isOutsideBuckets(directory: string): boolean {
+  return !isInBucket(markerOf(directory));
+}
+
+interface FolderProps {
+  readonly directory: string;
+  readonly view: FolderView;
+  readonly rights: FolderRights;
+}
+
+interface ToolsProps extends FolderProps {
+  readonly onNewFolder: () => void;
+  readonly onUpload: (files: readonly Chosen[]) => void;
+}
+
+/** The search field and the buttons beside the folder's name. */
+function Tools({ directory, view: { search, searchFor, isLarge }, rights, onNewFolder, onUpload }: ToolsProps) {
+  const { mayCreateBuckets } = useSession();
+  const isRoot = directory === "/";
+  const hint = isLarge ? "Search by prefix" : isRoot ? "Search buckets" : "Search this folder";
+  return (
+    <div class="row tools">
+      <input
+        type="search"
+        placeholder={hint}
+        aria-label={hint}
+        value={search}
+        onInput={(event) => searchFor(event.currentTarget.value)}
+      />
+      {rights.maySeeTrash && (
+        <a class="button" href={routeOf("trash", directory)}>
+          Trash
+        </a>
+      )}
+      {!isOutsideBuckets(directory) && <FolderAccess directory={directory} mayPublish={rights.mayPublish} />}
+      {isRoot && mayCreateBuckets && <NewBucket />}
+      {rights.mayWrite && (
+        <button type="button" onClick={onNewFolder}>
+          New folder
+        </button>
+      )}
+      {rights.mayWrite && <Chooser label="Upload folder" takes="folder" onChoose={onUpload} />}
+      {rights.mayWrite && <Chooser label="Upload" kind="main" takes="files" onChoose={onUpload} />}
+    </div>
+  );
+}
+
+/** Explains why nobody can upload into this folder, if that is so. */
+function Warnings({ directory, mirrorSource }: { readonly directory: string; readonly mirrorSource: string | undefined }) {
+  return (
+    <>
+      {mirrorSource !== undefined && (
+        <p class="banner warning">
+          A mirror keeps this bucket as a copy of {mirrorSource}. The copy is read-only, so make changes there.
+        </p>
+      )}
+      {isOutsideBuckets(directory) && directory !== "/" && (
+        <p class="banner warning">
+          This folder is not in a valid bucket, so S3 clients may not see it, and you cannot upload here. Select its files to move
+          them into a bucket.
+        </p>
+      )}
+    </>
+  );
+}
+
+interface ListingFailureProps {
+  readonly directory: string;
+  readonly failure: string | undefined;
+  /** Neither a listing nor a file is shown, so a user needs another way into the subfolders. */
+  readonly isDeadEnd: boolean;
+}
+
+function ListingFailure({ directory, failure, isDeadEnd }: ListingFailureProps) {
+  const { isOperator } = useSession();
+  if (failure === undefined || isOperator || !isDeadEnd) return <Failure>{failure}</Failure>;
+  return (
+    <OwnFolders inside={directory}>
+      <Failure>{failure}</Failure>
+      <OpenFolder inside={directory} />
+    </OwnFolders>
+  );
+}
+
+interface ListingProps extends FolderProps, Pick<FilesProps, "need"> {
+  /** The path of the file whose details are shown, or empty. */
+  readonly opened: string;
+}
+
+function Listing({ directory, view, rights, opened, need }: ListingProps) {
+  const { listed, entries, chosen, search, isLarge, isLoading, order, sortBy, selected, select, selectAll, reach } = view;
+  if (listed === undefined) return null;
+  return (
+    <>
+      <Selection
+        directory={directory}
+        entries={chosen}
+        rights={rights}
+        isWholeFolder={directory !== "/" && search === "" && listed.next === "" && chosen.length === entries.length}
+        count={isLoading ? `Loading the whole folder: ${countOf(listed, entries)} …` : countOf(listed, entries)}
+        onClear={() => select(NOTHING)}
+      />
+      <Entries
+        entries={entries}
+        isComplete={!hasMore(listed)}
+        opened={opened}
+        need={need}
+        order={order}
+        onOrder={sortBy}
+        selected={selected}
+        onSelect={select}
+        onSelectAll={selectAll}
+        onReach={reach}
+      />
+      {entries.length === 0 && search !== "" && (
+        <p class="soft">{isLarge ? `No name here begins with “${search}”.` : `Nothing here has “${search}” in its name.`}</p>
+      )}
+      {need > 1 && entries.some(({ isDirectory }) => !isDirectory) && (
+        <p class="copies-legend soft wide">
+          Each square is a copy or a shard: filled if current, half filled if outdated, empty if missing, and crossed out if
+          unreachable. The line below the squares marks a quorum.
+        </p>
+      )}
+    </>
+  );
 }
 
 function countOf(listed: Listed<Entry>, entries: readonly Entry[]): string {
