@@ -11,7 +11,7 @@ import { S3Error } from "./s3-error.ts";
 /** Size of an XML document. 1,000 names of 1,024 bytes must fit, even if each byte is written as six: `&quot;`. */
 const XML_BYTES_MAX = 1_000 * (6 * 1_024 + 256);
 /** Elements of a document. 10,000 parts with an ETag and all kinds of checksums have 80,000. */
-const XML_TAGS_MAX = 100_000;
+export const XML_TAGS_MAX = 100_000;
 const XML_DEPTH_MAX = 16;
 
 export class XmlNode {

@@ -97,3 +97,14 @@ test("indenting a policy changes only the white space between its values", () =>
   const long = JSON.stringify({ a: ["]  ,x", "y"], b: ['a"]  :', "}"] });
   expect(JSON.parse(indented(long))).toEqual(JSON.parse(long));
 });
+
+test("the forms refuse values that an S3 request could not carry", () => {
+  const cors = (sent: Record<string, string>) => () => withRule(CORS_FORM, [], null, { origins: "*", methods: "GET", ...sent });
+  expect(cors({ maxAge: "10000000000" })).toThrow("MaxAgeSeconds");
+  expect(cors({ headers: "a ".repeat(100_000) })).toThrow("too many entries");
+  const rule = (sent: Record<string, string>) => () => withRule(LIFECYCLE_FORM, [], null, { id: "a", oldDays: "1", ...sent });
+  expect(rule({ above: "2PiB" })).toThrow("ObjectSizeGreaterThan");
+  expect(rule({ below: "0" })).toThrow("ObjectSizeLessThan");
+  expect(rule({ keepOld: "1000000000000000" })).toThrow("NewerNoncurrentVersions");
+  expect(rule({ expireDate: "+010000-01-01" })).toThrow("Date");
+});

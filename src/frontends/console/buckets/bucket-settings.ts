@@ -1,8 +1,6 @@
 /** The web console's API calls for a bucket's lifecycle rules, CORS rules, notifications and default retention. */
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
-import { objectLockIn } from "../../s3/gateway/object-lock.ts";
-import { parseXml } from "../../s3-protocol/parse-xml.ts";
-import { xml } from "../../s3-protocol/xml.ts";
+import { checkedMode, defaultRetention } from "../../s3/gateway/object-lock.ts";
 import type { Notification, Retention, ShownRule } from "../models/admin-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { atField, fieldError, fieldsIn, parseField } from "../requests/fields.ts";
@@ -73,12 +71,8 @@ export async function putRetention(request: ConsoleRequest, name: string): Promi
   const { buckets, by } = request;
   const { mode = "", period = "", unit = "days" } = await fieldsIn(request, ["mode", "period", "unit"]);
   if (unit !== "days" && unit !== "years") throw fieldError("unit", "The unit must be days or years.");
-  const parse = (count: string) => {
-    const Rule = mode === "" ? undefined : { DefaultRetention: { Mode: mode, [unit === "days" ? "Days" : "Years"]: count } };
-    return objectLockIn(parseXml(xml("ObjectLockConfiguration", { ObjectLockEnabled: "Enabled", Rule })));
-  };
-  parseField("mode", () => parse("1"));
-  const objectLock = parseField("period", () => parse(period));
+  if (mode !== "") parseField("mode", () => checkedMode(mode));
+  const objectLock = mode === "" ? {} : parseField("period", () => defaultRetention(mode, Number(period), unit));
   if (mode !== "" || (await buckets.requireCurrent(name)).objectLock !== undefined)
     await atField(
       "mode",

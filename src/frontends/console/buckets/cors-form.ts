@@ -1,10 +1,8 @@
-/** A CORS rule as the fields of a form. The parser of S3 requests validates the result. Pure. */
+/** A CORS rule as the fields of a form. The result must pass the same checks as an S3 request. Pure. */
 import { andList } from "../../../core/base/text.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import type { CorsRule } from "../../../core/bucket-settings/settings.ts";
-import { corsRulesIn, corsXmlOf } from "../../s3/gateway/cors.ts";
-import { parseXml } from "../../s3-protocol/parse-xml.ts";
-import { requireXmlText } from "../../s3-protocol/xml-shape.ts";
+import { validateCorsRules } from "../../s3/gateway/cors.ts";
 import { fieldError, parseField } from "../requests/fields.ts";
 import type { RuleForm } from "./rule-form.ts";
 
@@ -39,20 +37,15 @@ export const CORS_FORM: RuleForm<CorsRule> = {
       const text = sent[field] ?? (old === undefined ? "" : undefined);
       if (text === undefined) continue;
       const part = parseField(field, () => parse(text));
-      // In a rule that is valid otherwise, the parser can only object to this field.
-      parseField(field, () => validate([{ ...VALID, ...part }]));
+      // In a rule that is valid otherwise, the checks can only object to this field.
+      parseField(field, () => validateCorsRules([{ ...VALID, ...part }]));
       rule = { ...rule, ...part };
     }
     const all = [...others, rule];
-    parseField(undefined, () => validate(all));
+    parseField(undefined, () => validateCorsRules(all));
     return rule;
   },
 };
-
-function validate(rules: readonly CorsRule[]): void {
-  requireXmlText(rules);
-  corsRulesIn(parseXml(corsXmlOf(rules)));
-}
 
 function listIn(text: string): readonly string[] {
   return text.split(/[\s,]+/).filter((item) => item !== "");

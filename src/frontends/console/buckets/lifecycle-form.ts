@@ -1,10 +1,8 @@
-/** A lifecycle rule as the fields of a form. The parser of S3 requests validates the result. Pure. */
+/** A lifecycle rule as the fields of a form. The result must pass the same checks as an S3 request. Pure. */
 import { andList } from "../../../core/base/text.ts";
 import { DAY_MS, formatMany, formatRoundSize, parseCount, parseSize } from "../../../core/base/units.ts";
 import type { LifecycleRule } from "../../../core/cluster/retention/lifecycle.ts";
-import { rulesIn, xmlOf } from "../../s3/gateway/lifecycle.ts";
-import { parseXml } from "../../s3-protocol/parse-xml.ts";
-import { requireXmlText } from "../../s3-protocol/xml-shape.ts";
+import { validateLifecycleRules } from "../../s3/gateway/lifecycle.ts";
 import { fieldError, isOn, parseField } from "../requests/fields.ts";
 import type { RuleForm } from "./rule-form.ts";
 
@@ -38,8 +36,8 @@ export const LIFECYCLE_FORM: RuleForm<LifecycleRule> = {
       const text = sent[field];
       if (text === undefined) continue;
       const part = parseField(field, () => parse(text));
-      // In a rule that is valid otherwise, the parser can only object to this field.
-      parseField(field, () => validate([{ ...BLANK, ...part, discardAfterMs: DAY_MS }]));
+      // In a rule that is valid otherwise, the checks can only object to this field.
+      parseField(field, () => validateLifecycleRules([{ ...BLANK, ...part, discardAfterMs: DAY_MS }]));
       rule = { ...rule, ...part };
     }
     if (rule.id === "") throw fieldError("id", "A rule needs a name.");
@@ -56,16 +54,11 @@ export const LIFECYCLE_FORM: RuleForm<LifecycleRule> = {
     };
     const edited = rule;
     const field = edited.abortAfterMs !== undefined ? "abortDays" : edited.expireMarkers ? "markers" : "expireDays";
-    parseField(field, () => validate([edited]));
-    parseField(undefined, () => validate([...others, edited]));
+    parseField(field, () => validateLifecycleRules([edited]));
+    parseField(undefined, () => validateLifecycleRules([...others, edited]));
     return edited;
   },
 };
-
-function validate(rules: readonly LifecycleRule[]): void {
-  requireXmlText(rules);
-  rulesIn(parseXml(xmlOf(rules)));
-}
 
 function fieldsOf(rule: LifecycleRule): Readonly<Record<string, string>> {
   const days = (ms: number | undefined): string => (ms ? String(ms / DAY_MS) : "");

@@ -2,10 +2,11 @@
 
 import type { CorsRule } from "../../../core/bucket-settings/settings.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
-import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
+import { XML_TAGS_MAX, type XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { namesIn, type S3Request } from "../../s3-protocol/request.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { xml } from "../../s3-protocol/xml.ts";
+import { requireXmlText } from "../../s3-protocol/xml-shape.ts";
 import type { Call, S3Response } from "./call.ts";
 
 const RULES_MAX = 100;
@@ -94,19 +95,39 @@ function ruleIn(node: XmlNode): CorsRule {
     exposed: all("ExposeHeader"),
     ...(maxAge !== undefined && { maxAgeSec: Number(maxAge) }),
   };
+  validateRule(rule, maxAge);
+  return rule;
+}
+
+/** `maxAge` is the rule's MaxAgeSeconds as it was written. */
+function validateRule(rule: CorsRule, maxAge: string | undefined): void {
   const isWhole = rule.origins.length > 0 && rule.methods.length > 0 && rule.methods.every((method) => METHODS.includes(method));
   const wild = [...rule.origins, ...rule.headers].find((pattern) => pattern.split("*").length > 2);
   if (wild !== undefined) throw new S3Error("InvalidRequest", `${wild} has more than one wildcard.`);
   if (!/^-?\d{1,10}$/.test(maxAge?.trim() ?? "0")) throw new S3Error("MalformedXML", "MaxAgeSeconds must be a whole number.");
-  if (isWhole) return rule;
-  throw new S3Error("MalformedXML", "A CORS rule needs an origin and a method: GET, PUT, HEAD, POST or DELETE.");
+  if (!isWhole) throw new S3Error("MalformedXML", "A CORS rule needs an origin and a method: GET, PUT, HEAD, POST or DELETE.");
 }
 
 /** @throws S3Error MalformedXML, InvalidRequest */
 export function corsRulesIn(sent: XmlNode): readonly CorsRule[] {
   const cors = sent.all("CORSRule").map(ruleIn);
-  if (cors.length > 0 && cors.length <= RULES_MAX) return cors;
-  throw new S3Error("MalformedXML", `A CORS configuration needs 1 to ${RULES_MAX} rules.`);
+  validateRuleCount(cors);
+  return cors;
+}
+
+/** Applies the checks of PutBucketCors to rules that did not arrive as XML. @throws S3Error MalformedXML, InvalidRequest */
+export function validateCorsRules(rules: readonly CorsRule[]): void {
+  requireXmlText(rules);
+  for (const rule of rules) validateRule(rule, rule.maxAgeSec?.toString());
+  validateRuleCount(rules);
+  // Mirrors and imports must be able to parse the rules, in which each value and each rule is an XML element.
+  const values = rules.flatMap((rule) => Object.values(rule).flat()).filter((value) => value !== undefined);
+  if (values.length + rules.length + 1 > XML_TAGS_MAX) throw new S3Error("MalformedXML", "The CORS rules have too many entries.");
+}
+
+function validateRuleCount({ length }: readonly CorsRule[]): void {
+  if (length === 0 || length > RULES_MAX)
+    throw new S3Error("MalformedXML", `A CORS configuration needs 1 to ${RULES_MAX} rules.`);
 }
 
 export async function putCors({ buckets, request, by, document }: Call): Promise<S3Response> {
@@ -121,7 +142,7 @@ export async function getCors({ buckets, request }: Call): Promise<S3Response> {
   return { body: corsXmlOf(cors) };
 }
 
-export function corsXmlOf(cors: readonly CorsRule[]): string {
+function corsXmlOf(cors: readonly CorsRule[]): string {
   const rules = cors.map(({ id, origins, methods, headers, exposed, maxAgeSec }) => ({
     ID: id,
     AllowedOrigin: origins,

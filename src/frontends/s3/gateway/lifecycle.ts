@@ -7,7 +7,7 @@ import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
 import { isTrue, parseTime } from "../../s3-protocol/values.ts";
 import { type XmlElements, xml } from "../../s3-protocol/xml.ts";
-import { validateXml, type XmlShape, xmlShape } from "../../s3-protocol/xml-shape.ts";
+import { requireXmlText, validateXml, type XmlShape, xmlShape } from "../../s3-protocol/xml-shape.ts";
 import type { Call, S3Response } from "./call.ts";
 
 const RULES_MAX = 1_000;
@@ -47,21 +47,53 @@ export function rulesIn(
   translate: (rule: LifecycleRule, at: number) => readonly LifecycleRule[] = (rule) => [rule],
 ): readonly LifecycleRule[] {
   validateXml(sent, LIFECYCLE);
-  const rules = sent.children.map(ruleIn).flatMap(translate).map(checkedFilter);
+  const rules = sent.children.map(ruleIn).flatMap(translate);
+  validateList(rules);
+  return rules;
+}
+
+/**
+ * Applies the limits of PutBucketLifecycleConfiguration to rules that did not arrive as XML. Their periods must be whole days.
+ * @throws S3Error
+ */
+export function validateLifecycleRules(rules: readonly LifecycleRule[]): void {
+  requireXmlText(rules);
+  for (const rule of rules) {
+    const { expireAfterMs, expireFromMs, expireMarkers, discardAfterMs, abortAfterMs } = rule;
+    validateId(rule.id);
+    requireAction([expireAfterMs, expireFromMs, expireMarkers, discardAfterMs, abortAfterMs]);
+    validateTags(Object.entries(rule.tags), TAGS_MAX);
+    checkedCount("ObjectSizeGreaterThan", rule.aboveBytes?.toString(), 0);
+    checkedCount("ObjectSizeLessThan", rule.belowBytes?.toString());
+    if (expireFromMs !== undefined) parseTime("Date", new Date(expireFromMs).toISOString());
+    checkedCount("NewerNoncurrentVersions", rule.keepOld?.toString());
+  }
+  validateList(rules);
+}
+
+function validateList(rules: readonly LifecycleRule[]): void {
+  for (const rule of rules) validateFilter(rule);
   if (rules.length === 0 || rules.length > RULES_MAX)
     throw new S3Error("MalformedXML", `A lifecycle configuration needs 1 to ${RULES_MAX} rules.`);
   if (new Set(rules.map(({ id }) => id)).size < rules.length)
     throw new S3Error("InvalidArgument", "The rules need different IDs.");
-  return rules;
+}
+
+function validateId(id: string): void {
+  if (id.length > ID_MAX) throw new S3Error("InvalidArgument", `The ID of a rule has at most ${ID_MAX} characters.`);
+}
+
+function requireAction(actions: readonly unknown[]): void {
+  if (actions.every((action) => action === undefined)) throw new S3Error("MalformedXML", "A rule must do something.");
 }
 
 function ruleIn(node: XmlNode, at: number): LifecycleRule {
   const actions = ["Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload"];
   const [id = "", status = ""] = ["ID", "Status"].map((name) => node.textOf(name));
   if (status !== "Enabled" && status !== "Disabled") throw new S3Error("MalformedXML", "Status must be Enabled or Disabled.");
-  if (id.length > ID_MAX) throw new S3Error("InvalidArgument", `The ID of a rule has at most ${ID_MAX} characters.`);
-  if (!actions.some((name) => node.first(name) !== undefined)) throw new S3Error("MalformedXML", "A rule must do something.");
+  validateId(id);
   const [expiration, noncurrent, abort] = actions.map((name) => node.first(name));
+  requireAction([expiration, noncurrent, abort]);
   return {
     id: id === "" ? `rule-${at + 1}` : id,
     ...(status === "Disabled" && { isOff: true }),
@@ -73,9 +105,9 @@ function ruleIn(node: XmlNode, at: number): LifecycleRule {
 }
 
 /** Filters on tags or size cannot apply to multipart uploads or delete markers. */
-function checkedFilter(rule: LifecycleRule): LifecycleRule {
+function validateFilter(rule: LifecycleRule): void {
   const isNarrow = Object.keys(rule.tags).length > 0 || rule.aboveBytes !== undefined || rule.belowBytes !== undefined;
-  if (!isNarrow || (rule.abortAfterMs === undefined && !rule.expireMarkers)) return rule;
+  if (!isNarrow || (rule.abortAfterMs === undefined && !rule.expireMarkers)) return;
   const what = rule.abortAfterMs === undefined ? "ExpiredObjectDeleteMarker" : "AbortIncompleteMultipartUpload";
   throw new S3Error("InvalidRequest", `${what} cannot be combined with tags or sizes.`);
 }
@@ -128,7 +160,10 @@ function abortIn(node: XmlNode | undefined): Partial<LifecycleRule> {
 
 /** @throws S3Error InvalidArgument */
 function countIn(node: XmlNode, name: string, min = 1): number | undefined {
-  const text = node.textOf(name);
+  return checkedCount(name, node.textOf(name), min);
+}
+
+function checkedCount(name: string, text: string | undefined, min = 1): number | undefined {
   if (text === undefined) return undefined;
   if (/^\d{1,15}$/.test(text) && Number(text) >= min) return Number(text);
   throw invalidValue(name, text);

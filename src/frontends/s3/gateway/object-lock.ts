@@ -38,18 +38,21 @@ export function objectLockIn(sent: XmlNode): ObjectLock {
   if (sent.textOf("ObjectLockEnabled") !== "Enabled") throw new S3Error("MalformedXML", "ObjectLockEnabled must be Enabled.");
   const retention = sent.first("Rule")?.first("DefaultRetention");
   if (retention === undefined) return {};
-  const mode = modeIn(retention);
+  const mode = checkedMode(retention.textOf("Mode"));
   const [days, years] = ["Days", "Years"].map((name) => retention.textOf(name));
   if ((days === undefined) === (years === undefined)) throw new S3Error("MalformedXML", "Either Days or Years is needed.");
-  const [count, most] = days === undefined ? [Number(years), YEARS_MAX] : [Number(days), YEARS_MAX * 365];
-  if (Number.isInteger(count) && count >= 1 && count <= most)
-    return days === undefined ? { mode, years: count } : { mode, days: count };
+  return days === undefined ? defaultRetention(mode, Number(years), "years") : defaultRetention(mode, Number(days), "days");
+}
+
+/** @throws S3Error InvalidRetentionPeriod */
+export function defaultRetention(mode: string, count: number, unit: "days" | "years"): ObjectLock {
+  const most = unit === "years" ? YEARS_MAX : YEARS_MAX * 365;
+  if (Number.isInteger(count) && count >= 1 && count <= most) return { mode, [unit]: count };
   throw new S3Error("InvalidRetentionPeriod", `The retention must be 1 day to ${YEARS_MAX} years long.`);
 }
 
 /** @throws S3Error MalformedXML */
-function modeIn(retention: XmlNode): string {
-  const mode = retention.textOf("Mode") ?? "";
+export function checkedMode(mode = ""): string {
   if (MODES.includes(mode)) return mode;
   throw new S3Error("MalformedXML", `Mode must be ${MODES.join(" or ")}.`);
 }
@@ -68,7 +71,7 @@ export async function putRetention(call: Call): Promise<S3Response> {
   const isEmpty = sent.children.length === 0;
   const headers = isEmpty
     ? { [LOCK.MODE]: "", [LOCK.UNTIL]: "" }
-    : retentionOf(modeIn(sent), sent.textOf("RetainUntilDate"), call.nowMs);
+    : retentionOf(checkedMode(sent.textOf("Mode")), sent.textOf("RetainUntilDate"), call.nowMs);
   return { headers: await amendObject(call, headers) };
 }
 
