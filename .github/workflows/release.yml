@@ -11,8 +11,23 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  # What earlier releases stored must open, their clients must work, and servers must be able to go back.
+  upgrades:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 100
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests build earlier releases
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      # The tests install MinIO and S3 clients with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo env "PATH=$PATH" npm run test:all -- upgrades
+
   build:
-    needs: test
+    needs: [test, upgrades]
     strategy:
       matrix:
         # Each Linux executable comes from its own architecture, where it is compiled to machine code.

@@ -5,10 +5,12 @@
  * The last line counts what passed, what failed and what could not run here. The exit code is 0 only if everything ran and
  * passed.
  */
+import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { assert } from "../core/base/errors.ts";
 import { BINARY, ROOT } from "./repository.ts";
+import { TEST_ENGINE_ENV, TIMINGS } from "./test-runner.ts";
 
 const MINUTE_MS = 60_000;
 const ALL_MINUTES_MAX = 88;
@@ -35,13 +37,18 @@ const PARTS: readonly Part[] = [
   { name: "install", minutes: 16, tests: ["install"] },
   { name: "fuzz", minutes: 5, tests: ["fuzz"] },
 ];
+const FILES = [...new Bun.Glob("**/*.test.ts").scanSync(join(ROOT, "test"))];
 /** Whatever is in no other part, so that no test can be forgotten. */
 const OTHERS: Part = {
   name: "others",
   minutes: 8,
-  tests: [...new Bun.Glob("**/*.test.ts").scanSync(join(ROOT, "test"))].filter(
-    (file) => !PARTS.some(({ tests }) => tests.some((folder) => file.startsWith(`${folder}/`))),
-  ),
+  tests: FILES.filter((file) => !PARTS.some(({ tests }) => tests.some((folder) => file.startsWith(`${folder}/`)))),
+};
+/** The files that run an earlier release, which gate a new one. Other parts contain them, so this part runs only if it is named. */
+const UPGRADES: Part = {
+  name: "upgrades",
+  minutes: 20,
+  tests: FILES.filter((file) => readFileSync(join(ROOT, "test", file), "utf8").includes("/old-release.ts")),
 };
 
 interface Counts {
@@ -79,14 +86,12 @@ interface Outcome extends Readonly<Counts> {
 
 /** Runs a part to its end, or until the limit. */
 async function run({ name, minutes, tests }: Part, limitMs: number): Promise<Outcome> {
-  const flags = [`--timeout=${Math.ceil(limitMs)}`, "--timings=test/timings.json", `--parallel=${2 * availableParallelism()}`];
+  const flags = [`--timeout=${Math.ceil(limitMs)}`, `--timings=${TIMINGS}`, `--parallel=${2 * availableParallelism()}`];
   const command = [process.execPath, "test", ...flags, ...tests.map((path) => `test/${path}`)];
   // With CI=true, tests that lack a prerequisite fail instead of being skipped. QDFS_BIN saves each file the check
   // whether the build is current.
   const long = { CI: "true", QDFS_BIN: BINARY, QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
-  // The engine has only a few fast memories for WebAssembly, and runs a full garbage collection for each further instance. With
-  // many test files in one process, creating the checksum hashers then takes seconds. `npm test` turns them off, too.
-  const env = { ...process.env, ...long, BUN_JSC_useWasmFastMemory: "0" };
+  const env = { ...process.env, ...long, ...TEST_ENGINE_ENV };
   // Use a separate process group, so that all its processes can be ended together.
   const child = Bun.spawn(command, { cwd: ROOT, env, stdin: "ignore", stdout: "inherit", stderr: "pipe", detached: true });
   const endAll = (): void => {
@@ -132,12 +137,13 @@ const all = [...PARTS, OTHERS];
 const minutesOf = (parts: readonly Part[]): number => parts.reduce((sum, { minutes }) => sum + minutes, 0);
 assert(minutesOf(all) <= ALL_MINUTES_MAX, "the shares of the parts fit into the whole");
 const names = process.argv.slice(2);
-const unknown = names.filter((name) => !all.some((part) => part.name === name));
+const known = [...all, UPGRADES];
+const unknown = names.filter((name) => !known.some((part) => part.name === name));
 if (unknown.length > 0) {
-  process.stderr.write(`no part ${unknown.join(", ")}; there are ${all.map(({ name }) => name).join(", ")}\n`);
+  process.stderr.write(`no part ${unknown.join(", ")}; there are ${known.map(({ name }) => name).join(", ")}\n`);
   process.exit(2);
 }
-const chosen = all.filter(({ name }) => names.length === 0 || names.includes(name));
+const chosen = names.length === 0 ? all : known.filter(({ name }) => names.includes(name));
 const outcomes: Outcome[] = [];
 for (const [index, part] of chosen.entries()) {
   const leftMinutes = ALL_MINUTES_MAX - performance.now() / MINUTE_MS;

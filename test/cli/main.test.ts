@@ -8,7 +8,7 @@ import { TOPICS } from "../../src/cli/help/topics.ts";
 import { ERRORS, Exit } from "../../src/core/base/errors.ts";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
-import { BINARY } from "../e2e/harness.ts";
+import { builtBinary } from "../e2e/harness.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { type Run, runCli } from "./run-cli.ts";
 
@@ -124,7 +124,7 @@ describe("bad usage ends with exit code 2, before any cluster is asked", () => {
 
   test("a path that is not UTF-8", async () => {
     const script = `exec "$0" stat "$(printf '/\\377\\376')"`;
-    const child = Bun.spawn(["/bin/sh", "-c", script, BINARY], { stderr: "pipe" });
+    const child = Bun.spawn(["/bin/sh", "-c", script, builtBinary()], { stderr: "pipe" });
     expect(await child.stderr.text()).toContain("not valid UTF-8");
     expect(await child.exited).toBe(Exit.USAGE);
   });

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { BINARY } from "../e2e/harness.ts";
+import { builtBinary } from "../e2e/harness.ts";
 
 /** A port on which nothing listens: 1 belongs to tcpmux. */
 export const NOBODY = "127.0.0.1:1";
@@ -15,7 +15,7 @@ export interface Run {
 
 export async function runCli(args: readonly string[], stdin = ""): Promise<Run> {
   const home = mkdtempSync(join(tmpdir(), "qdfs-cli-"));
-  const child = Bun.spawn([BINARY, ...args], {
+  const child = Bun.spawn([builtBinary(), ...args], {
     stdin: new Blob([stdin]),
     stdout: "pipe",
     stderr: "pipe",

@@ -2,7 +2,7 @@
 import { symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { $ } from "bun";
-import { BINARY, scratch } from "../e2e/harness.ts";
+import { builtBinary, scratch } from "../e2e/harness.ts";
 import { releaseOf } from "../e2e/old-release.ts";
 import { recordTypes } from "./released-types.ts";
 import { addToReleased, KINDS } from "./surface.ts";
@@ -25,7 +25,7 @@ async function record(version: Version): Promise<void> {
 
 const [commit] = process.argv.slice(2);
 if (commit === undefined) {
-  await record({ binary: BINARY, root: ROOT });
+  await record({ binary: builtBinary(), root: ROOT });
 } else {
   using dir = scratch();
   await $`git archive ${commit} src proto package.json | tar -x -C ${dir.path}`.cwd(ROOT);

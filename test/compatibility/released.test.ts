@@ -1,7 +1,7 @@
 /** A program written against a release keeps working: nothing in released/ may disappear. Additions are free. */
 import { beforeAll, expect, test } from "bun:test";
 import { resolve } from "node:path";
-import { BINARY, PATIENCE_MS } from "../e2e/harness.ts";
+import { builtBinary, PATIENCE_MS } from "../e2e/harness.ts";
 import { canMount } from "../frontends/mount/harness.ts";
 import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";
@@ -11,7 +11,7 @@ let today: Surface;
 const canBeSurveyed = (line: string) => canMount || !line.startsWith("mount /tree");
 
 beforeAll(async () => {
-  today = await survey({ binary: BINARY, root: resolve(import.meta.dir, "../..") });
+  today = await survey({ binary: builtBinary(), root: resolve(import.meta.dir, "../..") });
 }, PATIENCE_MS);
 
 test.each(KINDS)("every line of released/%s.txt still holds", (kind) => {

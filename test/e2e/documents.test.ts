@@ -9,7 +9,7 @@ import { installClients } from "../frontends/s3/clients/install.ts";
 import { Receiver } from "../frontends/s3/receiver.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { LONG } from "../support/long.ts";
-import { BINARY, scratch, startCluster, until } from "./harness.ts";
+import { builtBinary, scratch, startCluster, until } from "./harness.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
 import { S3Gateway } from "./s3-gateway.ts";
 import { TypedDocument } from "./typed.ts";
@@ -416,7 +416,7 @@ test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on se
   const type = async (name: string, machines: readonly TestMachine[]) => {
     const [commands, server] = ours(blocks.get(name)).split(/^qdfs server (.*)$/m);
     blocks.delete(name);
-    const typed = await machines[0].exec(["bash", "-ec", `qdfs() { "$0" "$@"; }\n${commands}`, BINARY]);
+    const typed = await machines[0].exec(["bash", "-ec", `qdfs() { "$0" "$@"; }\n${commands}`, builtBinary()]);
     expect(typed).toMatchObject({ exit: 0 });
     const env = Object.fromEntries([...commands.matchAll(/(MINIO_\w+)=(\S+)/g)].map(([, variable, value]) => [variable, value]));
     if (server !== undefined) await Promise.all(machines.map((machine) => machine.start(server.split(" "), env).ready));

@@ -16,10 +16,15 @@ export const PATIENCE_MS = 600_000;
 /** Short-lived processes lose more time to the engine's better compilers than they save. */
 const ENGINE: Readonly<Record<string, string>> = LONG ? {} : { BUN_JSC_useDFGJIT: "0" };
 
-export const BINARY = process.env.QDFS_BIN ?? builtBinary();
+let binary = process.env.QDFS_BIN;
 
-/** dist/qdfs of the current sources. It is built now unless it is up to date, so a bare `bun test` works, too. */
-function builtBinary(): string {
+/** The executable under test: QDFS_BIN, or else dist/qdfs, which the first call builds unless it is up to date. */
+export function builtBinary(): string {
+  binary ??= buildBinary();
+  return binary;
+}
+
+function buildBinary(): string {
   const root = resolve(import.meta.dir, "../..");
   const build = Bun.spawnSync([process.execPath, "src/tools/build.ts"], { cwd: root, stderr: "inherit" });
   if (build.exitCode !== 0) throw new Error("dist/qdfs could not be built");
@@ -27,7 +32,7 @@ function builtBinary(): string {
 }
 
 export function startCluster(options: Partial<LocalClusterOptions> = {}): Promise<LocalCluster> {
-  return LocalCluster.start({ binary: BINARY, env: ENGINE, ...options });
+  return LocalCluster.start({ binary: builtBinary(), env: ENGINE, ...options });
 }
 
 /** For tests of commands to which replicas make no difference. It has one DataNode, and the usual three in the long tests. */
@@ -50,7 +55,7 @@ export async function fails(
 
 /** Starts a command that does not end by itself, and calls `take` with each of its results. */
 export function follow<Row>(cluster: LocalCluster, args: readonly string[], take: (row: Row) => void) {
-  const child = Bun.spawn([BINARY, ...args, "--json"], { env: cluster.env, stdout: "pipe", stderr: "ignore" });
+  const child = Bun.spawn([builtBinary(), ...args, "--json"], { env: cluster.env, stdout: "pipe", stderr: "ignore" });
   endWithThisProcess(child);
   const ended = readLines(child.stdout, (line) => take(JSON.parse(line)));
   return {

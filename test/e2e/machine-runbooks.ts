@@ -1,7 +1,7 @@
 /** What an operator does in the tests of docs/operations/runbooks.md. */
 import { expect } from "bun:test";
 import { block } from "../install/shell.ts";
-import { BINARY, until } from "./harness.ts";
+import { builtBinary, until } from "./harness.ts";
 import { StoredObjects } from "./machine-objects.ts";
 
 /** Types a block of the runbooks on a machine, and returns what it has printed. */
@@ -10,7 +10,7 @@ export async function type(machine, name, words = {}) {
     (text, [from, to]) => text.replace(from, to),
     block("docs/operations/runbooks.md", name),
   );
-  const { exit, stdout, stderr } = await machine.exec(["sh", "-ec", typed.replaceAll(/^qdfs/gm, BINARY)]);
+  const { exit, stdout, stderr } = await machine.exec(["sh", "-ec", typed.replaceAll(/^qdfs/gm, builtBinary())]);
   if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed}${stderr}${stdout}`);
   expect({ exit, stderr }).toMatchObject({ exit: 0 });
   return stdout.toString();

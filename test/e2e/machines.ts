@@ -14,7 +14,7 @@ import { endWithThisProcess } from "../../src/tools/children.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "../../src/tools/run-command.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../src/verify/chaos/processes/own-namespaces.ts";
 import { LONG } from "../support/long.ts";
-import { BINARY, readLines, scratch, until } from "./harness.ts";
+import { builtBinary, readLines, scratch, until } from "./harness.ts";
 
 const { PATH = "" } = withAdminPath({ PATH: process.env.PATH });
 const IS_ROOT = process.getuid?.() === 0;
@@ -157,7 +157,7 @@ export class TestMachine {
   /** Where the test sees what the machine has under `network.mount`. */
   readonly disks: string;
   /** The executable of servers and commands that start from now on, and further variables for them. */
-  binary = BINARY;
+  binary = builtBinary();
   readonly variables: Record<string, string> = {};
   #address: string;
   readonly #home: string;

@@ -5,7 +5,7 @@ import type { EventRow } from "../../src/core/views/events.ts";
 import type { HistoryRow } from "../../src/core/views/history.ts";
 import type { Top } from "../../src/core/views/top.ts";
 import { LONG } from "../support/long.ts";
-import { BINARY, fails, follow, putText, startCluster, until } from "./harness.ts";
+import { builtBinary, fails, follow, putText, startCluster, until } from "./harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -67,7 +67,7 @@ test.concurrent.if(LONG)(
       screen += Buffer.from(bytes);
     };
     const terminal = { cols: 100, rows: 20, data };
-    const status = Bun.spawn([BINARY, "status", "--watch"], { env: { ...cluster.env, TERM: "xterm" }, terminal });
+    const status = Bun.spawn([builtBinary(), "status", "--watch"], { env: { ...cluster.env, TERM: "xterm" }, terminal });
     const displays = async (text: string) => await until(() => screen.includes(text), text);
     await displays("All files can be read and written.");
     await shows("dn-3 up", states);

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../src/tools/server-process.ts";
-import { BINARY } from "./harness.ts";
+import { builtBinary } from "./harness.ts";
 
 /** Another SuperNode with a directory of its own. It ends with the scope. */
 export class OtherSuperNode extends ServerProcess {
@@ -13,7 +13,7 @@ export class OtherSuperNode extends ServerProcess {
     const dir = join(cluster.dir, name);
     const listening = (port: string) => (args.includes("--port") ? [] : ["--port", port]);
     const all = (port: string) => [...listening(port), "--http-port", "0", "--data", dir, ...args];
-    super(BINARY, "supernode", all, dir, cluster.env);
+    super(builtBinary(), "supernode", all, dir, cluster.env);
     this.dir = dir;
   }
 

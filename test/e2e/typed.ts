@@ -9,7 +9,7 @@ import type { S3Access } from "../../src/cli/serve/serving.ts";
 import type { Ready } from "../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { freePort } from "../../src/tools/free-port.ts";
-import { BINARY, readLines, scratch, until } from "./harness.ts";
+import { builtBinary, readLines, scratch, until } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 /** The ports in documents: 7000 for the SuperNode, and 7101 and up for DataNodes. Each server's HTTP port is 80 higher. */
@@ -49,7 +49,7 @@ export class TypedDocument implements AsyncDisposable {
     this.#text = text;
     this.#port = port;
     for (const name of ["backups", "etc"]) mkdirSync(join(this.#dir.path, name));
-    const links = { dist: dirname(BINARY), test: join(ROOT, "test"), proto: join(ROOT, "proto") };
+    const links = { dist: dirname(builtBinary()), test: join(ROOT, "test"), proto: join(ROOT, "proto") };
     for (const [name, target] of Object.entries(links)) symlinkSync(target, join(this.#dir.path, name));
   }
 
@@ -172,7 +172,7 @@ export class TypedDocument implements AsyncDisposable {
   get #env(): Readonly<Record<string, string>> {
     const { path } = this.#dir;
     return {
-      PATH: [dirname(BINARY), join(ROOT, "node_modules/.bin"), process.env.PATH].join(":"),
+      PATH: [dirname(builtBinary()), join(ROOT, "node_modules/.bin"), process.env.PATH].join(":"),
       HOME: path,
       XDG_CACHE_HOME: join(path, "cache"),
       ...(this.#founded === undefined && { QDFS_SUPERNODE: `127.0.0.1:${this.#port}` }), // otherwise its reader logs in

@@ -9,7 +9,7 @@ import { S3Keys } from "../../src/frontends/iam/keys/s3-keys.ts";
 import { type S3Server, serveS3 } from "../../src/frontends/s3/serve.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { BINARY, PATIENCE_MS, scratch, until } from "../e2e/harness.ts";
+import { builtBinary, PATIENCE_MS, scratch, until } from "../e2e/harness.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
 import { LONG } from "../support/long.ts";
 
@@ -38,7 +38,7 @@ for (const [kind, account] of [
       });
       using dir = scratch();
       for (const name of ["state", "config"]) mkdirSync(join(dir.path, name));
-      symlinkSync(BINARY, join(dir.path, "qdfs"));
+      symlinkSync(builtBinary(), join(dir.path, "qdfs"));
       const write = (name: string, text: string): void => writeFileSync(join(dir.path, name), text);
       write("state/first-token", admin);
       write("config/buckets", "logs, site:public\n");

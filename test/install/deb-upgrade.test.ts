@@ -6,7 +6,7 @@ import { formatExecutableLicenses, LICENSES_FILE } from "../../src/tools/license
 import { buildDeb } from "../../src/tools/release/deb.ts";
 import { DIST, ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { BINARY } from "../e2e/harness.ts";
+import { builtBinary } from "../e2e/harness.ts";
 import { FIFTH_RELEASE, FOURTH_RELEASE } from "../e2e/old-release.ts";
 import { LONG } from "../support/long.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
@@ -46,7 +46,7 @@ function packRelease(commit: string): void {
 describe.if(canRun)("the Debian package", () => {
   beforeAll(async () => {
     await Bun.write(join(DIST, LICENSES_FILE), await formatExecutableLicenses());
-    await buildDeb(BINARY, "all", join(packages, "new.deb"), newDir());
+    await buildDeb(builtBinary(), "all", join(packages, "new.deb"), newDir());
   });
 
   test.each([FOURTH_RELEASE, FIFTH_RELEASE])(

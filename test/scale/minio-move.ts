@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { formatCount, formatSize, parseCount, parseSize } from "../../src/core/base/units.ts";
 import { markdownTable } from "../../src/tools/markdown.ts";
-import { BINARY, bytesOf } from "../e2e/harness.ts";
+import { builtBinary, bytesOf } from "../e2e/harness.ts";
 import { launch } from "../host/minio/server.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 
@@ -72,7 +72,7 @@ async function measurePut(root: string, count: number) {
   await using server = await launch(join(root, "cluster"));
   const { supernode } = await server.ready;
   const beganMs = performance.now();
-  const put = Bun.spawn([BINARY, "put", "-q", "-r", join(root, "bench"), "/bench", "--supernode", supernode], {
+  const put = Bun.spawn([builtBinary(), "put", "-q", "-r", join(root, "bench"), "/bench", "--supernode", supernode], {
     env: { HOME: root },
   });
   if ((await put.exited) !== 0) throw new Error("qdfs put -r failed");

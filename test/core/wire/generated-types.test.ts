@@ -16,7 +16,7 @@ test("a field that is deleted from a .proto file leaves its type, and makes the 
   expect(generate(root)[TYPES]).toContain("standstillMs");
   expect(generate(without)[TYPES]).not.toContain("standstillMs");
   expect(staleFiles(without)).toEqual([TYPES, "src/core/wire/generated/codecs.ts"]);
-  expect(JSON.parse(readFileSync("package.json", "utf8")).scripts.check).toContain("&& bun src/tools/codecs.ts --check &&");
+  expect(readFileSync("src/tools/check.ts", "utf8")).toContain('"src/tools/codecs.ts", "--check"');
 });
 
 test("comments, tags and names of fields shape the types", () => {

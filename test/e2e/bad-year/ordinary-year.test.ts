@@ -8,7 +8,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { run } from "../../../src/tools/run-command.ts";
-import { BINARY, PATIENCE_MS } from "../harness.ts";
+import { builtBinary, PATIENCE_MS } from "../harness.ts";
 import { TestNetwork } from "../machines.ts";
 import { HARMLESS_EVENTS, STEP_BACK } from "./harmless-events.ts";
 import { note } from "./operator.ts";
@@ -54,7 +54,7 @@ test.if(WITH_DISKS)(
     if (Bun.which("strace") === null) run(["flock", "/var/lib/apt", "sh", "-c", "apt-get update && apt-get install -y strace"]);
     const minio = join(run(["bash", join(import.meta.dir, "../../frontends/s3/minio/install.sh")]).trim(), "minio");
     await using site = new Site(await TestNetwork.create(0), [], {});
-    const owners = [await startStore(site, "qdfs", BINARY), await startStore(site, "minio", minio)];
+    const owners = [await startStore(site, "qdfs", builtBinary()), await startStore(site, "minio", minio)];
     const compare = async (past: readonly string[]) => {
       const [ours, reference] = await Promise.all(owners.map((owner) => owner.answers()));
       expect(reference).toMatchObject({

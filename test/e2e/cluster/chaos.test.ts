@@ -14,7 +14,7 @@ import { type CommandResult, runCommand } from "../../../src/tools/run-command.t
 import type { ChaosResult } from "../../../src/verify/chaos/run.ts";
 import { parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, scratch, until } from "../harness.ts";
+import { builtBinary, scratch, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -26,7 +26,7 @@ const LINES_MIN = 5;
 
 async function chaos(dir: string, ...args: readonly string[]): Promise<CommandResult> {
   const env = { PATH: process.env.PATH ?? "", HOME: dir, TMPDIR: dir };
-  return await runCommand(BINARY, ["chaos", ...args], { env, timeoutMs: 900_000 });
+  return await runCommand(builtBinary(), ["chaos", ...args], { env, timeoutMs: 900_000 });
 }
 
 /** The result of a run that must succeed. If it fails, the error shows the run's output. */
@@ -164,7 +164,7 @@ describe("qdfs chaos", () => {
       using dir = scratch();
       const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
       const args = ["chaos", "--duration", "10m", "--seed", SEED, "--keep", "--json"];
-      await using child = Bun.spawn([BINARY, ...args], { env, stdout: "pipe", stderr: "pipe" });
+      await using child = Bun.spawn([builtBinary(), ...args], { env, stdout: "pipe", stderr: "pipe" });
       await untilFaults(child.stderr);
       child.kill("SIGINT");
       const result: ChaosResult = JSON.parse(await new Response(child.stdout).text());
@@ -174,7 +174,7 @@ describe("qdfs chaos", () => {
 
       const kept = join(dir.path, readdirSync(dir.path).find((name) => name.startsWith("qdfs-chaos-")) ?? "");
       const history = join(kept, "history.ndjson");
-      const check = () => runCommand(BINARY, ["check", history]);
+      const check = () => runCommand(builtBinary(), ["check", history]);
       expect((await check()).exit).toBe(Exit.DONE);
       writeFileSync(history, withAStaleRead(readFileSync(history, "utf8")));
       const { exit, stdout } = await check();
@@ -190,7 +190,7 @@ describe("qdfs chaos", () => {
       const env = { PATH: process.env.PATH ?? "", HOME: dir.path, TMPDIR: dir.path };
       // No faults that mount something: with proxies, nobody would be left to unmount it.
       const args = ["chaos", "--duration", "10m", "--faults", "freeze,kill,cut", "--json"];
-      await using child = Bun.spawn([BINARY, ...args], { env, stdout: "ignore", stderr: "pipe" });
+      await using child = Bun.spawn([builtBinary(), ...args], { env, stdout: "ignore", stderr: "pipe" });
       await untilFaults(child.stderr);
       expect(processesOf(dir.path).length).toBeGreaterThan(1);
       child.kill("SIGKILL");

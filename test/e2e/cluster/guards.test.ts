@@ -9,7 +9,7 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { CommandResult } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -61,7 +61,7 @@ test("a member that is refused only later ends with the exit code of that refusa
   await Promise.all([other.supernode.stop(), cluster.supernode.stop(), member.stop()]);
   const port = member.ready.grpc.replace(/.*:/, ""); // the address in the map: at another one it would wait to be admitted
   const args = () => ["--port", port, "--http-port", "0", "--data", join(cluster.dir, "dn1"), "--supernode", other.address];
-  const node = new ServerProcess(BINARY, "datanode", args, join(cluster.dir, "late-node"), {});
+  const node = new ServerProcess(builtBinary(), "datanode", args, join(cluster.dir, "late-node"), {});
   await node.start(); // neither SuperNode answers yet, so it starts with the map that it has
   await other.supernode.start();
   await until(() => !node.running, "the member ends", 180_000);

@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { BINARY, PATIENCE_MS, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, until } from "../harness.ts";
 import { BUCKET, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -51,7 +51,7 @@ test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client wr
     "sh",
     "-c",
     `"$0" replace node2 & until "$0" nodes | grep -q ^dn-8; do :; done; kill -9 $!`,
-    BINARY,
+    builtBinary(),
   ]);
   expect((await interrupted).exit).toBe(0);
   expect(await type(node3, "replace-machine")).toEndWith("every file has 3 copies\n");

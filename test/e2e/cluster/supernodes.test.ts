@@ -15,7 +15,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
+import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -35,7 +35,7 @@ class Members implements AsyncDisposable {
   add(...flags: readonly string[]): ServerProcess {
     const data = join(this.#cluster.dir, `member-${this.all.length + 1}`);
     const args = (port: string) => ["--port", port, "--http-port", "0", "--data", data, ...flags];
-    const member = new ServerProcess(BINARY, "supernode", args, data, this.#cluster.env);
+    const member = new ServerProcess(builtBinary(), "supernode", args, data, this.#cluster.env);
     this.all.push(member);
     return member;
   }
@@ -119,7 +119,7 @@ describe("a secure cluster with three SuperNodes", () => {
     const standby = members.all.find((member) => member !== leader);
     const data = join(cluster.dir, "dn4");
     const flags = ["--http-port", "0", "--data", data, "--supernode", at(token, standby).env.QDFS_SUPERNODE];
-    const node = new ServerProcess(BINARY, "datanode", (port) => ["--port", port, ...flags], data, cluster.env);
+    const node = new ServerProcess(builtBinary(), "datanode", (port) => ["--port", port, ...flags], data, cluster.env);
     cluster.nodes.push(node);
     expect((await node.start()).id).toBe("dn-4");
   });
@@ -206,7 +206,7 @@ test.if(LONG).each([
   const key = recoveryKey === undefined ? [] : ["--recovery-key", recoveryKey];
   const upgrade = async (server: ServerProcess) => {
     await server.stop("SIGTERM");
-    server.binary = BINARY;
+    server.binary = builtBinary();
     await server.start();
     await cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.every((node) => node.state === "up"));
   };

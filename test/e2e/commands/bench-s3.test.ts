@@ -8,7 +8,7 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import { type BenchResult, errorsOf } from "../../../src/verify/bench/result.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, until } from "../harness.ts";
+import { builtBinary, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -33,7 +33,7 @@ describe.if(LONG)("qdfs bench --s3", () => {
     ...["bench", "--s3", `s3://${place}`, "--endpoint-url", `${s3.gateway.endpoint},${second.endpoint}`],
     ...flags.split(" "),
   ];
-  const bench = (place: string, flags: string) => runCommand(BINARY, argsOf(place, flags), { env, timeoutMs: 300_000 });
+  const bench = (place: string, flags: string) => runCommand(builtBinary(), argsOf(place, flags), { env, timeoutMs: 300_000 });
 
   async function createBucket(name: string, status: string): Promise<void> {
     await s3.send("PUT", `/${name}`);
@@ -76,7 +76,11 @@ describe.if(LONG)("qdfs bench --s3", () => {
   ] as const)("after %s, a run with %s removes its own objects, but no other one in its prefix", async (signal, flags) => {
     const bucket = flags.replace(/\W/g, "");
     await createBucket(bucket, "Enabled");
-    const child = Bun.spawn([BINARY, ...argsOf(bucket, `${flags} --duration 5m`)], { env, stdout: "ignore", stderr: "pipe" });
+    const child = Bun.spawn([builtBinary(), ...argsOf(bucket, `${flags} --duration 5m`)], {
+      env,
+      stdout: "ignore",
+      stderr: "pipe",
+    });
     const written = await until(async () => (await keysIn(bucket))[0], "the run writes");
     const foreign = `${written.split("/")[0]}/foreign1`;
     await s3.send("PUT", `/${bucket}/${foreign}`, "stays");
@@ -95,7 +99,7 @@ describe.if(LONG)("qdfs bench --s3", () => {
     expect(readFileSync(page, "utf8") + stdout).not.toMatch(/fsync|quorum|undefined/);
     writeFileSync(a, stdout);
     writeFileSync(b, JSON.stringify({ ...result, s3: { ...result.s3, bucket: "another" } }));
-    const compared = await runCommand(BINARY, ["bench", "--compare", a, b], { env });
+    const compared = await runCommand(builtBinary(), ["bench", "--compare", a, b], { env });
     expect(String(compared.stdout)).toMatch(/s3: A .*bucket=plain; B .*bucket=another.*ls perSec/s);
     expect(await keysIn("plain")).toEqual(["other"]);
   });

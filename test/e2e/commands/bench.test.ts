@@ -9,7 +9,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, countChanges, fails, isRunning, PATIENCE_MS, scratch, startCluster, until } from "../harness.ts";
+import { builtBinary, countChanges, fails, isRunning, PATIENCE_MS, scratch, startCluster, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -198,7 +198,7 @@ test("64 writers of one file get their turns", async () => {
 
 test.if(LONG)("every example of `qdfs help bench` for a cluster runs", async () => {
   using dir = scratch();
-  const env = { ...cluster.env, PATH: `${dirname(BINARY)}:${process.env.PATH}` };
+  const env = { ...cluster.env, PATH: `${dirname(builtBinary())}:${process.env.PATH}` };
   for (const [, example] of BenchCommand.usage.examples ?? []) {
     if (example.includes("--s3")) continue; // bench-s3.test.ts has a service for these
     // Long enough, and with enough files, to see that it runs.
@@ -239,7 +239,11 @@ function histogramCounts(file: string): Record<string, number> {
 function startRun(...flags: readonly string[]) {
   const load = flags.includes("--operations") ? [] : ["--only", "put", "--duration", "60s"];
   const args = ["bench", "--procs", "2", "--clients", "2", ...load, ...flags];
-  const run = Bun.spawn([BINARY, ...args], { env: { ...cluster.env, TMPDIR: cluster.dir }, stdout: "pipe", stderr: "pipe" });
+  const run = Bun.spawn([builtBinary(), ...args], {
+    env: { ...cluster.env, TMPDIR: cluster.dir },
+    stdout: "pipe",
+    stderr: "pipe",
+  });
   let seen: readonly number[] = [];
   return {
     process: run,

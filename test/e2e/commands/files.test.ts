@@ -17,7 +17,18 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-import { BINARY, bytesOf, fails, makeTree, PATIENCE_MS, putText, scratch, startSmallCluster, textOf, until } from "../harness.ts";
+import {
+  builtBinary,
+  bytesOf,
+  fails,
+  makeTree,
+  PATIENCE_MS,
+  putText,
+  scratch,
+  startSmallCluster,
+  textOf,
+  until,
+} from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -286,7 +297,7 @@ describe("Ctrl-C in a transfer", () => {
   /** Runs a command in a terminal, and presses Ctrl-C once `seen` is on it. Returns what the terminal got. */
   async function interrupted(args: readonly string[], seen: RegExp): Promise<string> {
     let text = "";
-    const child = Bun.spawn([BINARY, ...args], {
+    const child = Bun.spawn([builtBinary(), ...args], {
       env: { ...cluster.env, TERM: "xterm" },
       terminal: {
         cols: 100,

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -28,7 +28,7 @@ async function typed(script: string): Promise<{ said: string; servers: string; d
   using top = scratch();
   const cwd = join(top.path, "empty");
   mkdirSync(cwd);
-  symlinkSync(BINARY, join(top.path, "qdfs"));
+  symlinkSync(builtBinary(), join(top.path, "qdfs"));
   await using shell = Bun.spawn([...IN_NAMESPACES, `exec 2>&1\n${FUNCTIONS}\n${script}`], {
     cwd,
     env: { PATH: `${top.path}:${env.PATH}`, HOME: top.path, TREE: join(ROOT, "docs") },

@@ -6,7 +6,7 @@ import { storeLevelOf } from "../../../src/core/cluster/levels/store-level.ts";
 import { restoreStepsAfterEach, stopAfter, WATCHED } from "../../datanode/movers.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { BINARY, putText, startCluster, textOf } from "../harness.ts";
+import { builtBinary, putText, startCluster, textOf } from "../harness.ts";
 import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -38,7 +38,7 @@ test.if(LONG)("files are moved beside old servers, and old clients can use a cla
       await client.move(`/${index}`, `/${index + 1}`, { ifAbsent: true });
       expect(await codeFrom(client.remove(`/${index + 1}`, { trash: false }))).toBe("WRONG_STATE");
       await server.stop("SIGTERM");
-      server.binary = BINARY;
+      server.binary = builtBinary();
       await server.start();
       await cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.every((node) => node.state === "up"));
     }

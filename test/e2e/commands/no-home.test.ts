@@ -1,7 +1,7 @@
 /** Containers often run as a user with neither HOME nor an entry in /etc/passwd. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, readLines, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -11,10 +11,13 @@ if (!canRun) process.stderr.write("\n*** SKIPPED: cannot create user namespaces 
 
 test.if(canRun && LONG)("a server starts for a user without a home directory", async () => {
   using dir = scratch();
-  await using server = Bun.spawn([...AS_STRANGER, BINARY, "server", "data", "--port=0", "--address=127.0.0.1:0", "--json"], {
-    cwd: dir.path,
-    env: { PATH: process.env.PATH, XDG_CACHE_HOME: dir.path },
-  });
+  await using server = Bun.spawn(
+    [...AS_STRANGER, builtBinary(), "server", "data", "--port=0", "--address=127.0.0.1:0", "--json"],
+    {
+      cwd: dir.path,
+      env: { PATH: process.env.PATH, XDG_CACHE_HOME: dir.path },
+    },
+  );
   const lines: unknown[] = [];
   await readLines(server.stdout, (line) => {
     lines.push(JSON.parse(line));

@@ -9,7 +9,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { parseAddress } from "../../../src/core/base/units.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../harness.ts";
+import { builtBinary, bytesOf, PATIENCE_MS, scratch, startCluster, until } from "../harness.ts";
 import { S3Gateway } from "../s3-gateway.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -48,7 +48,7 @@ test.if(process.platform === "linux")(
     using dir = scratch();
     writeFileSync(join(dir.path, "libstdc++.so.6"), "");
     const args = ["supernode", "--port", "0", "--data", join(dir.path, "data")];
-    const { exit, stderr } = await runCommand(BINARY, args, { env: { HOME: dir.path, LD_LIBRARY_PATH: dir.path } });
+    const { exit, stderr } = await runCommand(builtBinary(), args, { env: { HOME: dir.path, LD_LIBRARY_PATH: dir.path } });
     expect([exit, stderr]).toEqual([
       Exit.LOCAL,
       expect.stringMatching(/LOCAL_FILE: this system cannot load SQLite.*libstdc\+\+6/),
@@ -62,7 +62,7 @@ const DESCRIPTORS_MAX = 512;
 /** The executable, with few file descriptors. */
 function limitedIn(dir: string): string {
   const limited = join(dir, "qdfs");
-  writeFileSync(limited, `#!/bin/sh\nexec "${prlimit}" --nofile=${DESCRIPTORS_MAX} "${BINARY}" "$@"\n`, { mode: 0o755 });
+  writeFileSync(limited, `#!/bin/sh\nexec "${prlimit}" --nofile=${DESCRIPTORS_MAX} "${builtBinary()}" "$@"\n`, { mode: 0o755 });
   return limited;
 }
 

@@ -5,7 +5,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, fails, follow, putText, startCluster, startSmallCluster, until } from "../harness.ts";
+import { builtBinary, fails, follow, putText, startCluster, startSmallCluster, until } from "../harness.ts";
 import { expectAllInOrder, SteadyWriters } from "../steady-writers.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -99,7 +99,7 @@ test.if(LONG)("a watcher can be started before the servers, but not with an addr
   await putText(cluster, "/a", "x");
   for (const servers of [[cluster.supernode], [cluster.supernode, cluster.node(0)]]) {
     for (const server of servers) await server.stop("SIGKILL");
-    const args = [BINARY, "watch", "/", "--after", "start"];
+    const args = [builtBinary(), "watch", "/", "--after", "start"];
     const watcher = Bun.spawn(args, { env: cluster.env, stdout: "pipe", stderr: "pipe" });
     endWithThisProcess(watcher);
     const next = async (stream: ReadableStream<Uint8Array>) =>

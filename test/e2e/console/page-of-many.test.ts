@@ -6,7 +6,7 @@ import { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { BROWSER, TestBrowser } from "../../frontends/console/browser.ts";
 import { fillCatalogue, SimulatedFleet } from "../../frontends/console/fleet.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -42,7 +42,7 @@ describe.if(LONG && BROWSER !== undefined)(`the page of ${NODES} DataNodes and $
     const superDataDir = join(dir.path, "super");
     fillCatalogue(superDataDir, paths());
     const superFlags = ["--expect", String(NODES)];
-    cluster = await LocalCluster.start({ binary: BINARY, nodes: 0, wait: false, superDataDir, superFlags });
+    cluster = await LocalCluster.start({ binary: builtBinary(), nodes: 0, wait: false, superDataDir, superFlags });
     fleet = await SimulatedFleet.join(cluster.supernode.ready.grpc, NODES);
     await cluster.waitFor(({ state, files }) => state === "ok" && files === FILES, PATIENCE_MS);
     browser = await TestBrowser.start();

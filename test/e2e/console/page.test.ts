@@ -12,7 +12,7 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { BROWSER, flawsOf, isTooWide, type Look, TestBrowser } from "../../frontends/console/browser.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, bytesOf, putText, scratch, startCluster, textOf, until } from "../harness.ts";
+import { builtBinary, bytesOf, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 
@@ -241,7 +241,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
       expect(head.status).toBe(200);
 
       const env = { ...secure.env, QDFS_SUPERNODE: token };
-      const command = Bun.spawn([BINARY, "console", "--json"], { env, stdout: "pipe", stderr: "ignore" });
+      const command = Bun.spawn([builtBinary(), "console", "--json"], { env, stdout: "pipe", stderr: "ignore" });
       endWithThisProcess(command);
       const { value } = await command.stdout.getReader().read();
       const { link }: { readonly link: string } = JSON.parse(new TextDecoder().decode(value));

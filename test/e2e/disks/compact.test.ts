@@ -7,7 +7,7 @@ import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
-import { BINARY, until } from "../harness.ts";
+import { builtBinary, until } from "../harness.ts";
 import { FIFTH_RELEASE, releaseOf } from "../old-release.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
@@ -21,7 +21,7 @@ test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and 0.4.0 o
     const database = join(directory, "dn1", "node.db");
     writeFileSync(keyFile, randomBytes(32), { mode: 0o600 });
     const flags = isEncrypted ? ["--encrypt", "--key-file", keyFile] : [];
-    const compact = () => Bun.spawn([BINARY, "compact", directory, ...flags], { stderr: "pipe" });
+    const compact = () => Bun.spawn([builtBinary(), "compact", directory, ...flags], { stderr: "pipe" });
     const Body = randomBytes(60_000);
     const keys = Array.from({ length: 600 }, (_, at) => `${at}`);
     const old = releaseOf(FIFTH_RELEASE.commit);

@@ -7,7 +7,7 @@ import type { Ready } from "../../../src/host/supervisor/child-protocol.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, fails, isRunning, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
+import { builtBinary, fails, isRunning, PATIENCE_MS, putText, startCluster, textOf, until } from "../harness.ts";
 
 setDefaultTimeout(600_000);
 
@@ -39,7 +39,7 @@ async function awaited<Found>(look: () => Found | false | undefined, what: strin
 /** Starts one command for these directories. Resolves when all of them are served. */
 async function serve(dirs: readonly string[], ...flags: readonly string[]): Promise<readonly Ready[]> {
   const args = ["--port", "0", ...dirs.flatMap((dir) => ["--data", dir]), ...flags];
-  server = new ServerProcess(BINARY, "datanode", () => args, join(cluster.dir, "server"), cluster.env);
+  server = new ServerProcess(builtBinary(), "datanode", () => args, join(cluster.dir, "server"), cluster.env);
   await server.start();
   const ready = await awaited(() => readyLines().length >= dirs.length && readyLines(), "a ready line for each disk");
   await cluster.waitFor(({ state }) => state === "ok");
@@ -149,7 +149,7 @@ test.if(LONG)(
       ["c", d4],
     ] as const) {
       const args = ["--port", "0", "--data", dir, "--host-id", hostId];
-      const other = new ServerProcess(BINARY, "datanode", () => args, `${dir}-log`, cluster.env);
+      const other = new ServerProcess(builtBinary(), "datanode", () => args, `${dir}-log`, cluster.env);
       others.defer(async () => void (await other.stop()));
       await other.start();
     }

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statS
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { BINARY, PATIENCE_MS, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, until } from "../harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { newSecret, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
@@ -183,7 +183,7 @@ test.if(WITH_MACHINES && process.getuid?.() === 0)(
     await using network = await TestNetwork.create(1);
     const [machine] = network.machines;
     const binary = join(machine.disks, "qdfs");
-    cpSync(BINARY, binary);
+    cpSync(builtBinary(), binary);
     const disks = [1, 2].map((at) => join(network.mount, `disk${at}`));
     await machine.exec(["install", "-d", "-o", "1234", "-m", "755", ...disks]);
     const as = (user: number) => ["setpriv", "--reuid", `${user}`, "--regid", `${user}`, "--clear-groups", binary];

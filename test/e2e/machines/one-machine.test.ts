@@ -11,7 +11,7 @@ import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../../frontends/console/browser.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
 import { freePorts } from "../typed.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -25,7 +25,7 @@ type Key = typeof FIRST;
 type Line = Ready & S3Access & { supernode: string; processes: Ready[]; s3: S3Access; console: string };
 
 async function start(home: string, args: readonly string[], env: Record<string, string> = {}) {
-  const child = Bun.spawn([BINARY, ...args, "--json"], { env: { HOME: home, ...env }, stdout: "pipe", stderr: "pipe" });
+  const child = Bun.spawn([builtBinary(), ...args, "--json"], { env: { HOME: home, ...env }, stdout: "pipe", stderr: "pipe" });
   endWithThisProcess(child);
   const first = Promise.withResolvers<Line>();
   let said = "";
@@ -91,9 +91,10 @@ test.concurrent("others reach only S3 and the page, buckets exist at once, and h
 
   const routes = ["live", "ready", "cluster", "cluster/read", "cluster?maintenance=true"];
   const health = () => Promise.all(routes.map((route) => statusOf(`${endpoint}/minio/health/${route}`, { method: "HEAD" })));
-  const check = async () => (await runCommand(BINARY, ["health"], { env: { ...env, HTTP_PROXY: "http://127.0.0.1:1" } })).exit;
+  const check = async () =>
+    (await runCommand(builtBinary(), ["health"], { env: { ...env, HTTP_PROXY: "http://127.0.0.1:1" } })).exit;
   expect(await check()).toBe(0);
-  expect((await runCommand(BINARY, ["health", endpoint])).exit).toBe(0);
+  expect((await runCommand(builtBinary(), ["health", endpoint])).exit).toBe(0);
   expect(await health()).toEqual([200, 200, 200, 200, 412]);
   const pid = one.processes[1]?.pid ?? Number.NaN;
   process.kill(pid, "SIGSTOP");
@@ -167,7 +168,7 @@ test.concurrent.if(LONG)("the command line makes a bucket, a key and a link, and
   await using one = await up(dir.path, [], envOf(FIRST));
   const { endpoint } = one.s3;
   const run = (line: string, env = {}) =>
-    runCommand(BINARY, line.split(" "), { env: { HOME: dir.path, QDFS_SUPERNODE: one.supernode, ...env } });
+    runCommand(builtBinary(), line.split(" "), { env: { HOME: dir.path, QDFS_SUPERNODE: one.supernode, ...env } });
   expect(String((await run("bucket create photos --quota 1GiB")).stdout)).toMatch(/^photos +none +off +1.0 GiB/m);
   const limited = await run("key create --role writer --prefix /photos");
   expect(limited.stderr).toContain("each S3 key may read and write all buckets");
@@ -216,7 +217,7 @@ test("MinIO's command and variables start a server, and `qdfs s3` finds it throu
   expect([status, headers.get("access-control-allow-origin")]).toEqual([200, "*"]);
   expect(server.said()).toContain("no effect on qdfs: MINIO_UPDATE");
 
-  await runCommand(BINARY, ["cluster", "add", "home", server.supernode], { env: { HOME: dir.path } });
+  await runCommand(builtBinary(), ["cluster", "add", "home", server.supernode], { env: { HOME: dir.path } });
   await using gateway = await start(dir.path, ["s3", "--port", "0"]);
   expect(await statusOf(`${gateway.endpoint}/two/a`)).toBe(200);
   expect(await statusOf(`${gateway.endpoint}/minio/health/cluster?maintenance=true`)).toBe(200);
@@ -225,7 +226,7 @@ test("MinIO's command and variables start a server, and `qdfs s3` finds it throu
 test("an incomplete directory of MinIO is refused, and stays as it is", async () => {
   using dir = scratch();
   mkdirSync(join(dir.path, ".minio.sys"));
-  const { exit, stderr } = await runCommand(BINARY, ["server", dir.path, "--address", "127.0.0.1:0"], {
+  const { exit, stderr } = await runCommand(builtBinary(), ["server", dir.path, "--address", "127.0.0.1:0"], {
     env: { HOME: dir.path },
   });
   expect([exit, stderr]).toEqual([7, expect.stringContaining("qdfs import")]);
@@ -238,14 +239,16 @@ test.concurrent("two directories make a secure cluster with two copies, which th
   const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1", "--bucket", "photos"];
   await using server = await start(dir.path, ["server", join(dir.path, "disk{1...2}"), ...flags], envOf(FIRST));
   expect(await put(server.s3.endpoint, "photos/a", FIRST)).toBe(200);
-  const status = (env) => runCommand(BINARY, ["status", "--json"], { env: { HOME: dir.path, ...env } });
+  const status = (env) => runCommand(builtBinary(), ["status", "--json"], { env: { HOME: dir.path, ...env } });
   const [owner, other] = await Promise.all([
     status({ QDFS_SERVER_DIR: join(dir.path, "disk2") }),
     status({ QDFS_SUPERNODE: `127.0.0.1:${port}` }),
   ]);
   expect(JSON.parse(owner.stdout.toString())).toMatchObject({ state: "ok", quorum: { n: 2 } });
   expect(other.stderr).toContain("ACCESS_DENIED");
-  const up = await runCommand(BINARY, ["up", "--data", join(dir.path, "disk1"), "--port", "0"], { env: { HOME: dir.path } });
+  const up = await runCommand(builtBinary(), ["up", "--data", join(dir.path, "disk1"), "--port", "0"], {
+    env: { HOME: dir.path },
+  });
   expect(up.stderr).toContain("is one directory of a larger cluster");
 });
 
@@ -256,7 +259,7 @@ test.concurrent("the open cluster of an interrupted first start, which has no Da
   await (await start(dir.path, open))[Symbol.asyncDispose]();
   const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1"];
   await using _ = await start(dir.path, ["server", `http://localhost${dir.path}/disk`, ...flags]);
-  const { stderr } = await runCommand(BINARY, ["nodes", "--supernode", `127.0.0.1:${port}`], { env: { HOME: dir.path } });
+  const { stderr } = await runCommand(builtBinary(), ["nodes", "--supernode", `127.0.0.1:${port}`], { env: { HOME: dir.path } });
   expect(stderr).toContain("ACCESS_DENIED");
 });
 
@@ -279,7 +282,7 @@ test("a secure cluster starts from one file, with no token in an output or a pro
   }
   await using datanode = await start(dir.path, ["datanode"], env);
   const run = async (args: string[], more = {}, stdin = "") =>
-    (await runCommand(BINARY, args, { env: { HOME: dir.path, ...more }, stdin })).exit;
+    (await runCommand(builtBinary(), args, { env: { HOME: dir.path, ...more }, stdin })).exit;
   expect(await run(["put", "-", "/a", "--wait", "5m"], { QDFS_SUPERNODE_FILE: at("admin") })).toBe(0);
   expect(await run(["login", "-"], {}, readFileSync(at("admin"), "utf8"))).toBe(0);
   expect([await run(["cat", "/a"]), await run(["health"], env)]).toEqual([0, 0]);
@@ -292,7 +295,7 @@ test("a DataNode that waits to be admitted is alive, but not ready", async () =>
   using dir = scratch();
   const port = await freePort();
   const args = ["datanode", "--data", dir.path, "--port", "0", "--http-port", `${port}`, "--supernode", "127.0.0.1:1"];
-  const child = Bun.spawn([BINARY, ...args], { env: {}, stderr: "ignore" });
+  const child = Bun.spawn([builtBinary(), ...args], { env: {}, stderr: "ignore" });
   endWithThisProcess(child);
   try {
     // A connection is not enough, because the command first opens the port briefly to see whether it is free.

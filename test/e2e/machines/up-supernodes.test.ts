@@ -7,12 +7,12 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
-import { BINARY, PATIENCE_MS, readLines, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch } from "../harness.ts";
 
 setDefaultTimeout(4 * PATIENCE_MS);
 
 async function up(home: string, ...flags: string[]) {
-  const args = [BINARY, "up", "--port", "0", "--nodes", "1", "--data", join(home, "data"), "--json", ...flags];
+  const args = [builtBinary(), "up", "--port", "0", "--nodes", "1", "--data", join(home, "data"), "--json", ...flags];
   const child = Bun.spawn(args, { env: { HOME: home }, stdout: "pipe", stderr: "pipe" });
   endWithThisProcess(child);
   const said: string[] = [];
@@ -22,7 +22,7 @@ async function up(home: string, ...flags: string[]) {
     void errors.then(() => reject(new Error(said.join("\n"))));
   });
   const env = { HOME: home, QDFS_SUPERNODE: ready.supernode };
-  const run = (...words: string[]) => runCommand(BINARY, words, { env, stdin: "content" });
+  const run = (...words: string[]) => runCommand(builtBinary(), words, { env, stdin: "content" });
   const json = async (...words: string[]) => {
     const { stdout, stderr } = await run(...words, "--json");
     if (stdout.length === 0) throw new Error(stderr);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -24,12 +24,15 @@ function clusterIn(path: string, port: number) {
     start: async (...flags: readonly string[]): Promise<void> => {
       await stop();
       const args = ["--data", data, "--port", `${port}`, "--no-s3", ...flags];
-      up = new ServerProcess(BINARY, "up", () => args, join(path, "up"), env);
+      up = new ServerProcess(builtBinary(), "up", () => args, join(path, "up"), env);
       await up.start();
     },
     /** What a command prints. It must succeed. */
     run: async (args: readonly string[], supernode = `127.0.0.1:${port}`, stdin = ""): Promise<string> => {
-      const { exit, stdout, stderr } = await runCommand(BINARY, args, { stdin, env: { ...env, QDFS_SUPERNODE: supernode } });
+      const { exit, stdout, stderr } = await runCommand(builtBinary(), args, {
+        stdin,
+        env: { ...env, QDFS_SUPERNODE: supernode },
+      });
       expect([exit, stderr]).toEqual([0, exit === 0 ? stderr : ""]);
       return stdout.toString();
     },

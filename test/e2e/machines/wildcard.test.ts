@@ -1,7 +1,7 @@
 /** Servers on 0.0.0.0, in a network namespace of their own. Needs root or user namespaces. */
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { OWN_NAMESPACES, withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
-import { BINARY, PATIENCE_MS, scratch } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, scratch } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -30,7 +30,7 @@ test.if(canRun)("servers on 0.0.0.0 find their addresses, and those that nobody 
   using dir = scratch();
   await using run = Bun.spawn([...IN_ITS_OWN, SCRIPT], {
     cwd: dir.path,
-    env: { ...env, HOME: dir.path, QDFS: BINARY },
+    env: { ...env, HOME: dir.path, QDFS: builtBinary() },
     stdout: "pipe",
   });
   const lines = (await run.stdout.text()).trim().split("\n");

@@ -10,7 +10,7 @@ import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, isRunning, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
+import { builtBinary, isRunning, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -19,7 +19,7 @@ const KEY = { accessKeyId: "root", secretAccessKey: "secret-of-root" };
 /** So many connections miss one of three gateways once in 10,000 runs, and then only test less. */
 const MANY = 24;
 
-async function start(home, args, more = {}, binary = BINARY) {
+async function start(home, args, more = {}, binary = builtBinary()) {
   const env = { HOME: home, MINIO_ROOT_USER: KEY.accessKeyId, MINIO_ROOT_PASSWORD: KEY.secretAccessKey, ...more };
   const flags = ["--data", join(home, "data"), "--nodes", "1", "--port", "0", "--gateways", "3", "--json"];
   const child = Bun.spawn([binary, ...args, ...flags], { env, stdout: "pipe", stderr: "pipe" });
@@ -134,7 +134,7 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
   test.if(LONG)("a revocation and a quota hold at every gateway after a second", async () => {
     const env = { HOME: dir.path, QDFS_SUPERNODE: server.supernode };
     const run = async (line) => {
-      const { exit, stdout } = await runCommand(BINARY, line.split(" "), { env });
+      const { exit, stdout } = await runCommand(builtBinary(), line.split(" "), { env });
       expect(exit).toBe(0);
       await Bun.sleep(1_100); // the promised second
       return String(stdout);
@@ -154,7 +154,7 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
 
   test("a second server cannot have the port, and no command line shows a secret", async () => {
     const flags = ["--supernode", server.supernode, "--port", new URL(server.endpoint).port, "--gateways", "2"];
-    const second = await runCommand(BINARY, ["s3", ...flags], { env: { HOME: dir.path } });
+    const second = await runCommand(builtBinary(), ["s3", ...flags], { env: { HOME: dir.path } });
     expect(second.stderr).toContain("is in use");
     const words = server.gateways().map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(1, -1));
     expect(words).toEqual(Array(2).fill(["s3", expect.stringMatching(/^--memory=\d+$/), "--json"]));
@@ -256,7 +256,7 @@ test.if(IS_LINUX && LONG)(
   async () => {
     using dir = scratch();
     const binary = join(dir.path, "qdfs");
-    copyFileSync(BINARY, binary);
+    copyFileSync(builtBinary(), binary);
     await using server = await start(dir.path, ["server", "--address", "127.0.0.1:0", "--bucket", "data"], {}, binary);
     rmSync(binary);
     writeFileSync(binary, "#!/bin/sh\nexit 1\n", { mode: 0o755 });

@@ -15,7 +15,7 @@ import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
@@ -46,7 +46,7 @@ async function openSite(outer: AsyncDisposableStack, data: string, { port = 0, f
     AWS_SECRET_ACCESS_KEY: key.secretKey,
   };
   const spawn = (...args: string[]) => {
-    const child = Bun.spawn([BINARY, ...args], { env, stdout: "pipe", stderr: "pipe" });
+    const child = Bun.spawn([builtBinary(), ...args], { env, stdout: "pipe", stderr: "pipe" });
     endWithThisProcess(child);
     stack.defer(async () => {
       child.kill("SIGTERM");

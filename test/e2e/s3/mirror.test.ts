@@ -22,7 +22,7 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, fails, PATIENCE_MS, readLines, scratch, startCluster, textOf, until } from "../harness.ts";
+import { builtBinary, fails, PATIENCE_MS, readLines, scratch, startCluster, textOf, until } from "../harness.ts";
 import { FOURTH_RELEASE, releaseOf, THIRD_RELEASE } from "../old-release.ts";
 import { S3Gateway } from "../s3-gateway.ts";
 
@@ -56,7 +56,7 @@ async function openLink(port: number) {
   return { endpoint: `http://127.0.0.1:${server.address().port}`, cut, [Symbol.dispose]: () => [cut(true), server.close()] };
 }
 
-async function qdfsSource(stack: AsyncDisposableStack, binary = BINARY) {
+async function qdfsSource(stack: AsyncDisposableStack, binary = builtBinary()) {
   const cluster = stack.use(await startCluster({ ...ONE_NODE, binary, superFlags: ["--secure"] }));
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);
   const [writer] = await cluster.rows(["token", "create", "--s3", "--role", "writer"]);
@@ -88,7 +88,11 @@ function s3Of(stack: AsyncDisposableStack, endpoint: string, { accessKey, secret
 const keysOf = ({ accessKey, secretKey }) => ({ AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey });
 
 function spawn(stack: AsyncDisposableStack, args: readonly string[], env) {
-  const child = Bun.spawn([BINARY, ...args], { env, stdout: "pipe", stderr: process.env.QDFS_DEBUG ? "inherit" : "ignore" });
+  const child = Bun.spawn([builtBinary(), ...args], {
+    env,
+    stdout: "pipe",
+    stderr: process.env.QDFS_DEBUG ? "inherit" : "ignore",
+  });
   endWithThisProcess(child);
   stack.defer(async () => void (await [child.kill("SIGTERM"), child.exited][1]));
   return child;
@@ -240,7 +244,7 @@ test.if(LONG)(
     const superFlags = ["--keep-versions", "0", "--tombstone-grace", "1s"];
     const copy = stack.use(await startCluster({ ...ONE_NODE, superFlags, binary: releaseOf(FOURTH_RELEASE.commit) }));
     const env = { ...copy.env, ...keysOf(source.reader) };
-    const run = (...args: string[]) => runCommand(BINARY, args, { env });
+    const run = (...args: string[]) => runCommand(builtBinary(), args, { env });
     const mirror = ["mirror", `${source.endpoint}/photos`, "--max-delete", "100", "-q"];
     const client = await connect({ addresses: [copy.address], cacheDir: null });
     stack.defer(() => client.close());
@@ -252,7 +256,7 @@ test.if(LONG)(
     for (const server of [copy.supernode, copy.node(0)]) {
       expect((await run(...mirror, "--keep", "7d")).exit).toBe(4);
       await server.stop("SIGTERM");
-      server.binary = BINARY;
+      server.binary = builtBinary();
       await server.start();
       await copy.waitFor(({ state }) => state === "ok");
     }

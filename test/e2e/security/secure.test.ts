@@ -19,7 +19,7 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { BINARY, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
+import { builtBinary, fails, PATIENCE_MS, putText, scratch, startCluster, textOf, until } from "../harness.ts";
 import { Intruder, stolenFrom } from "../intruder.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
@@ -204,7 +204,7 @@ test.if(LONG)("the list of processes shows no token of a cluster that `qdfs up` 
   using files = scratch();
   const env = { HOME: files.path, PATH: process.env.PATH ?? "" };
   const args = ["up", "--secure", "--temp", "--no-s3", "--port", "0", "--json"];
-  const up = Bun.spawn([BINARY, ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
+  const up = Bun.spawn([builtBinary(), ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
   endWithThisProcess(up);
   let said = "";
   for await (const piece of up.stdout.pipeThrough(new TextDecoderStream())) {
@@ -227,7 +227,7 @@ test.if(process.platform === "linux")("the first start prints the commands for a
   const env = { HOME: files.path, PATH: process.env.PATH ?? "", NO_COLOR: "1" };
   const dir = (name: string) => join(files.path, name);
   const args = ["--host", "127.0.0.2", "--port", "0", "--secure", "--data", dir("super")];
-  const superNode = Bun.spawn([BINARY, "supernode", ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
+  const superNode = Bun.spawn([builtBinary(), "supernode", ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
   endWithThisProcess(superNode);
   const nodes: ServerProcess[] = [];
   try {
@@ -240,11 +240,11 @@ test.if(process.platform === "linux")("the first start prints the commands for a
     const [, toJoin = ""] = /^ {2}qdfs datanode (.+)$/m.exec(said) ?? [];
     for (const host of ["127.0.0.2", "127.0.0.3", "127.0.0.4"]) {
       const words = toJoin.replace("DIR", dir(host)).replace("HOST", host).split(" ");
-      const node = new ServerProcess(BINARY, "datanode", (port) => [...words, "--port", port], dir(`log-${host}`), env);
+      const node = new ServerProcess(builtBinary(), "datanode", (port) => [...words, "--port", port], dir(`log-${host}`), env);
       nodes.push(node);
       await node.start();
     }
-    const qdfs = async (...typed: string[]) => await runCommand(BINARY, typed, { env, stdin: "from anywhere" });
+    const qdfs = async (...typed: string[]) => await runCommand(builtBinary(), typed, { env, stdin: "from anywhere" });
     expect((await qdfs("login", token)).stdout.toString()).toContain("All commands use it from now on");
     expect((await qdfs("put", "-", "/a", "--wait", "1m")).exit).toBe(Exit.DONE);
     expect((await qdfs("nodes")).stdout.toString()).toMatch(/127\.0\.0\.2:.*127\.0\.0\.3:.*127\.0\.0\.4:/s);

@@ -5,7 +5,7 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf } from "../harness.ts";
+import { builtBinary, bytesOf, fails, PATIENCE_MS, putText, startCluster, textOf } from "../harness.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -20,7 +20,7 @@ class Load implements AsyncDisposable {
     const operations = ["--operations", "get=5,put=3,rm,create,replace,restore,ls", "--files", "20", "--size", "1KiB-200KiB"];
     const args = ["bench", ...operations, "--rate", "30", "--duration", "1h", "--check", "--json"];
     const env = { ...cluster.env, ...as(supernode).env };
-    this.#process = Bun.spawn([BINARY, ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
+    this.#process = Bun.spawn([builtBinary(), ...args], { env, stdin: "ignore", stdout: "pipe", stderr: "inherit" });
   }
 
   async end() {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, PATIENCE_MS, startCluster } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, startCluster } from "../harness.ts";
 import { FOURTH_RELEASE, releaseOf, SECOND_RELEASE } from "../old-release.ts";
 import { S3Gateway } from "../s3-gateway.ts";
 
@@ -43,20 +43,20 @@ test.if(LONG)(
     await using cluster = await startCluster({ binary: releaseOf(FOURTH_RELEASE.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
     const { env } = cluster;
     const today = async (...words: string[]) =>
-      JSON.parse(String((await runCommand(BINARY, [...words, "--json"], { env })).stdout));
+      JSON.parse(String((await runCommand(builtBinary(), [...words, "--json"], { env })).stdout));
     await cluster.ok(["bucket", "create", "team", "--versions", "on", "--quota", "10"]);
     await using old = await S3Gateway.start(cluster);
     await old.send("PUT", "/team/a", { body: "12345678" });
     await old.send("DELETE", "/team/a");
     for (const words of [["du"], ["bucket", "ls"]])
       expect(await today(...words)).toMatchObject({ currentBytes: 0, oldVersionBytes: 8, trashBytes: 0 });
-    const { stdout } = await runCommand(BINARY, ["du", "--reclaimable"], { env });
+    const { stdout } = await runCommand(builtBinary(), ["du", "--reclaimable"], { env });
     expect(String(stdout)).toContain("includes 8 B of old versions behind delete markers");
     expect((await today("doctor")).findings.map(({ kind }) => kind)).toContain("quota-misses-versions");
 
     await today("bucket", "set", "team", "--quota", "10");
     await cluster.ok(["bucket", "set", "team", "--public", "read"]);
-    await using gateway = await S3Gateway.start({ binary: BINARY, env });
+    await using gateway = await S3Gateway.start({ binary: builtBinary(), env });
     expect((await gateway.send("PUT", "/team/b", { body: "12345678" })).status).toBe(403);
     expect((await old.send("PUT", "/team/b", { body: "12345678" })).status).toBe(200);
   },

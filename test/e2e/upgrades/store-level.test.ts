@@ -10,7 +10,7 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import { LONG } from "../../support/long.ts";
-import { BINARY, putText, startCluster, textOf, until } from "../harness.ts";
+import { builtBinary, putText, startCluster, textOf, until } from "../harness.ts";
 import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
@@ -58,12 +58,12 @@ test.if(LONG).each([
   await cluster.ok(["backup", join(cluster.dir, "before.backup")]);
   for (const server of [...cluster.nodes, cluster.supernode]) {
     await expect(raise(cluster)).rejects.toMatchObject({ code: "WRONG_STATE" });
-    await restart(cluster, server, BINARY);
+    await restart(cluster, server, builtBinary());
   }
   for (const server of [cluster.node(0), cluster.supernode]) {
     await restart(cluster, server, old);
     await expect(raise(cluster)).rejects.toMatchObject({ code: "WRONG_STATE" });
-    await restart(cluster, server, BINARY);
+    await restart(cluster, server, builtBinary());
   }
   await cluster.supernode.stop("SIGTERM");
   cpSync(join(cluster.dir, "super"), join(cluster.dir, "copy"), { recursive: true });
@@ -76,7 +76,7 @@ test.if(LONG).each([
       ),
     "the SuperNode has heard all DataNodes",
   );
-  const { stdout } = await runCommand(BINARY, ["status", "--json"], { env: cluster.env });
+  const { stdout } = await runCommand(builtBinary(), ["status", "--json"], { env: cluster.env });
   expect(JSON.parse(stdout.toString()).storeLevel).toBe(STORE_LEVEL);
   await cluster.ok(["backup", join(cluster.dir, "after.backup")]);
 
@@ -87,7 +87,7 @@ test.if(LONG).each([
     await server.stop(index % 2 === 0 ? "SIGKILL" : "SIGTERM");
     server.binary = old;
     await expect(server.start()).rejects.toThrow("of a newer qdfs");
-    server.binary = BINARY;
+    server.binary = builtBinary();
     if (server !== cluster.supernode) addFieldToHeads(join(cluster.dir, `dn${index + 1}`));
     await server.start();
   }

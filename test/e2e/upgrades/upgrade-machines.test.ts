@@ -2,7 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { MinioWriter } from "../../host/minio/writer.ts";
-import { BINARY, PATIENCE_MS, until } from "../harness.ts";
+import { builtBinary, PATIENCE_MS, until } from "../harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_ENV, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { FIFTH_RELEASE, FOURTH_RELEASE, releaseOf } from "../old-release.ts";
@@ -61,7 +61,7 @@ test.if(WITH_MACHINES).each([
     await node1.ok(["user", "add", ADDED_WRITER.accessKey, "--policy", "readwrite", "--secret-key-file", "-"], {
       stdin: ADDED_WRITER.secretKey,
     });
-    for (const binary of [BINARY, old]) {
+    for (const binary of [builtBinary(), old]) {
       await objects.putSome(node1);
       await restart(node1, binary, [directory]);
       await objects.compare(node1);
@@ -71,7 +71,7 @@ test.if(WITH_MACHINES).each([
     await Promise.all(cluster.map((machine) => restart(machine, old, network.list(3))));
     await untilSettled(node3, 3);
     await mirrorWith(old);
-    for (const binary of [BINARY, old]) {
+    for (const binary of [builtBinary(), old]) {
       for (const machine of cluster) {
         const writer = objects.keepWriting(cluster.filter((other) => other !== machine));
         await restart(machine, binary, network.list(3));

@@ -16,7 +16,7 @@ import type { BenchResult } from "../../../src/verify/bench/result.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
-import { BINARY, bytesOf, startCluster } from "../harness.ts";
+import { builtBinary, bytesOf, startCluster } from "../harness.ts";
 import { FIRST_RELEASE, releaseOf, SECOND_RELEASE, THIRD_RELEASE } from "../old-release.ts";
 import { S3Gateway } from "../s3-gateway.ts";
 
@@ -66,7 +66,7 @@ function startLoad(cluster: LocalCluster, binary: string, operations: readonly s
   };
 }
 
-async function upgrade(cluster: LocalCluster, server: ServerProcess, binary = BINARY): Promise<void> {
+async function upgrade(cluster: LocalCluster, server: ServerProcess, binary = builtBinary()): Promise<void> {
   await server.stop("SIGTERM");
   server.binary = binary;
   await server.start();
@@ -82,8 +82,8 @@ async function exchange(cluster: LocalCluster, old: string, directory: string): 
     return stdout;
   };
   for (const [writer, reader, seed] of [
-    [old, BINARY, 1],
-    [BINARY, old, 2],
+    [old, builtBinary(), 1],
+    [builtBinary(), old, 2],
   ] as const)
     for (const sizeBytes of [3000, 5 * 2 ** 20]) {
       const [path, content] = [`${directory}/${sizeBytes}`, bytesOf(sizeBytes, seed)];
@@ -185,9 +185,9 @@ for (const { commit, level, kind, flags, hasS3 } of STARTS)
     await using oldGateway = hasS3 ? await startGateway(cluster, isSecure) : undefined;
     const firstId = oldGateway && (await putVersions(oldGateway));
 
-    cluster.binary = BINARY;
+    cluster.binary = builtBinary();
     using oldLoad = startLoad(cluster, old, OLD_LOAD);
-    using newLoad = startLoad(cluster, BINARY, NEW_LOAD);
+    using newLoad = startLoad(cluster, builtBinary(), NEW_LOAD);
     for (const [step, server] of [cluster.supernode, ...cluster.nodes].entries()) {
       expect(await levelIn(cluster)).toBe(level);
       await upgrade(cluster, server);
@@ -272,7 +272,7 @@ test.if(LONG && canMount).each([
     expect((await oldGateway.send("PUT", "/bucket?policy", { body: JSON.stringify(POLICY) })).status).toBe(204);
     await cluster.ok(["storage", "set", "2+1", "--accept-risk", "--until-done"]);
 
-    cluster.binary = BINARY;
+    cluster.binary = builtBinary();
     const servers = [...cluster.supernodes, ...cluster.nodes];
     using load = startLoad(cluster, old, NEW_LOAD);
     for (const [step, server] of servers.entries()) {
@@ -294,7 +294,7 @@ test.if(LONG && canMount).each([
     // Upgrades, starts and reads have raised no store level.
     cluster.binary = old;
     for (const server of servers.toReversed()) await upgrade(cluster, server, old);
-    await exchange(cluster, BINARY, "/after");
+    await exchange(cluster, builtBinary(), "/after");
     await using lastMount = await TestMount.start(cluster, "/mounted");
     expectWrittenThroughMount(lastMount.path);
     await expectVersions(oldGateway, firstId);

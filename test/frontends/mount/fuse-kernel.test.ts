@@ -6,7 +6,7 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { mountAt } from "../../../src/frontends/mount/fuse/mount-table.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { BINARY, bytesOf, fails, isRunning, PATIENCE_MS, startCluster, textOf, until } from "../../e2e/harness.ts";
+import { builtBinary, bytesOf, fails, isRunning, PATIENCE_MS, startCluster, textOf, until } from "../../e2e/harness.ts";
 import { canMount, MountPoint, TestMount } from "./harness.ts";
 
 describe.if(canMount)("a mount", () => {
@@ -121,7 +121,7 @@ describe.if(canMount)("a mount", () => {
     await using point = new MountPoint();
     await cluster.ok(["put", "-", "/shared/for-fstab"], { stdin: "here" });
     const helper = join(cluster.dir, "mount.qdfs");
-    fs.symlinkSync(BINARY, helper);
+    fs.symlinkSync(builtBinary(), helper);
     const result = await runCommand(helper, ["qdfs:/shared/", point.path, "-v", "-o", "ro,_netdev"], { env: cluster.env });
     expect(result).toMatchObject({ exit: 0, stderr: "" });
     expect(mountAt(point.path)).toMatchObject({ source: "qdfs:/shared/", type: "fuse.qdfs" });

@@ -3,7 +3,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { runCommand } from "../../../src/tools/run-command.ts";
-import { BINARY, PATIENCE_MS, startSmallCluster, textOf, until } from "../../e2e/harness.ts";
+import { builtBinary, PATIENCE_MS, startSmallCluster, textOf, until } from "../../e2e/harness.ts";
 import { MockBucket } from "../../frontends/s3/mock-bucket.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
@@ -48,7 +48,9 @@ test.if(LONG)("qdfs server is live but answers 503 while it copies, and then ser
 test("a dry run needs no cluster, and lists what cannot be copied", async () => {
   const minio = sample();
   minio.object("dn1/packed", { body: "x", internal: { "X-Minio-Internal-compression": "s2" } });
-  const { exit, stdout, stderr } = await runCommand(BINARY, ["import", "--dry-run", minio.root], { env: { HOME: newDir() } });
+  const { exit, stdout, stderr } = await runCommand(builtBinary(), ["import", "--dry-run", minio.root], {
+    env: { HOME: newDir() },
+  });
   expect([exit, stdout.toString()]).toEqual([4, expect.stringContaining("copy dn1: 2 objects")]);
   expect(stderr).toContain("cannot copy the object dn1/packed: it is compressed");
   expect(readdirSync(minio.root).sort()).toEqual([".minio.sys", "dn1"]);
@@ -92,7 +94,7 @@ test.if(LONG)("qdfs import --left-out fetches what the move has recorded, except
   await using server = await launch(minio.root, ["--leave-out"]);
   const { supernode } = await server.ready;
   const env = { HOME: newDir(), QDFS_SUPERNODE: supernode, AWS_ACCESS_KEY_ID: "key", AWS_SECRET_ACCESS_KEY: "secret" };
-  const qdfs = async (...words: string[]) => await Bun.$`${BINARY} ${words} 2>&1`.env(env).nothrow().text();
+  const qdfs = async (...words: string[]) => await Bun.$`${builtBinary()} ${words} 2>&1`.env(env).nothrow().text();
   expect(await qdfs("doctor")).toContain("qdfs import --left-out URL");
   await send(server, "DELETE", "old/deleted");
   await send(server, "DELETE", "old/version", { query: `versionId=${uuid(1)}` });

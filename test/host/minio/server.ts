@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
-import { BINARY, isRunning, readLines, until } from "../../e2e/harness.ts";
+import { builtBinary, isRunning, readLines, until } from "../../e2e/harness.ts";
 
 export const ROOT_KEY = { accessKey: "reference", secretKey: "reference-secret" };
 
 /** Returns at once. `ready` rejects with the standard error if the process ends first. */
-export async function launch(root: string, flags: readonly string[] = [], binary = BINARY, variables = {}) {
+export async function launch(root: string, flags: readonly string[] = [], binary = builtBinary(), variables = {}) {
   const address = `127.0.0.1:${await freePort()}`;
   const env = {
     HOME: `${root}/.qdfs/home`,

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { sealBody } from "../../../src/frontends/s3/admin/sealed-body.ts";
-import { BINARY, PATIENCE_MS, until } from "../../e2e/harness.ts";
+import { builtBinary, PATIENCE_MS, until } from "../../e2e/harness.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
@@ -70,14 +70,14 @@ test.if(LONG).each([
   const expected = heard.splice(0).map((line) => line.replace(/old$/, "new"));
   const expectOtherKeysRefused = async (): Promise<void> => {
     for (const MINIO_KMS_SECRET_KEY of ["", kmsKey(2)]) {
-      await using refused = await launch(root, [], BINARY, { ...variables, MINIO_KMS_SECRET_KEY });
+      await using refused = await launch(root, [], builtBinary(), { ...variables, MINIO_KMS_SECRET_KEY });
       await expect(refused.ready).rejects.toThrow("MINIO_KMS_SECRET_KEY");
     }
   };
   await expectOtherKeysRefused();
   expect(existsSync(join(root, ".qdfs"))).toBe(false);
   {
-    await using server = await launch(root, [], BINARY, variables);
+    await using server = await launch(root, [], builtBinary(), variables);
     await server.ready;
     const { text, headers } = await send(keyOf(server, USER), "GET", "photos/old");
     expect([text(), headers.get("x-amz-server-side-encryption")]).toEqual(["content", "AES256"]);
