@@ -18,6 +18,8 @@
  *     access keys              the access keys of the S3 gateways
  *     users                    the S3 users, with their groups and policies (store level 2)
  *     webhook name             how far the S3 gateways have got in notifying a webhook
+ *     webhook __backup_runs    the outcomes of the latest backups
+ *     webhook __backup_timer   the schedule of backups, and the lease of the server that runs one
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
 import { codeOf, QdfsError } from "./errors.ts";
@@ -29,6 +31,12 @@ const BUCKET = /^(?:bucket|policy|mirror|left-out) \/[^/]+$/s;
 const WEBHOOK = /^webhook \w{1,32}$/;
 export const ACCESS_KEYS: Path = "access keys";
 export const USERS: Path = "users";
+/**
+ * The registers of backups are named like those of webhooks, whose rules they need: older servers store them at any store level,
+ * gateways may read them, ordinary writers cannot change them, and they accept writes on a full disk.
+ */
+export const BACKUP_RUNS: Path = "webhook __backup_runs";
+export const BACKUP_SCHEDULE: Path = "webhook __backup_timer";
 
 /** The register of an unfinished upload to `path`. `key`: 16 hex digits. */
 export function uploadName(path: Path, key: string): Path {
