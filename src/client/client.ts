@@ -17,6 +17,7 @@ import type {
   Attributes,
   ClusterEvent,
   EventsRequest,
+  ExportedSecret,
   GatewayPort,
   HistoryReply,
   HistoryRequest,
@@ -496,6 +497,11 @@ export class Client implements FileClient {
   /** The signing key that seals the S3 users, which admins may read, too. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
   async usersSigningKeys(): Promise<readonly SigningKey[]> {
     return (await this.#ports.superNodes.call((server) => server.signingKeys({ usersOnly: true }))).entries;
+  }
+
+  /** The secrets of the S3 keys, except the root key's. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */
+  async exportSecrets(): Promise<readonly ExportedSecret[]> {
+    return (await this.#ports.superNodes.call((server) => server.exportSecrets({}))).secrets;
   }
 
   /** Returns the account as it was before. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */

@@ -25,6 +25,8 @@ import type {
   EnrollRequest,
   EventsReply,
   EventsRequest,
+  ExportSecretsReply,
+  ExportSecretsRequest,
   ForwardReply,
   ForwardRequest,
   HeartbeatReply,
@@ -74,7 +76,7 @@ import { workerMetrics } from "../core/workers/workers.ts";
 import { type Assembled, assemble, type SuperNodeParts } from "./assemble.ts";
 import type { SuperNodeCalls } from "./front.ts";
 import { Leader } from "./leader.ts";
-import { refuseAnonymous, signingKeysIn } from "./membership/accounts.ts";
+import { exportedSecrets, refuseAnonymous, signingKeysIn } from "./membership/accounts.ts";
 import { requireCluster } from "./membership/membership.ts";
 import { gauges } from "./metrics.ts";
 import { formatMissingNodes } from "./snapshot-age.ts";
@@ -399,6 +401,10 @@ export class SuperNode implements SuperNodeCalls {
   async signingKeys({ usersOnly }: SigningKeysRequest, caller?: Caller): Promise<SigningKeysReply> {
     const { clusterKey, runtime } = this.#given;
     return { entries: signingKeysIn(this.map, clusterKey, runtime.clock, caller, usersOnly) };
+  }
+
+  async exportSecrets(_: ExportSecretsRequest, caller?: Caller): Promise<ExportSecretsReply> {
+    return { secrets: exportedSecrets(this.map, this.#given.clusterKey, caller) };
   }
 
   /** @throws QdfsError like Members.remove */

@@ -94,6 +94,7 @@ export const CONTROL_CALLS: { readonly [Name in CallName]: ControlCall<RequestOf
   addAccount: { roles: ADMINS, forLeader: true, command: formatTokenCreate },
   removeAccount: { roles: ADMINS, forLeader: true, command: ({ name }) => `token revoke ${name}` },
   signingKeys: { roles: ["gateway", "admin"], paging: taggedPages() }, // admins get only the key that seals the users
+  exportSecrets: { roles: ADMINS, forLeader: true, audit: () => ({ what: "export the secrets of the S3 keys" }) },
   reportPorts: { roles: ["gateway"] },
   setSecurity: {
     roles: ADMINS,

@@ -126,6 +126,10 @@ export interface BucketSettings {
   readonly copyOf?: string;
   /** How long the DataNodes keep what the source of a mirror deletes or overwrites. It stays when the mirror ends. */
   readonly keep?: Keep;
+  /** The notification rules of a restored bucket, until `qdfs restore-backup --activate` puts them in force. */
+  readonly pausedNotifications?: readonly NotificationRule[];
+  /** A restore has created the bucket, and has yet to set its quota and default retention. This names the saved bucket. */
+  readonly unfinishedRestore?: string;
 }
 
 /** Limit on decompressed lifecycle rules. It exceeds 1,000 rules with the longest IDs, prefixes and tags. */
@@ -155,6 +159,7 @@ const Rules = listOf(
   v.looseObject({
     id: v.string(),
     isOff: Flag,
+    isPaused: Flag,
     isOldForm: Flag,
     prefix: v.string(),
     tags: Tags,
@@ -169,6 +174,14 @@ const Rules = listOf(
     packed: Text,
   }),
 );
+const Notification = v.looseObject({
+  id: v.string(),
+  arn: v.string(),
+  events: Texts,
+  prefix: v.string(),
+  suffix: v.string(),
+  since: v.string(),
+});
 const Stored = v.looseObject({
   createdAtMs: v.fallback(
     v.union([
@@ -213,9 +226,9 @@ const Stored = v.looseObject({
   ),
   versioned: listOf(v.looseObject({ fromMs: v.number(), toMs: Count })),
   lifecycle: Rules,
-  notifications: listOf(
-    v.looseObject({ id: v.string(), arn: v.string(), events: Texts, prefix: v.string(), suffix: v.string(), since: v.string() }),
-  ),
+  notifications: listOf(Notification),
+  pausedNotifications: maybe(v.array(Notification)),
+  unfinishedRestore: maybe(v.string()),
   objectLock: maybe(v.looseObject({ mode: Text, days: Count, years: Count })),
   hasNoTrash: maybe(v.literal(true)),
   quotaBytes: maybe(v.number()),

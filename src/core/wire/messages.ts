@@ -1584,6 +1584,17 @@ export interface GatewayPort {
   readonly validUntilMs?: number;
 }
 
+export type ExportSecretsRequest = Readonly<Record<never, never>>;
+
+export interface ExportSecretsReply {
+  readonly secrets: readonly ExportedSecret[];
+}
+
+export interface ExportedSecret {
+  readonly accessKey: string;
+  readonly secretKey: string;
+}
+
 export interface ReportPortsRequest {
   readonly ports: readonly GatewayPort[];
 }
@@ -3083,6 +3094,9 @@ export interface Messages {
   readonly EnrollReply: EnrollReply;
   readonly SigningKeysRequest: SigningKeysRequest;
   readonly GatewayPort: GatewayPort;
+  readonly ExportSecretsRequest: ExportSecretsRequest;
+  readonly ExportSecretsReply: ExportSecretsReply;
+  readonly ExportedSecret: ExportedSecret;
   readonly ReportPortsRequest: ReportPortsRequest;
   readonly ReportPortsReply: ReportPortsReply;
   readonly SigningKeysReply: SigningKeysReply;

@@ -1,6 +1,6 @@
 /**
- * What happens to each setting of a bucket in a rename, an import and a mirror. A new setting does not compile without a row
- * here, and a row that says that it is copied does not compile until s3/import/settings.ts or s3/mirror/settings.ts names it.
+ * What happens to each setting of a bucket in a rename, an import, a mirror and a backup. A new setting does not compile without
+ * a row here, and a row that marks it as copied does not compile until s3/import/settings.ts or s3/mirror/settings.ts names it.
  */
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 
@@ -13,35 +13,39 @@ interface Traits {
   readonly imported: string | false;
   /** Whether a mirror copies it from its source. */
   readonly mirrored: boolean;
+  /** Whether a backup saves it. The state of a running mirror, move or restore would be wrong in another store. */
+  readonly saved: boolean;
 }
 
 const NOT_COPIED = { imported: false, mirrored: false } as const;
 const BOOKKEEPING = { label: null, ...NOT_COPIED } as const;
 
 const SETTINGS = {
-  objectLock: { label: "object lock", blocksRename: true, imported: "object-lock", mirrored: true },
-  versioned: { label: "versioning", blocksRename: true, imported: "versioning", mirrored: true },
-  quotaBytes: { label: "quota", imported: "quota", mirrored: false },
-  publicRead: { label: "public access", imported: "policy", mirrored: false },
-  publicGrants: { label: "public access", imported: "policy", mirrored: false },
-  publicAccessBlock: { label: "public access", ...NOT_COPIED },
-  ownership: { label: "public access", ...NOT_COPIED },
-  website: { label: "website", ...NOT_COPIED },
-  cors: { label: "CORS rules", ...NOT_COPIED },
-  lifecycle: { label: "lifecycle rules", imported: "lifecycle", mirrored: true },
-  notifications: { label: "notifications", ...NOT_COPIED },
-  hasNoTrash: { label: "no trash", ...NOT_COPIED },
-  encryption: { label: "encryption", ...NOT_COPIED },
-  tags: { label: "tags", imported: "tagging", mirrored: true },
-  copyOf: { label: "mirror", ...NOT_COPIED },
-  keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED },
-  createdAtMs: BOOKKEEPING,
-  hasDeny: BOOKKEEPING,
-  hasImportedIds: BOOKKEEPING,
-  hasMinioAcls: BOOKKEEPING,
-  importedFrom: BOOKKEEPING,
-  leftOut: BOOKKEEPING,
-  quotaCountsDeleted: BOOKKEEPING,
+  objectLock: { label: "object lock", blocksRename: true, imported: "object-lock", mirrored: true, saved: true },
+  versioned: { label: "versioning", blocksRename: true, imported: "versioning", mirrored: true, saved: true },
+  quotaBytes: { label: "quota", imported: "quota", mirrored: false, saved: true },
+  publicRead: { label: "public access", imported: "policy", mirrored: false, saved: true },
+  publicGrants: { label: "public access", imported: "policy", mirrored: false, saved: true },
+  publicAccessBlock: { label: "public access", ...NOT_COPIED, saved: true },
+  ownership: { label: "public access", ...NOT_COPIED, saved: true },
+  website: { label: "website", ...NOT_COPIED, saved: true },
+  cors: { label: "CORS rules", ...NOT_COPIED, saved: true },
+  lifecycle: { label: "lifecycle rules", imported: "lifecycle", mirrored: true, saved: true },
+  notifications: { label: "notifications", ...NOT_COPIED, saved: true },
+  hasNoTrash: { label: "no trash", ...NOT_COPIED, saved: true },
+  encryption: { label: "encryption", ...NOT_COPIED, saved: true },
+  tags: { label: "tags", imported: "tagging", mirrored: true, saved: true },
+  copyOf: { label: "mirror", ...NOT_COPIED, saved: false },
+  keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED, saved: false },
+  pausedNotifications: { label: "notifications", ...NOT_COPIED, saved: true },
+  unfinishedRestore: { ...BOOKKEEPING, saved: false },
+  createdAtMs: { ...BOOKKEEPING, saved: true },
+  hasDeny: { ...BOOKKEEPING, saved: true },
+  hasImportedIds: { ...BOOKKEEPING, saved: true },
+  hasMinioAcls: { ...BOOKKEEPING, saved: true },
+  importedFrom: { ...BOOKKEEPING, saved: false },
+  leftOut: { ...BOOKKEEPING, saved: false },
+  quotaCountsDeleted: { ...BOOKKEEPING, saved: true },
 } as const satisfies Record<keyof BucketSettings, Traits>;
 
 type Table = typeof SETTINGS;
@@ -65,4 +69,16 @@ export function chosenSettings(
     return isChosen && Boolean(traits.blocksRename) === blocksRename ? (traits.label ?? []) : [];
   });
   return [...new Set(labels)];
+}
+
+/** The settings that a backup saves. Those of a newer release are among them, so that a restore cannot miss a protection. */
+export function savedPart(settings: Partial<BucketSettings>): Record<string, unknown> {
+  const traits = new Map(Object.entries<Traits>(SETTINGS));
+  return Object.fromEntries(
+    Object.entries(settings).filter(([name, value]) => value !== undefined && traits.get(name)?.saved !== false),
+  );
+}
+
+export function isKnownSetting(name: string): boolean {
+  return Object.hasOwn(SETTINGS, name);
 }

@@ -19,6 +19,7 @@ import {
   accountsIn,
   formerNodes,
   isOpen,
+  isRootAccount,
   isUsersAccount,
   openCluster,
   validateAccountName,
@@ -40,6 +41,7 @@ import {
   type ClusterMap,
   type EnrollReply,
   type EnrollRequest,
+  type ExportedSecret,
   type Insecure,
   type Node,
   SecurityMode,
@@ -245,6 +247,24 @@ export function signingKeysIn(
     throw new QdfsError("ACCESS_DENIED", "only gateways may read the signing keys");
   const keys = holder.s3.signingKeys(accountsIn(secure(map, caller)), clock.wallMs(), systemTimeMs(clock));
   return usersOnly ? keys.filter(({ owner, accessKey }) => isUsersAccount(owner, accessKey)) : keys;
+}
+
+/**
+ * The secrets that a backup saves. The root key's is left out, because it belongs to the servers' configuration. A token
+ * from before a key rotation may be stolen, so it gets nothing.
+ * @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED
+ */
+export function exportedSecrets(
+  map: ClusterMap,
+  holder: ClusterKeyHolder | undefined,
+  caller?: Caller,
+): readonly ExportedSecret[] {
+  if (holder === undefined) throw openCluster();
+  return accountsIn(changeable(map, caller)).flatMap(({ name, s3 }) => {
+    if (!s3 || isRootAccount(name) || isUsersAccount(name, s3.accessKey)) return [];
+    const secretKey = holder.s3.open(s3);
+    return secretKey === undefined ? [] : { accessKey: s3.accessKey, secretKey };
+  });
 }
 
 /**

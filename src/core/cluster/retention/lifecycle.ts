@@ -12,6 +12,8 @@ export interface LifecycleRule {
   readonly id: string;
   /** True if the rule is disabled: it is stored, but not applied. */
   readonly isOff?: boolean;
+  /** A restore has disabled the rule, and `qdfs restore-backup --activate` enables it again. */
+  readonly isPaused?: boolean;
   /** Written by a client of the old API. Such a client looks for the prefix in the rule itself, not in a filter. */
   readonly isOldForm?: boolean;
   /** Only files whose name in the bucket begins with this. */

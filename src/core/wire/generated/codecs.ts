@@ -2989,6 +2989,50 @@ function writeGatewayPort(w: DirectWriter, m: Message): void {
   if (m.validFromMs != null) w.uint32(48).uint64(m.validFromMs);
   if (m.validUntilMs != null) w.uint32(56).uint64(m.validUntilMs);
 }
+function readExportSecretsRequest(r: StrictReader, outer: number): Message {
+  const m: Message = {  };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeExportSecretsRequest(_w: DirectWriter, _m: Message): void {}
+function readExportSecretsReply(r: StrictReader, outer: number): Message {
+  const m: Message = { secrets: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.secrets.push(readExportedSecret(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeExportSecretsReply(w: DirectWriter, m: Message): void {
+  if (m.secrets != null) for (const value of m.secrets) { w.uint32(10).fork(); writeExportedSecret(w, value); w.ldelim(); }
+}
+function readExportedSecret(r: StrictReader, outer: number): Message {
+  const m: Message = { accessKey: "", secretKey: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.accessKey = r.string(); break;
+      case 18: m.secretKey = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeExportedSecret(w: DirectWriter, m: Message): void {
+  if (m.accessKey != null) w.uint32(10).string(m.accessKey);
+  if (m.secretKey != null) w.uint32(18).string(m.secretKey);
+}
 function readReportPortsRequest(r: StrictReader, outer: number): Message {
   const m: Message = { ports: [] };
   while (r.pos < r.len) {
@@ -5749,6 +5793,9 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   EnrollReply: { read: readEnrollReply, write: writeEnrollReply },
   SigningKeysRequest: { read: readSigningKeysRequest, write: writeSigningKeysRequest },
   GatewayPort: { read: readGatewayPort, write: writeGatewayPort },
+  ExportSecretsRequest: { read: readExportSecretsRequest, write: writeExportSecretsRequest },
+  ExportSecretsReply: { read: readExportSecretsReply, write: writeExportSecretsReply },
+  ExportedSecret: { read: readExportedSecret, write: writeExportedSecret },
   ReportPortsRequest: { read: readReportPortsRequest, write: writeReportPortsRequest },
   ReportPortsReply: { read: readReportPortsReply, write: writeReportPortsReply },
   SigningKeysReply: { read: readSigningKeysReply, write: writeSigningKeysReply },

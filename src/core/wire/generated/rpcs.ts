@@ -23,6 +23,7 @@ export const RPCS = {
   addAccount: { service: "SuperNode", method: "AddAccount", request: "AddAccountRequest", answer: "AccountReply" },
   removeAccount: { service: "SuperNode", method: "RemoveAccount", request: "RemoveAccountRequest", answer: "AccountReply" },
   signingKeys: { service: "SuperNode", method: "SigningKeys", request: "SigningKeysRequest", answer: "SigningKeysReply" },
+  exportSecrets: { service: "SuperNode", method: "ExportSecrets", request: "ExportSecretsRequest", answer: "ExportSecretsReply" },
   reportPorts: { service: "SuperNode", method: "ReportPorts", request: "ReportPortsRequest", answer: "ReportPortsReply" },
   setSecurity: { service: "SuperNode", method: "SetSecurity", request: "SetSecurityRequest", answer: "SetSecurityReply" },
   raiseStoreLevel: { service: "SuperNode", method: "RaiseStoreLevel", request: "RaiseStoreLevelRequest", answer: "RaiseStoreLevelReply" },

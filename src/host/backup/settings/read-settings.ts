@@ -1,0 +1,97 @@
+/** Reads the buckets' settings and policies, the users and the S3 keys of a running store, in the form that a backup saves. */
+import type { Client } from "../../../client/client.ts";
+import { inParallel } from "../../../core/base/concurrency/parallel.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { isOpen, isRootAccount, isUsersAccount } from "../../../core/cluster/accounts.ts";
+import { canEncrypt } from "../../../core/cluster/levels/encryption.ts";
+import { OPEN_USERS_AUTHOR } from "../../../core/cluster/user-authors.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { Buckets } from "../../../frontends/buckets/buckets.ts";
+import { savedPart } from "../../../frontends/buckets/setting-traits.ts";
+import { readOpenKeys } from "../../../frontends/iam/keys/open-keys.ts";
+import { type ListedKey, S3Keys } from "../../../frontends/iam/keys/s3-keys.ts";
+import { isAuthor, Policies, type StoredPolicy } from "../../../frontends/iam/policy/policies.ts";
+import { readSnapshot } from "../../../frontends/iam/users/account.ts";
+import { exportFile } from "../../../frontends/iam/users/export-file.ts";
+import type { SavedBucket, SavedKey, SavedPolicy, SavedSettings } from "./saved-settings.ts";
+
+const BOUNDS = { count: 16, weight: Number.POSITIVE_INFINITY };
+
+export interface StoreSettings {
+  readonly settings: SavedSettings;
+  /** Sentences about keys and users that are not in force in the store, and so are not saved. */
+  readonly warnings: readonly string[];
+}
+
+/** @throws QdfsError ACCESS_DENIED: the client is not an admin; CORRUPT; CLUSTER_WAITING: the list of buckets is incomplete */
+export async function readStoreSettings(client: Client, runtime: Runtime): Promise<StoreSettings> {
+  const listed = await new S3Keys(client, runtime).list();
+  const isSecure = !isOpen(client.map);
+  const valid = listed.filter(({ untilMs, expired }) => !expired && (untilMs === 0 || client.timeMs() <= untilMs));
+  const { keys, warnings } = await withSecrets(
+    client,
+    valid.filter((key) => kindOf(key) === "key"),
+  );
+  const { users, unadopted } = await readSnapshot(client, runtime);
+  if (unadopted !== undefined) warnings.push("the users that are waiting for `qdfs user adopt` are not saved");
+  const userNames = new Map([...users.users.values()].map(({ id, name }) => [id, name]));
+
+  const savedPolicy = ({ text, author, userId = "", newestUserMs, grantsId }: StoredPolicy): SavedPolicy => {
+    const key = valid.find((one) => isAuthor(author, isSecure ? one : { ...one, name: one.accessKey }, one.policies === true));
+    const withoutKey = !isSecure && isAuthor(author, OPEN_USERS_AUTHOR, false) ? "users" : "revoked";
+    const kind = key === undefined ? withoutKey : kindOf(key);
+    return { text, author: { kind, accessKey: author.accessKey }, user: userNames.get(userId), newestUserMs, grantsId };
+  };
+  const stored = new Buckets(client, runtime);
+  const policies = new Policies(client, runtime, stored);
+  const buckets: SavedBucket[] = [];
+  const readBucket = async (name: string): Promise<void> => {
+    const [settings, policy] = await Promise.all([stored.readSettings(name), policies.of(name)]);
+    if (settings !== undefined) buckets.push({ name, settings: savedPart(settings), policy: policy && savedPolicy(policy) });
+  };
+  await inParallel(await topDirectories(client), BOUNDS, () => 1, readBucket);
+
+  const settings: SavedSettings = {
+    isSecure,
+    isEncrypted: canEncrypt(client.map),
+    rootKeys: valid.filter((key) => kindOf(key) === "root").map(({ name, accessKey }) => ({ name, accessKey })),
+    keys,
+    users: JSON.parse(new TextDecoder().decode(exportFile(users))),
+    buckets: buckets.sort((a, b) => (a.name < b.name ? -1 : 1)),
+  };
+  return { settings, warnings };
+}
+
+function kindOf({ name, accessKey, isOfGateway }: ListedKey): "root" | "users" | "key" {
+  if (isUsersAccount(name, accessKey)) return "users";
+  return isOfGateway || isRootAccount(name) ? "root" : "key";
+}
+
+async function withSecrets(client: Client, listed: readonly ListedKey[]): Promise<{ keys: SavedKey[]; warnings: string[] }> {
+  const keys: SavedKey[] = [];
+  const warnings: string[] = [];
+  if (listed.length === 0) return { keys, warnings };
+  const isUnlimited = isOpen(client.map);
+  const pairs = isUnlimited ? await readOpenKeys(client) : await client.exportSecrets();
+  const secrets = new Map(pairs?.map(({ accessKey, secretKey }) => [accessKey, secretKey]));
+  for (const { name, accessKey, role, prefixes, untilMs, policies = isUnlimited, signatureV2 = isUnlimited } of listed) {
+    const secretKey = secrets.get(accessKey);
+    if (secretKey !== undefined && (role === "reader" || role === "writer"))
+      keys.push({ name, accessKey, secretKey, role, prefixes: [...prefixes], untilMs, policies, signatureV2 });
+    else warnings.push(`the S3 key ${JSON.stringify(name)} is not saved, because the cluster cannot read its secret`);
+  }
+  return { keys, warnings };
+}
+
+/** Deleted directories are included, because `qdfs rm -r` leaves a bucket's settings, its policy and its S3 versions. */
+async function topDirectories(client: Client): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (let after = "", more = true; more; ) {
+    const page = await client.names("/", { delimiter: "/", deleted: true, after });
+    if (page.incomplete !== "") throw new QdfsError("CLUSTER_WAITING", `the list of buckets is incomplete: ${page.incomplete}`);
+    for (const { name } of page.entries) if (/^\/[^/]+\/$/.test(name)) names.push(name.slice(1, -1));
+    more = page.more;
+    after = page.entries.at(-1)?.name ?? after;
+  }
+  return names;
+}

@@ -1,0 +1,74 @@
+/** The part of a generation that is not files: buckets with their settings and policies, users, and S3 keys. It is JSON. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import * as v from "valibot";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { type BucketSettings, decodeSettings } from "../../../core/bucket-settings/settings.ts";
+import { isKnownSetting } from "../../../frontends/buckets/setting-traits.ts";
+
+// The objects are strict, because an unknown field could be a restriction from a newer release.
+const KeyName = { name: v.string(), accessKey: v.string() };
+const Key = v.strictObject({
+  ...KeyName,
+  secretKey: v.string(),
+  role: v.picklist(["reader", "writer"]),
+  prefixes: v.array(v.string()),
+  /** 0 if the key does not expire. */
+  untilMs: v.number(),
+  policies: v.boolean(),
+  signatureV2: v.boolean(),
+});
+const Policy = v.strictObject({
+  text: v.string(),
+  /** Whose rights the policy grants. The Allow statements of a revoked author were not in force. */
+  author: v.strictObject({ kind: v.picklist(["root", "key", "users", "revoked"]), accessKey: v.string() }),
+  /** The name of the user that stored the policy, if that user still existed. */
+  user: v.optional(v.string()),
+  newestUserMs: v.number(),
+  grantsId: v.optional(v.string()),
+});
+const Bucket = v.strictObject({
+  name: v.pipe(v.string(), v.regex(/^[^/]+$/)),
+  /** The fields of `BucketSettings`. Top-level directories without stored settings are not listed. */
+  settings: v.record(v.string(), v.unknown()),
+  policy: v.optional(Policy),
+});
+const Settings = v.strictObject({
+  isSecure: v.boolean(),
+  isEncrypted: v.boolean(),
+  /** The keys with which the servers were started. Their secrets are not saved. */
+  rootKeys: v.array(v.strictObject(KeyName)),
+  keys: v.array(Key),
+  /** The JSON value that `qdfs user export` writes. */
+  users: v.unknown(),
+  buckets: v.array(Bucket),
+});
+
+export type SavedKey = v.InferOutput<typeof Key>;
+export type SavedPolicy = v.InferOutput<typeof Policy>;
+export type SavedBucket = v.InferOutput<typeof Bucket>;
+export type SavedSettings = v.InferOutput<typeof Settings>;
+
+/** @throws QdfsError WRONG_STATE */
+export function parseSavedSettings(json: unknown): SavedSettings {
+  const result = v.safeParse(Settings, json, { abortEarly: true });
+  if (result.success) return result.output;
+  throw notUnderstood(`the field ${JSON.stringify(v.getDotPath(result.issues[0]) ?? "settings")}`);
+}
+
+/** @throws QdfsError WRONG_STATE: a setting is unknown, or would be replaced by its default */
+export function settingsOf({ name, settings }: SavedBucket): BucketSettings {
+  const decoded = decodeSettings(Buffer.from(JSON.stringify(settings)));
+  // In stored settings, `publicRead: false` revokes the public grants, but here it does not.
+  const { publicGrants } = decodeSettings(Buffer.from(JSON.stringify({ ...settings, publicRead: true })));
+  const result = { ...decoded, publicGrants };
+  const values = new Map<string, unknown>(Object.entries(result));
+  const lost = Object.keys(settings).find((one) => !isKnownSetting(one) || !isDeepStrictEqual(values.get(one), settings[one]));
+  if (lost === undefined) return result;
+  throw notUnderstood(`the setting ${JSON.stringify(lost)} of the bucket ${JSON.stringify(name)}`);
+}
+
+function notUnderstood(what: string): QdfsError {
+  return new QdfsError("WRONG_STATE", `this version of qdfs does not understand ${what} in the backup, so nothing was restored`, {
+    hint: "Restore with the version of qdfs that made the backup, or a newer one",
+  });
+}
