@@ -39,7 +39,7 @@ export interface OpenedSource extends Source {
   open(bucket: string): RemoteBucket;
 }
 
-interface BucketFlags {
+export interface BucketFlags {
   readonly endpointUrl: string | undefined;
   readonly profile: string | undefined;
 }
@@ -56,12 +56,15 @@ export async function locateBucket(
   return { ...(await parseBucketUrl(url, context)), ...keys, region };
 }
 
+export function retryReporter(output: Output): (failure: QdfsError, tries: number) => void {
+  return ({ message }, tries) => output[tries === TRIES_NOTICED ? "notice" : "explain"](`${oneLine(message)}; trying again`);
+}
+
 /** Sends no request yet. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export async function openSource(url: string, flags: BucketFlags, output: Output, mayLackBucket = false): Promise<OpenedSource> {
   const { endpoint, bucket, prefix, ...keys } = await locateBucket(url, flags, mayLackBucket);
   if (bucket !== "") output.explain(`from the bucket ${oneLine(bucket)} at ${endpoint.origin}`);
-  const onRetry = ({ message }: QdfsError, tries: number) =>
-    output[tries === TRIES_NOTICED ? "notice" : "explain"](`${oneLine(message)}; trying again`);
+  const onRetry = retryReporter(output);
   const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
   const runtime = realRuntime("quiet");
   const open = (name: string) => new RemoteBucket({ endpoint, bucket: name, ...keys, runtime, onRetry });

@@ -1,0 +1,126 @@
+/** A backup in a local directory, which may be on a removable disk or a network file system. */
+import { randomBytes } from "node:crypto";
+import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+import { DirectorySync } from "../../../adapters/storage/files/directory-sync.ts";
+import { NewFile } from "../../../adapters/storage/files/new-file.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { asLocalFailure, systemCodeOf } from "../../local/local-failure.ts";
+import { type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile } from "./target.ts";
+
+/** The root of a newly formatted disk has this directory, which only root can read. */
+const LOST_AND_FOUND = "lost+found";
+
+export class DirectoryTarget implements Target {
+  readonly address: string;
+  readonly #sync = new DirectorySync();
+  /** The device on which a file was first found. After an unmount, the same path leads to another one. */
+  #device: number | undefined;
+
+  constructor(directory: string) {
+    this.address = resolve(directory);
+  }
+
+  /** The parent must exist, because a missing one usually means that a disk is not mounted. */
+  async create(): Promise<void> {
+    await this.#at("..", () => this.#makeDirectory(this.address));
+  }
+
+  async put(name: string, bytes: Uint8Array): Promise<void> {
+    await this.#at(name, async (path) => {
+      if (this.#device !== undefined && (await stat(this.address)).dev !== this.#device)
+        throw new QdfsError("LOCAL_FILE", `${this.address} is no longer on the same disk; was it unmounted?`);
+      let directory = this.address;
+      for (const folder of name.split("/").slice(0, -1)) {
+        directory = join(directory, folder);
+        await this.#makeDirectory(directory);
+      }
+      const temporary = `${path}.${randomBytes(4).toString("hex")}.part`;
+      try {
+        await writeNewFile(temporary, bytes);
+        await rename(temporary, path);
+      } catch (error) {
+        await rm(temporary, { force: true }).catch(() => {});
+        throw error;
+      }
+      await this.#flush(directory);
+    });
+  }
+
+  async get(name: string, range?: ByteRange): Promise<Buffer | undefined> {
+    return await this.#at(name, async (path) => {
+      const file = await open(path).catch(ignoring("ENOENT"));
+      if (file === undefined) return undefined;
+      try {
+        this.#device ??= (await stat(this.address)).dev;
+        const { offset, length } = range ?? { offset: 0, length: (await file.stat()).size };
+        if (length > FILE_BYTES_MAX) throw new QdfsError("CORRUPT", `${path} is too large for a file of a backup`);
+        const bytes = Buffer.allocUnsafeSlow(length);
+        for (let filled = 0; filled < length; ) {
+          const { bytesRead } = await file.read(bytes, filled, length - filled, offset + filled);
+          if (bytesRead === 0) return bytes.subarray(0, filled);
+          filled += bytesRead;
+        }
+        return bytes;
+      } finally {
+        await file.close();
+      }
+    });
+  }
+
+  async *list(folder: string): AsyncGenerator<TargetFile> {
+    const entries = await this.#at(folder, (path) => readdir(path, { withFileTypes: true }).catch(ignoring("ENOENT")));
+    for (const entry of entries ?? []) {
+      const name = folder + entry.name;
+      if (name === LOST_AND_FOUND) continue;
+      if (entry.isDirectory()) yield* this.list(`${name}/`);
+      else {
+        const found = await this.#at(name, (path) => stat(path).catch(ignoring("ENOENT")));
+        if (found !== undefined) yield { name, sizeBytes: found.size, modifiedAtMs: found.mtimeMs };
+      }
+    }
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.#at(name, async (path) => {
+      await unlink(path).catch(ignoring("ENOENT"));
+      await this.#flush(dirname(path)).catch(ignoring("ENOENT"));
+      // The top folders stay, because another process may be about to write into them.
+      if (name.split("/").length > 2) await rmdir(dirname(path)).catch(ignoring("ENOENT", "ENOTEMPTY", "EEXIST"));
+    });
+  }
+
+  async #makeDirectory(path: string): Promise<void> {
+    await mkdir(path, { mode: 0o700 }).then(() => this.#flush(dirname(path)), ignoring("EEXIST"));
+  }
+
+  /** Some network file systems cannot flush a directory, because their servers make each change durable. */
+  async #flush(directory: string): Promise<void> {
+    await this.#sync.durable(directory).catch(ignoring("EINVAL", "ENOTSUP"));
+  }
+
+  async #at<Result>(name: string, work: (path: string) => Promise<Result>): Promise<Result> {
+    const path = join(this.address, name);
+    try {
+      return await work(path);
+    } catch (error) {
+      throw asLocalFailure(error, path);
+    }
+  }
+}
+
+async function writeNewFile(path: string, bytes: Uint8Array): Promise<void> {
+  const file = await NewFile.create(path);
+  try {
+    await file.append(bytes);
+    await file.flush();
+  } finally {
+    file.close();
+  }
+}
+
+function ignoring(...codes: readonly string[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!codes.includes(systemCodeOf(error) ?? "")) throw error;
+  };
+}

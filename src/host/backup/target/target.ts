@@ -1,0 +1,32 @@
+/** The place that holds a backup: a local directory, or a prefix in an S3 bucket. Names are relative to it, and use "/". */
+
+export interface TargetFile {
+  readonly name: string;
+  readonly sizeBytes: number;
+  /** By the target's clock. */
+  readonly modifiedAtMs: number;
+}
+
+export interface ByteRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** No file of a backup is larger, so a larger one is never read into memory. */
+export const FILE_BYTES_MAX = 128 * 2 ** 20;
+
+/** Every failure is a QdfsError. */
+export interface Target {
+  /** The absolute path or the URL, without any secret. */
+  readonly address: string;
+  /** Creates the directory or the bucket, unless it exists. No other method does that. */
+  create(): Promise<void>;
+  /** Stores a file atomically and durably. */
+  put(name: string, bytes: Uint8Array): Promise<void>;
+  /** Returns undefined if the file does not exist, and fewer bytes if it ends before the range does. */
+  get(name: string, range?: ByteRange): Promise<Buffer | undefined>;
+  /** Yields all files below a folder, in any order. `folder` ends with "/", or is "" for the whole target. */
+  list(folder: string): AsyncIterable<TargetFile>;
+  /** Deletes a file durably, if it exists. */
+  delete(name: string): Promise<void>;
+}
