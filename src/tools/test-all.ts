@@ -44,7 +44,7 @@ const OTHERS: Part = {
   minutes: 8,
   tests: FILES.filter((file) => !PARTS.some(({ tests }) => tests.some((folder) => file.startsWith(`${folder}/`)))),
 };
-/** The files that run an earlier release, which gate a new one. Other parts contain them, so this part runs only if it is named. */
+/** The files that run an earlier release, which gate a new one. Other parts contain them, so this one runs only by name. */
 const UPGRADES: Part = {
   name: "upgrades",
   minutes: 20,

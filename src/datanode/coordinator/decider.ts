@@ -1,6 +1,6 @@
 /**
- * Decides one change of a file (register/decide.ts). Usually the head is enough. Sometimes the answer also depends on the settings
- * of the file's bucket, or on the archive (P37).
+ * Decides one change of a file (register/decide.ts). Usually the head is enough. Sometimes the answer also depends on the
+ * settings of the file's bucket, or on the archive (P37).
  */
 
 import { QdfsError } from "../../core/base/errors.ts";

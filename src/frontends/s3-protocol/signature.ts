@@ -1,6 +1,6 @@
 /**
  * Checks signatures of version 4 in headers and presigned URLs. Client and gateway both sign a canonical form of the request,
- * with a key that they derive from the secret key, the date and the region.
+ * with a key that they derive from the secret key, the date and the region. Version 2 is passed to signature-v2.ts.
  */
 
 import { createHmac } from "node:crypto";
