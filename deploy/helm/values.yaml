@@ -80,6 +80,28 @@ gateway:
   affinity: {}
   priorityClassName: ""
 
+# A CronJob that runs `qdfs backup --to`. The manual shows how to make the first backup, and how to restore one.
+backup:
+  # The URL of a bucket outside this cluster, or a directory in /backup. Empty: there are no backups.
+  to: ""
+  # A Secret of yours. Its entry "key" is the backup's key. A bucket also needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  existingSecret: ""
+  # For a directory: a PersistentVolumeClaim of yours, which is mounted at /backup.
+  existingClaim: ""
+  schedule: "0 3 * * *"
+  # As in Europe/Berlin. Empty: the time zone of the control plane.
+  timeZone: ""
+  # How long generations are kept, as in 90d. Empty: the default of `qdfs backup`.
+  keep: ""
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+  env: []
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
 # The container beside the first SuperNode that fills the Secrets and makes the buckets.
 setup:
   resources:

@@ -19,7 +19,7 @@ const ONE_START: readonly string[] = [
   "--temp",
 ];
 
-const OTHER_VARIABLES: Readonly<Record<string, string>> = { "--bucket": "QDFS_BUCKETS" };
+const OTHER_VARIABLES: Readonly<Record<string, string>> = { "--bucket": "QDFS_BUCKETS", "--backup-key": "QDFS_BACKUP_KEY_FILE" };
 
 export interface Setting {
   /** The long name, as in `--http-port`. */

@@ -34,6 +34,7 @@ import { serverRuntime } from "../serve/server-runtime.ts";
 import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
 import type { StartedCluster } from "../serve/startup-hooks.ts";
 import type { ChildArguments, SupervisorFlags } from "../serve/supervisor-flags.ts";
+import { prepareBackup } from "../serve/up-backup.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
 import { carryOver } from "./carry-over.ts";
@@ -87,6 +88,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const processes = { gateway: wanted.gateways, datanode: own.directories.length, supernode: 1 };
   const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
   const mirror = await prepareMirror(flags, output);
+  const backup = await prepareBackup(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
   const runtime = await serverRuntime(flags, "s3");
   // The servers get all flags that they know, except for those that the machine chooses.
@@ -135,6 +137,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     const opened = await front.open(() => machine.record?.token ?? "");
     command.onEndpoint(opened.s3.endpoint);
     await mirror?.start(machine.record?.token ?? "");
+    await backup?.start(() => machine.record?.token ?? "");
     const isKeyGenerated = own === list[0] && wanted.s3.key === undefined;
     if (isKeyGenerated && flags.secretsFile !== undefined) writeSecrets(flags.secretsFile, opened.s3);
     printReady(output, { machine, list, own, ...opened }, isKeyGenerated && flags.secretsFile === undefined);
@@ -146,7 +149,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     await Promise.race([Promise.all([machine.run(), serve()]), stopped]);
   } finally {
     stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping"));
-    await front.drain();
+    await Promise.all([front.drain(), backup?.stop()]);
     await mirror?.stop();
     await machine.stop();
   }

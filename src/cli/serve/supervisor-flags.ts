@@ -2,10 +2,11 @@
 import type { ChildFlags } from "../flags/child-flags.ts";
 import type { EncryptionFlags } from "../flags/encryption-flags.ts";
 import type { StorageFlags } from "../flags/storage-flags.ts";
+import type { BackupFlags } from "./up-backup.ts";
 import type { FrontFlags } from "./up-front.ts";
 import type { MirrorFlags } from "./up-mirror.ts";
 
-export interface SupervisorFlags extends ChildFlags, EncryptionFlags, FrontFlags, MirrorFlags, StorageFlags {
+export interface SupervisorFlags extends BackupFlags, ChildFlags, EncryptionFlags, FrontFlags, MirrorFlags, StorageFlags {
   readonly nodes: string | undefined;
   readonly supernodes: string | undefined;
   readonly port: string;

@@ -3,7 +3,7 @@
  *
  *   starting   The SuperNodes and DataNodes start. A signal ends this state at once.
  *   preparing  The servers run, and work that must precede S3 requests is done, such as the migration from MinIO.
- *   opening    S3, the web console and the mirror start, and the ready line is printed. A signal waits for this to finish.
+ *   opening    S3, the web console, the mirror and backups start, and the ready line is printed. A signal waits for this.
  *   serving    Everything runs until a signal comes.
  *   stopping   Whatever has started is stopped. A signal or an error in any earlier state leads here.
  *
@@ -143,7 +143,7 @@ class UpLifeCycle {
   }
 
   async #open(servers: Servers): Promise<State> {
-    const { secretsFile, mirror } = this.#options;
+    const { secretsFile, mirror, backup } = this.#options;
     const { processes } = servers;
     const front = await this.#serveFront(servers);
     this.#front = front;
@@ -151,6 +151,7 @@ class UpLifeCycle {
     else this.#noteHealth(front.s3.endpoint, CLUSTER_HEALTH_ROUTE);
     if (secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(secretsFile, front.s3);
     await mirror?.start(this.#cluster.address);
+    await backup?.start(() => this.#cluster.address);
     printReady(this.#output, { processes, address: this.#cluster.address, dataDir: this.#dataDir, front }, secretsFile);
     await this.#output.flush();
     return { name: "serving", servers };
@@ -171,8 +172,8 @@ class UpLifeCycle {
 
   /** The servers stop last, because S3 requests and the mirror need them to finish their writes. */
   async #stop(): Promise<void> {
-    const { mirror, servers, data } = this.#options;
-    await this.#front?.drain();
+    const { mirror, backup, servers, data } = this.#options;
+    await Promise.all([this.#front?.drain(), backup?.stop()]);
     await mirror?.stop();
     await this.#cluster.stop();
     if (!servers.temporary) return;

@@ -18,6 +18,7 @@ import type { LogFlags } from "./server-runtime.ts";
 import { NOT_FOR_CHILDREN } from "./service-command.ts";
 import type { StartupHooks } from "./startup-hooks.ts";
 import type { ChildArguments, SupervisorFlags } from "./supervisor-flags.ts";
+import { prepareBackup, type UpBackup } from "./up-backup.ts";
 import { frontOf, type WantedFront } from "./up-front.ts";
 import { prepareMirror, type UpMirror } from "./up-mirror.ts";
 
@@ -39,6 +40,7 @@ export interface UpOptions {
   readonly storage: SetStorageRequest | undefined;
   readonly front: WantedFront | undefined;
   readonly mirror: UpMirror | undefined;
+  readonly backup: UpBackup | undefined;
   readonly secretsFile: string | undefined;
   readonly hooks: StartupHooks | undefined;
   readonly log: LogFlags;
@@ -60,6 +62,7 @@ export async function upOptionsOf(flags: UpFlags, childArguments: ChildArguments
   const processes = { gateway: front?.gateways ?? 1, datanode: nodes, supernode: superNodeCount };
   const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
   const mirror = await prepareMirror(flags, output);
+  const backup = await prepareBackup(flags, output);
   const keyFiles = keyFilesOf(flags);
   if (temp && data !== undefined) throw new QdfsError("BAD_USAGE", "--temp cannot be combined with --data");
   if (secretsFile !== undefined) requireWritable(secretsFile, resolve(data ?? DATA_DEFAULT));
@@ -79,7 +82,7 @@ export async function upOptionsOf(flags: UpFlags, childArguments: ChildArguments
     keyFiles,
   };
   const notices = flags.quorum === undefined || flags.quorum === quorum ? [] : [`--quorum ${flags.quorum} means ${quorum}`];
-  return { servers, superNodeCount, data, storage, front, mirror, secretsFile, hooks, log: flags, notices };
+  return { servers, superNodeCount, data, storage, front, mirror, backup, secretsFile, hooks, log: flags, notices };
 }
 
 /** The number of DataNodes, by default as at the last start. Adding DataNodes moves data permanently, so it must be explicit. */

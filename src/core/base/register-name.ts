@@ -19,7 +19,7 @@
  *     users                    the S3 users, with their groups and policies (store level 2)
  *     webhook name             how far the S3 gateways have got in notifying a webhook
  *     webhook __backup_runs    the outcomes of the latest backups
- *     webhook __backup_timer   the schedule of backups, and the lease of the server that runs one
+ *     webhook __backup_timer   the lease of the server that runs a scheduled backup
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
 import { codeOf, QdfsError } from "./errors.ts";
@@ -33,7 +33,7 @@ export const ACCESS_KEYS: Path = "access keys";
 export const USERS: Path = "users";
 /**
  * The registers of backups are named like those of webhooks, whose rules they need: older servers store them at any store level,
- * gateways may read them, ordinary writers cannot change them, and they accept writes on a full disk.
+ * gateways may read them, tokens for a directory cannot, and they accept writes on a full disk.
  */
 export const BACKUP_RUNS: Path = "webhook __backup_runs";
 export const BACKUP_SCHEDULE: Path = "webhook __backup_timer";

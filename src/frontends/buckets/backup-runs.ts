@@ -5,22 +5,37 @@
 import { resolve } from "node:path";
 import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
+import { redacted } from "../../core/base/redact.ts";
 import { BACKUP_RUNS } from "../../core/base/register-name.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { json, StoredValue } from "./stored-value.ts";
 
 const TARGETS_MAX = 10;
 const TEXT_LENGTH_MAX = 500;
-const WRITE_TIMEOUT_MS = 5_000;
+const TIMEOUT_MS = 5_000;
+/** A recorded time that is further in the future than this is not believed. */
+export const CLOCK_SKEW_MS_MAX = 3_600_000;
+
+const Schedule = v.looseObject({
+  /** The value of `--backup-at`. */
+  at: v.string(),
+  /** When a server first had this target, when one last started with it, and when one last confirmed that it still has it. */
+  sinceMs: v.number(),
+  startedAtMs: v.number(),
+  seenAtMs: v.number(),
+});
 
 const TargetRecord = v.looseObject({
   target: v.string(),
   /** When the latest run ended. */
-  ranAtMs: v.number(),
+  ranAtMs: v.optional(v.number()),
   /** When the latest successful run began. The backup holds everything that was written before that time. */
   successAtMs: v.optional(v.number()),
   problem: v.optional(v.string()),
   pinned: v.optional(v.string()),
+  schedule: v.optional(Schedule),
+  /** The latest run that a schedule has begun. The numbers start again at each scheduled time. */
+  attempt: v.optional(v.looseObject({ number: v.number(), atMs: v.number() })),
 });
 export type TargetRecord = v.InferOutput<typeof TargetRecord>;
 
@@ -34,7 +49,7 @@ export interface BackupRun {
   readonly pinned?: string | null | undefined;
 }
 
-/** The target with the latest run comes first. */
+/** The record that was changed last comes first. */
 export function backupRuns(client: Client): StoredValue<TargetRecord[]> {
   return new StoredValue(client, BACKUP_RUNS, json(v.array(TargetRecord), "the record of backups"));
 }
@@ -42,28 +57,45 @@ export function backupRuns(client: Client): StoredValue<TargetRecord[]> {
 /** The name under which a target is recorded: an absolute path, or a URL without credentials. */
 export function recordedName(target: string): string {
   const isUrl = /^[a-z][a-z0-9]*:\/\//i.test(target);
-  const name = isUrl ? target.replace(/\/\/.*@/s, "//").replace(/\/+$/, "") : resolve(target);
+  const name = isUrl ? redacted(target).replace(/\/+$/, "") : resolve(target);
   return name.slice(0, TEXT_LENGTH_MAX);
 }
 
 /** Records how a run has ended. @throws QdfsError as a put */
 export async function recordBackupRun(client: Client, { clock }: Pick<Runtime, "clock">, run: BackupRun): Promise<void> {
-  const target = recordedName(run.target);
-  const withRun = (records: TargetRecord[] = []): TargetRecord[] => {
-    const before = records.find((record) => record.target === target);
-    const after: TargetRecord = {
-      ...before,
-      target,
-      ranAtMs: clock.wallMs(),
-      successAtMs: run.problem === undefined ? run.startedAtMs : before?.successAtMs,
-      problem: run.problem?.slice(0, TEXT_LENGTH_MAX),
-      pinned: run.pinned === undefined ? before?.pinned : run.pinned?.slice(0, TEXT_LENGTH_MAX),
-    };
+  const { target, startedAtMs, problem, pinned } = run;
+  await changeTarget(client, target, () => ({
+    ranAtMs: clock.wallMs(),
+    problem: problem && redacted(problem).slice(0, TEXT_LENGTH_MAX),
+    ...(problem === undefined && { successAtMs: startedAtMs }),
+    ...(pinned !== undefined && { pinned: pinned?.slice(0, TEXT_LENGTH_MAX) }),
+  }));
+}
+
+/** The record of a target, which is empty if the target is new. @throws QdfsError as a read */
+export async function readTarget(client: Client, typed: string): Promise<TargetRecord> {
+  return recordIn((await backupRuns(client).read(TIMEOUT_MS))?.value ?? [], typed);
+}
+
+/** Replaces the fields that `change` returns. @throws QdfsError as a put */
+export async function changeTarget(
+  client: Client,
+  typed: string,
+  change: (before: TargetRecord) => Partial<TargetRecord>,
+): Promise<void> {
+  const changed = (records: TargetRecord[] = []): TargetRecord[] => {
+    const before = recordIn(records, typed);
+    const after = { ...before, ...change(before) };
     const others = records.filter((record) => record !== before);
     if (others.length < TARGETS_MAX) return [after, ...others];
     // Mistyped targets must not displace the record of a real backup.
     const dropped = others.findLast(({ successAtMs }) => successAtMs === undefined) ?? others.at(-1);
     return [after, ...others.filter((record) => record !== dropped)];
   };
-  await backupRuns(client).update(withRun, { timeoutMs: WRITE_TIMEOUT_MS });
+  await backupRuns(client).update(changed, { timeoutMs: TIMEOUT_MS });
+}
+
+function recordIn(records: readonly TargetRecord[], typed: string): TargetRecord {
+  const target = recordedName(typed);
+  return records.find((record) => record.target === target) ?? { target };
 }

@@ -8,7 +8,7 @@ import { auditOptions } from "../../flags/audit-flags.ts";
 import { bucketOption } from "../../flags/bucket-flag.ts";
 import { childOptions } from "../../flags/child-flags.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
-import { DEFAULTS } from "../../flags/defaults.ts";
+import { BACKUP_AT_DEFAULT, DEFAULTS } from "../../flags/defaults.ts";
 import { encryptionOptions } from "../../flags/encryption-flags.ts";
 import { rebalanceRateOption } from "../../flags/rebalance-rate-flag.ts";
 import { retentionOptions } from "../../flags/retention-flags.ts";
@@ -106,6 +106,15 @@ export class UpCommand extends GatewayCommand {
     description: "the data directory was restored from a snapshot (see `qdfs help recovery`)",
   });
   readonly restartNodes = clusterOptions.restartNodes(DEFAULTS.up);
+
+  readonly backupTo = Option.String("--backup-to", {
+    description: "TARGET back up the store every day to this directory or bucket, which `qdfs backup --init` has prepared",
+  });
+  readonly backupAt = Option.String("--backup-at", {
+    description: `HH:MM[,…] the local time of the backup; a missed one runs as soon as possible (default: ${BACKUP_AT_DEFAULT})`,
+  });
+  readonly backupKeep = Option.String("--backup-keep", { description: "DURATION --keep of `qdfs backup`" });
+  readonly backupKey = Option.String("--backup-key", { description: "FILE the key of the backup" });
 
   readonly mirror = Option.String("--mirror", {
     description: "URL keep a copy of this bucket, or of all buckets of this S3 service (see `qdfs help mirror`)",

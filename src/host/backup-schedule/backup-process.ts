@@ -1,0 +1,41 @@
+/** Runs `qdfs backup` as a child process, so that a hung target or a crash cannot harm the server. */
+import { Child } from "../supervisor/child.ts";
+import { programArguments } from "../supervisor/own-program.ts";
+import { runningExecutable } from "../supervisor/running-executable.ts";
+
+/** After SIGTERM, the child has this long to release its lock in the target. */
+const STOP_GRACE_MS = 5_000;
+
+export interface BackupProcess {
+  readonly flags: readonly string[];
+  /** The cluster's address, or its administrator's token. */
+  readonly address: string;
+  readonly signal: AbortSignal;
+  say(line: string): void;
+}
+
+/** Returns why the backup has failed, or undefined if it has succeeded. */
+export async function runBackupProcess({ flags, address, signal, say }: BackupProcess): Promise<string | undefined> {
+  if (signal.aborted) return "the server is stopping";
+  let failure: string | undefined;
+  const child = new Child([runningExecutable(), ...programArguments(), "backup", ...flags], {
+    // The token is not an argument, because other users of the machine can see those.
+    env: { ...process.env, QDFS_SUPERNODE: address, QDFS_SUPERNODE_FILE: "" },
+    stdout: say,
+    stderr: (line) => {
+      failure = /^qdfs: [A-Z_]+: (.*)/.exec(line)?.[1] ?? failure;
+      say(line.replace(/^qdfs: /, ""));
+    },
+  });
+  // A process that waits for a hung disk survives even SIGKILL, so the server does not wait for its end.
+  const abandoned = Promise.withResolvers<string>();
+  const stop = (): void => {
+    child.kill("SIGTERM");
+    setTimeout(() => abandoned.resolve("SIGKILL"), STOP_GRACE_MS).unref();
+  };
+  signal.addEventListener("abort", stop);
+  const cause = await Promise.race([child.exited, abandoned.promise]);
+  signal.removeEventListener("abort", stop);
+  child.kill("SIGKILL");
+  return child.exitCode === 0 ? undefined : (failure ?? `qdfs backup ended with ${cause}`);
+}

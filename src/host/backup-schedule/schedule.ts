@@ -1,0 +1,138 @@
+/**
+ * Runs backups on a schedule. Every server with `--backup-to` checks the store's record of backups, and the one that gets the
+ * lease runs the backup that is due. The lease only avoids needless runs; the lock in the target is what keeps two runs apart.
+ */
+import * as v from "valibot";
+import type { Client } from "../../client/client.ts";
+import { pause } from "../../core/base/concurrency/sleep.ts";
+import { ignoreFailure, messageOf } from "../../core/base/errors.ts";
+import { BACKUP_SCHEDULE } from "../../core/base/register-name.ts";
+import type { Runtime } from "../../core/ports.ts";
+import {
+  changeTarget,
+  readTarget,
+  recordBackupRun,
+  recordedName,
+  type TargetRecord,
+} from "../../frontends/buckets/backup-runs.ts";
+import { LEASE_RENEW_MS, Lease, type LeaseCodec } from "../../frontends/buckets/lease.ts";
+import { json, StoredValue } from "../../frontends/buckets/stored-value.ts";
+import { dueAttempt, parseTimesOfDay } from "./due.ts";
+
+const CHECK_EVERY_MS = 60_000;
+const CONFIRM_EVERY_MS = 3_600_000;
+/** A machine whose last run has failed lets the others go first, because the target may be mounted on only one of them. */
+const DELAY_AFTER_FAILURE_MS = 2 * CHECK_EVERY_MS;
+
+const Holder = v.looseObject({ holder: v.string() });
+type Holder = v.InferOutput<typeof Holder>;
+const CODEC: LeaseCodec<Holder> = { holderOf: ({ holder }) => holder, withHolder: (value, holder) => ({ ...value, holder }) };
+
+export interface ScheduleOptions {
+  readonly target: string;
+  /** The value of `--backup-at`. */
+  readonly at: string;
+  /** Ends the schedule. `backUp` must then return soon. */
+  readonly signal: AbortSignal;
+  /** Runs one backup. Returns why it has failed, or undefined. */
+  backUp(): Promise<string | undefined>;
+  say(text: string): void;
+}
+
+export class BackupSchedule {
+  readonly #client: Client;
+  readonly #runtime: Runtime;
+  readonly #options: ScheduleOptions;
+  readonly #times: readonly number[];
+  readonly #lease: Lease<Holder>;
+  #isAnnounced = false;
+  #delayMs = 0;
+
+  constructor(client: Client, runtime: Runtime, options: ScheduleOptions) {
+    this.#client = client;
+    this.#runtime = runtime;
+    this.#options = options;
+    this.#times = parseTimesOfDay(options.at);
+    const register = new StoredValue(client, BACKUP_SCHEDULE, json(Holder, "the lease of scheduled backups"));
+    this.#lease = new Lease(runtime, register, CODEC, { timeoutMs: LEASE_RENEW_MS });
+  }
+
+  /** Runs until the signal fires. It never throws, because a problem with backups must not stop the server. */
+  async run(): Promise<void> {
+    const { signal, say } = this.#options;
+    const { clock, timers } = this.#runtime;
+    let isFailing = false;
+    while (!signal.aborted) {
+      try {
+        await this.#check();
+        isFailing = false;
+      } catch (error) {
+        if (!isFailing && !signal.aborted) say(`the schedule cannot use the store, and keeps trying: ${messageOf(error)}`);
+        isFailing = true;
+      }
+      await pause(timers, CHECK_EVERY_MS - (clock.wallMs() % CHECK_EVERY_MS), signal);
+    }
+  }
+
+  async #check(): Promise<void> {
+    if (this.#dueAttempt(await this.#confirmSchedule()) === undefined) return;
+    if ((await this.#lease.tryAcquire(await this.#lease.read(), { holder: "" })) === undefined) return;
+    const finished = new AbortController();
+    const renewing = this.#renewUntil(finished.signal);
+    try {
+      // Another machine may have finished the backup just before it released the lease.
+      const record = await readTarget(this.#client, this.#options.target);
+      const number = this.#dueAttempt(record);
+      if (number !== undefined && !this.#options.signal.aborted) await this.#attempt(record, number);
+    } finally {
+      finished.abort();
+      await renewing;
+      await this.#lease.release({});
+    }
+  }
+
+  #dueAttempt(record: TargetRecord): number | undefined {
+    return dueAttempt(record, this.#times, this.#runtime.clock.wallMs(), this.#delayMs);
+  }
+
+  /** Records that this schedule exists, so that `doctor` notices if it never leads to a backup. Returns the target's record. */
+  async #confirmSchedule(): Promise<TargetRecord> {
+    const { target, at } = this.#options;
+    const record = await readTarget(this.#client, target);
+    const nowMs = this.#runtime.clock.wallMs();
+    if (this.#isAnnounced && Math.abs(nowMs - (record.schedule?.seenAtMs ?? 0)) < CONFIRM_EVERY_MS) return record;
+    await changeTarget(this.#client, target, ({ schedule }) => {
+      const sinceMs = Math.min(nowMs, schedule?.sinceMs ?? nowMs);
+      const startedAtMs = this.#isAnnounced ? Math.min(nowMs, schedule?.startedAtMs ?? nowMs) : nowMs;
+      return { schedule: { ...schedule, at, sinceMs, startedAtMs, seenAtMs: nowMs } };
+    });
+    this.#isAnnounced = true;
+    return record;
+  }
+
+  async #attempt(before: TargetRecord, number: number): Promise<void> {
+    const { target, signal, say, backUp } = this.#options;
+    const startedAtMs = this.#runtime.clock.wallMs();
+    // The attempt is counted first, so that a backup which takes the whole container down does not do so at every start.
+    await changeTarget(this.#client, target, () => ({ attempt: { number, atMs: startedAtMs } }));
+    say(`backing up to ${recordedName(target)}`);
+    const problem = await backUp().catch(messageOf);
+    if (signal.aborted && problem !== undefined) {
+      say("the backup was interrupted, and continues at the next start");
+      return await changeTarget(this.#client, target, () => ({ attempt: before.attempt }));
+    }
+    say(problem === undefined ? "the backup has succeeded" : `the backup has failed, and will be tried again: ${problem}`);
+    this.#delayMs = problem === undefined ? 0 : DELAY_AFTER_FAILURE_MS;
+    // The command records its own outcome, unless it was killed or could not begin.
+    if ((await readTarget(this.#client, target)).ranAtMs === before.ranAtMs)
+      await recordBackupRun(this.#client, this.#runtime, { target, startedAtMs, problem });
+  }
+
+  async #renewUntil(finished: AbortSignal): Promise<void> {
+    for (;;) {
+      await pause(this.#runtime.timers, LEASE_RENEW_MS, finished);
+      if (finished.aborted) return;
+      await this.#lease.renew({}).catch(ignoreFailure);
+    }
+  }
+}
