@@ -222,10 +222,31 @@ groups:
         annotations:
           summary: "The mirror of the bucket {{ $labels.bucket }} has stopped: the copy is full, or its source looks damaged or replaced"
           description: "Run: qdfs mirror status"
+      - alert: QdfsBackupOverdue
+        expr: min by (target) (qdfs_store_backup_age_seconds) > on (target) max by (target) (qdfs_store_backup_age_limit_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "No backup to {{ $labels.target }} has succeeded for {{ $value | humanizeDuration }}"
+          description: "Run: qdfs doctor"
+      - alert: QdfsBackupFailed
+        # The schedule retries twice within this time.
+        expr: max by (target) (qdfs_store_backup_failed) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The latest backup to {{ $labels.target }} has failed or is incomplete"
+          description: "Run: qdfs doctor"
+      - alert: QdfsBackupPinned
+        expr: max by (target) (qdfs_store_backup_pinned) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup in {{ $labels.target }} has a pinned generation, because the store may have lost data"
+          description: "Run: qdfs doctor"
       - alert: QdfsNoBackup
-        expr: time() - qdfs_backup_timestamp_seconds > 7 * 86400
+        expr: time() - qdfs_backup_timestamp_seconds > 7 * 86400 unless on () qdfs_store_backup_success_timestamp_seconds > 0
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: "The state of the SuperNode was not backed up in the last 7 days"
-          description: "Run: qdfs backup FILE"
+          summary: "The store has no backup, and the state of the SuperNode was not saved in the last 7 days"
+          description: "Run: qdfs backup --to TARGET"

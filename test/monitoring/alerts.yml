@@ -292,8 +292,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s }
             exp_annotations:
-              summary: "The state of the SuperNode was not backed up in the last 7 days"
-              description: "Run: qdfs backup FILE"
+              summary: "The store has no backup, and the state of the SuperNode was not saved in the last 7 days"
+              description: "Run: qdfs backup --to TARGET"
 
   # Scraped through a gateway, all servers have the same instance.
   - interval: 1m
@@ -334,3 +334,42 @@ tests:
             exp_annotations:
               summary: "The HTTPS certificate of g has expired, or is not valid yet"
               description: "Renew the files of --tls-cert and --tls-key. Run: qdfs doctor"
+
+  - name: backups of the store
+    interval: 1m
+    input_series:
+      - { series: 'qdfs_backup_timestamp_seconds{instance="s"}', values: "-9999999x1500" }
+      - { series: 'qdfs_store_backup_success_timestamp_seconds{target="/good"}', values: "1x1500" }
+      - { series: 'qdfs_store_backup_age_seconds{target="/bad"}', values: "172800x120" }
+      - { series: 'qdfs_store_backup_age_seconds{target="/good"}', values: "3600x120" }
+      - { series: 'qdfs_store_backup_age_limit_seconds{target="/bad"}', values: "129600x120" }
+      - { series: 'qdfs_store_backup_age_limit_seconds{target="/good"}', values: "129600x120" }
+      - { series: 'qdfs_store_backup_failed{target="/bad"}', values: "1x120" }
+      - { series: 'qdfs_store_backup_failed{target="/good"}', values: "0x120" }
+      - { series: 'qdfs_store_backup_pinned{target="/bad"}', values: "1x120" }
+      - { series: 'qdfs_store_backup_pinned{target="/good"}', values: "0x120" }
+    alert_rule_test:
+      - alertname: QdfsNoBackup
+        eval_time: 25h
+        exp_alerts: []
+      - alertname: QdfsBackupOverdue
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, target: /bad }
+            exp_annotations:
+              summary: "No backup to /bad has succeeded for 2d 0h 0m 0s"
+              description: "Run: qdfs doctor"
+      - alertname: QdfsBackupFailed
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, target: /bad }
+            exp_annotations:
+              summary: "The latest backup to /bad has failed or is incomplete"
+              description: "Run: qdfs doctor"
+      - alertname: QdfsBackupPinned
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, target: /bad }
+            exp_annotations:
+              summary: "The backup in /bad has a pinned generation, because the store may have lost data"
+              description: "Run: qdfs doctor"

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { EventLoopWatch, processMetrics } from "../../src/adapters/telemetry/process-metrics.ts";
+import { backupMetrics } from "../../src/frontends/s3/backup-metrics.ts";
 import { certificateMetrics } from "../../src/frontends/s3/certificate-metrics.ts";
 import { mirrorMetrics } from "../../src/frontends/s3/mirror/metrics.ts";
 import { webhookMetrics } from "../../src/frontends/s3/webhooks/metrics.ts";
@@ -26,6 +27,7 @@ test("the alerts and the dashboard only use metrics that exist", async () => {
   const ofGateway =
     certificateMetrics({ validFromMs: 0, validUntilMs: 1 }) +
     webhookMetrics([{ webhook, oldestMs: undefined }], 0) +
+    backupMetrics([{ target: "/mnt/usb" }], 0) +
     mirrorMetrics([{ bucket: "photos", unreadable: [] }], 0);
   const metrics = superNode + new MemoryCluster().member(1).node.metrics() + ofGateway + ofProcess();
   const known = new Set([...metrics.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name));

@@ -1,6 +1,6 @@
 /** Turns requests and their outcomes into events for the audit log (audit-log.ts). */
 import { codeOf } from "../base/errors.ts";
-import { isMirror, isUpload, isWebhook } from "../base/register-name.ts";
+import { BACKUP_RUNS, isMirror, isUpload, isWebhook } from "../base/register-name.ts";
 import { claimedAuthor } from "../cluster/user-authors.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
 import type { Mutate } from "../wire/messages.ts";
@@ -36,6 +36,7 @@ export function noteAnswer({ note, grant }: Caller, request: RequestBody, answer
     const about = read ?? fetch ?? request.settle ?? request.confirm ?? request.suspect ?? request.record ?? request.release;
     note({ what: kindOf(request) ?? "unknown", path: about?.path, outcome });
   } else if (fetch || (read && read.want !== Want.BALLOT)) {
+    if (read?.path === BACKUP_RUNS) return; // monitoring reads it all the time
     // A gateway looks at an object's ACL and tags before it decides about a request. That gives nobody the content.
     const isLookUp = grant?.role === "gateway" && read?.want === Want.HEAD;
     note({ what: isLookUp ? "look up" : "read", path: (fetch ?? read)?.path, outcome, isRead: true });

@@ -16,6 +16,7 @@ import { quotaFindings } from "./quotas.ts";
 import { serverFindings } from "./servers.ts";
 import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
+import { backupFindings } from "./store-backups.ts";
 import { trashFindings } from "./trash.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
 import { webhookFindings } from "./webhooks.ts";
@@ -40,6 +41,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     bucketNameFindings,
     webhookFindings,
     mirrorFindings,
+    backupFindings,
   ];
   return looks
     .flatMap((look) => look(observations))

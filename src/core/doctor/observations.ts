@@ -5,6 +5,7 @@
 
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { alarmAbout } from "../cluster/health/alarm.ts";
+import type { BackupStatus } from "../cluster/health/backup-status.ts";
 import type { DiskProblem } from "../cluster/health/disk-problem.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
 import type { MirrorStatus } from "../cluster/health/mirror-status.ts";
@@ -133,6 +134,8 @@ export interface Observations {
   readonly refusals?: readonly WebhookRefusals[] | undefined;
   /** The mirrors that copy buckets into this cluster. Undefined: unknown. */
   readonly mirrors?: readonly MirrorStatus[] | undefined;
+  /** The targets of `qdfs backup --to`. Undefined: unknown. */
+  readonly backups?: readonly BackupStatus[] | undefined;
 }
 
 /** The status, if it came from the leader. Only the leader receives the DataNodes' heartbeats. */

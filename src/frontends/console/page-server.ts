@@ -11,7 +11,7 @@ import type { GatewayAuthority } from "../s3/gateway/gateway.ts";
 import type { RequestRecord } from "../s3/log/request-record.ts";
 import { OwnKeyWatch } from "./access/keys.ts";
 import { CALLS } from "./calls.ts";
-import { MirrorWatch } from "./cluster/mirror-watch.ts";
+import { CopyWatch } from "./cluster/copy-watch.ts";
 import { statusOf } from "./cluster/status.ts";
 import type { Status } from "./models/model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
@@ -69,7 +69,7 @@ export class PageServer {
   readonly #options: PageServerOptions;
   readonly #names: ReadonlySet<string> | undefined;
   readonly #ownKey: OwnKeyWatch | undefined;
-  readonly #mirrors: MirrorWatch;
+  readonly #copies: CopyWatch;
   readonly #statusCall = operatorCall(async ({ gateway }) => ({ ...(await this.#status()), user: gateway?.accessKey }));
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
@@ -79,7 +79,7 @@ export class PageServer {
   constructor(options: PageServerOptions) {
     this.#options = options;
     this.#ownKey = options.gateway && new OwnKeyWatch(options.gateway.accessKey, options.runtime);
-    this.#mirrors = new MirrorWatch(options.runtime);
+    this.#copies = new CopyWatch(options.runtime);
     this.#names = options.names === "any" ? undefined : new Set(options.names);
   }
 
@@ -184,8 +184,8 @@ export class PageServer {
     if (this.#look === undefined || clock.monotonicMs() >= this.#look.untilMs) {
       const beganMs = clock.monotonicMs();
       const status = this.#connected().then(async (client) => {
-        const mirrors = this.#mirrors.latest(client);
-        return statusOf({ ...(await client.examine(0, 1)), mirrors });
+        const copies = this.#copies.latest(client);
+        return statusOf({ ...(await client.examine(0, 1)), ...copies });
       });
       const look = { status, untilMs: Number.POSITIVE_INFINITY };
       this.#look = look;

@@ -31,6 +31,7 @@ import { Buckets } from "../buckets/buckets.ts";
 import { type AccessKeys, type KeyAlias, keysOfAccounts } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";
 import { AdminApi } from "./admin/admin-api.ts";
+import { BackupMetrics } from "./backup-metrics.ts";
 import { GatewayCache } from "./cache.ts";
 import { certificateMetrics } from "./certificate-metrics.ts";
 import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
@@ -229,6 +230,7 @@ class S3Listener {
   readonly #responses = new OpenResponses();
   readonly #reporter: PortReporter;
   readonly #mirrors: MirrorMetrics;
+  readonly #backups: BackupMetrics;
   readonly #routes: ServiceRoutes;
   readonly #server: Server;
   /** The same server, if it speaks HTTPS. */
@@ -250,6 +252,7 @@ class S3Listener {
     this.#validity = certificate && validityOf(certificate);
     this.#reporter = new PortReporter(client, runtime, portsOf(options));
     this.#mirrors = new MirrorMetrics(client, runtime);
+    this.#backups = new BackupMetrics(client, runtime);
     const clusterMetrics = new ClusterMetrics({
       ...options.metricsAccess,
       client,
@@ -370,7 +373,8 @@ class S3Listener {
     const { siblings } = this.#options;
     const text = siblings === undefined ? this.#ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics();
     if (text === undefined) return undefined;
-    return text + (this.#validity ? certificateMetrics(this.#validity) : "") + (await this.#mirrors.text());
+    const copies = await Promise.all([this.#mirrors.text(), this.#backups.text()]);
+    return text + (this.#validity ? certificateMetrics(this.#validity) : "") + copies.join("");
   }
 }
 

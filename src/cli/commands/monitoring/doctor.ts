@@ -14,6 +14,7 @@ import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { headline } from "../../../core/doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../../core/doctor/health-rows.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { formatBackups } from "../../../core/doctor/store-backups.ts";
 import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
@@ -33,7 +34,7 @@ export class DoctorCommand extends ClientCommand {
     details: `
       Troubleshoots the cluster: lists its problems, most serious first, with the commands that fix them. It also shows
       under-replicated files, what would be lost or unavailable if one more DataNode or machine failed, clock skew, disk usage,
-      and the age of the newest backup of the SuperNode's state. An administrator of a secure cluster also sees which tokens
+      and the age of the newest successful backup to each target. An administrator of a secure cluster also sees which tokens
       expire soon, and which are unused. The command queries every server directly, so it works while all SuperNodes are down.
       It changes nothing.
 
@@ -93,6 +94,7 @@ export class DoctorCommand extends ClientCommand {
           hosts,
           files,
           backup: backup ?? null,
+          backups: observations.backups ?? null,
           mirrors: observations.mirrors?.map(mirrorRow) ?? null,
           ...members,
         },
@@ -112,8 +114,12 @@ export class DoctorCommand extends ClientCommand {
 /** Skipped during an outage, when listing the buckets would only wait for a timeout. */
 async function examineBuckets(client: Client, observations: Observations): Promise<Partial<Observations>> {
   if (ledStatus(observations) === undefined) return {};
-  const mirrors = await mirrorsIfAny(client, observations.status);
-  if (answering(observations).size < observations.nodes.size) return { mirrors };
+  const { readBackups } = await import("../../../frontends/buckets/backup-status.ts");
+  const [mirrors, backups] = await Promise.all([
+    mirrorsIfAny(client, observations.status),
+    readBackups(client, observations.wallMs),
+  ]);
+  if (answering(observations).size < observations.nodes.size) return { mirrors, backups };
   const [{ lapsedPolicies }, { usersProblem }, { webhookRefusals }, { realRuntime }] = await Promise.all([
     import("../../../frontends/iam/policy/authors.ts"),
     import("../../../frontends/iam/users/account.ts"),
@@ -123,6 +129,7 @@ async function examineBuckets(client: Client, observations: Observations): Promi
   const runtime = realRuntime("quiet");
   return {
     mirrors,
+    backups,
     purgeableBytes: mayNeedAutoPurge(observations)
       ? await (await import("../../../frontends/buckets/purgeable.ts")).purgeableBytes(client, runtime)
       : undefined,
@@ -172,7 +179,7 @@ function formatDiagnosis(
     "",
     table(rows, SERVER_COLUMNS),
     ...hostLines(hosts),
-    ...(backup === undefined ? [] : ["", `${backup.words}   # ${backup.make}`]),
+    ...(backup === undefined ? [] : ["", ...formatBackups(observations), `${backup.words}   # ${backup.make}`]),
   ];
   return fitProse(lines.join("\n"));
 }

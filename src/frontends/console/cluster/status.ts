@@ -5,6 +5,7 @@ import { formatCount, formatMany, formatSize } from "../../../core/base/units.ts
 import { VERSION } from "../../../core/base/version.ts";
 import { formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
+import { newestBackup } from "../../../core/cluster/health/backup-status.ts";
 import { lacksReplicas } from "../../../core/cluster/health/health.ts";
 import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
 import { isReplica } from "../../../core/cluster/map/map.ts";
@@ -17,12 +18,13 @@ import { type Headline, headline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
 import { answering, type Observations } from "../../../core/doctor/observations.ts";
 import { canHoldBytes } from "../../../core/doctor/storage.ts";
+import { backupFindings } from "../../../core/doctor/store-backups.ts";
 import { spareOf } from "../../../core/register/redundancy.ts";
 import { nodeRow } from "../../../core/views/cluster.ts";
 import { formatLeader, formatMayFail } from "../../../core/views/supernodes.ts";
 import { NodeState } from "../../../core/wire/messages.ts";
 import { capital } from "../models/capital.ts";
-import type { Command, Copy, Mirror, Node, ShownFinding, Status } from "../models/model.ts";
+import type { Backup, Command, Copy, Mirror, Node, ShownFinding, Status } from "../models/model.ts";
 import { singleNodeFindings, singleNodeHeadline } from "./single-node.ts";
 
 export function statusOf(observations: Observations): Status {
@@ -51,6 +53,7 @@ export function statusOf(observations: Observations): Status {
     stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
     capacity: capacityOf(observations),
     mirrors: observations.mirrors?.map((mirror) => shownMirror(observations, mirror)) ?? null,
+    backup: shownBackup(observations),
     backedUpAtMs: status?.backedUpAtMs ?? null,
     findings: findings.map(shownFinding),
     nodes: map.nodes.map(({ number }) => shownNode(observations, number, died.get(number))),
@@ -69,6 +72,15 @@ function capacityOf({ map, status }: Observations): Status["capacity"] {
   const roomBytes = Math.floor((capacityBytes - usedBytes) / (k > 0 ? (k + m) / k : map.policy.n));
   const hosts = up.flatMap(({ node }) => node.hostId || []);
   return { usedBytes, capacityBytes, roomBytes, nodes: up.length, mayShareDisks: new Set(hosts).size < hosts.length };
+}
+
+function shownBackup({ backups }: Observations): Backup | null {
+  if (backups === undefined) return null;
+  const newest = newestBackup(backups);
+  return {
+    newest: newest === undefined ? null : { target: newest.target, ageMs: newest.ageMs },
+    hasProblem: backupFindings({ backups }).some(({ severity }) => severity !== "note"),
+  };
 }
 
 function shownMirror(observations: Observations, mirror: MirrorStatus): Mirror {

@@ -49,6 +49,7 @@ export interface Status {
   readonly capacity: Capacity | null;
   /** The mirrors that copy buckets into this cluster. */
   readonly mirrors: readonly Mirror[] | null;
+  readonly backup: Backup | null;
   /** When the SuperNode's state was last backed up; 0: never. */
   readonly backedUpAtMs: number | null;
   readonly findings: readonly ShownFinding[];
@@ -68,6 +69,13 @@ export interface Capacity {
   readonly roomBytes: number;
   /** Some DataNodes run on the same machine. If they share a disk, its free space is counted for each of them. */
   readonly mayShareDisks: boolean;
+}
+
+export interface Backup {
+  /** The newest successful backup of the whole store. Null: there is none. */
+  readonly newest: { readonly target: string; readonly ageMs: number } | null;
+  /** Whether a backup has failed, is overdue or has a pinned generation. */
+  readonly hasProblem: boolean;
 }
 
 export interface Mirror {

@@ -5,6 +5,7 @@ import { metric } from "../../../core/base/metrics/exposition.ts";
 import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { BackgroundRead } from "../../buckets/background-read.ts";
 import { Mirrors } from "../../buckets/mirrors.ts";
 
 /** How long a list of the mirrors is used, and how long a scrape waits for a new one. */
@@ -13,32 +14,21 @@ const WAIT_MS = 1_000;
 
 export class MirrorMetrics {
   readonly #client: Client;
-  readonly #runtime: Pick<Runtime, "clock" | "timers">;
-  #known = { mirrors: [] as readonly MirrorStatus[], atMs: Number.NEGATIVE_INFINITY };
-  #reading: Promise<void> | undefined;
+  readonly #runtime: Runtime;
+  readonly #mirrors: BackgroundRead<readonly MirrorStatus[]>;
 
-  constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers">) {
+  constructor(client: Client, runtime: Runtime) {
     this.#client = client;
     this.#runtime = runtime;
+    this.#mirrors = new BackgroundRead(runtime);
   }
 
   /** If the cluster does not answer, the last known state is reported, and its age goes on rising. */
   async text(): Promise<string> {
-    const { clock, timers } = this.#runtime;
-    if (!hasFeature(this.#client.map, "mirrors") && this.#known.atMs > clock.monotonicMs() - 5 * CACHED_MS) return "";
-    if (clock.monotonicMs() - this.#known.atMs >= CACHED_MS) {
-      this.#reading ??= this.#read();
-      const late = Promise.withResolvers<void>();
-      const cancel = timers.after(WAIT_MS, late.resolve);
-      await Promise.race([this.#reading, late.promise]).finally(cancel);
-    }
-    return mirrorMetrics(this.#known.mirrors, clock.monotonicMs() - this.#known.atMs);
-  }
-
-  async #read(): Promise<void> {
-    const mirrors = await new Mirrors(this.#client, this.#runtime).listIfPossible();
-    if (mirrors !== undefined) this.#known = { mirrors, atMs: this.#runtime.clock.monotonicMs() };
-    this.#reading = undefined;
+    const everyMs = hasFeature(this.#client.map, "mirrors") ? CACHED_MS : 5 * CACHED_MS;
+    await this.#mirrors.refresh(() => new Mirrors(this.#client, this.#runtime).listIfPossible(), everyMs, WAIT_MS);
+    const { value = [], ageMs = 0 } = this.#mirrors.latest() ?? {};
+    return mirrorMetrics(value, ageMs);
   }
 }
 

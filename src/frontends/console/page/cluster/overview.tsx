@@ -1,9 +1,8 @@
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize } from "../../../../core/base/units.ts";
-import type { Capacity, Mirror, Node, ShownFinding, Status } from "../../models/model.ts";
+import type { Backup, Capacity, Mirror, Node, ShownFinding, Status } from "../../models/model.ts";
 import { FirstSteps } from "../common/first-steps.tsx";
 import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, State } from "../common/parts.tsx";
 import { routeOf } from "../common/routes.ts";
-import { when } from "../common/times.ts";
 import { Plots } from "./plots.tsx";
 
 /** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
@@ -64,7 +63,7 @@ export function isSingleNode({ nodes, quorum }: Status): boolean {
 }
 
 function Summary({ status }: { readonly status: Status }) {
-  const { partitions, quorum, superNodes, storage, stored, backedUpAtMs } = status;
+  const { partitions, quorum, superNodes, storage, stored, backup } = status;
   const { n } = quorum;
   return (
     <dl class="facts">
@@ -107,16 +106,20 @@ function Summary({ status }: { readonly status: Status }) {
         <dt>Capacity</dt>
         {status.capacity === null ? <dd>unknown</dd> : <TotalCapacity capacity={status.capacity} all={status.nodes.length} />}
       </div>
-      {!isSingleNode(status) && (
-        <div>
-          <dt>Last backup</dt>
-          <dd>
-            {backedUpAtMs === null ? "unknown" : backedUpAtMs === 0 ? "never" : when(backedUpAtMs)}
-            <small>of the SuperNode's state</small>
-          </dd>
-        </div>
-      )}
+      <div>
+        <dt>Last backup</dt>
+        {backup === null ? <dd>unknown</dd> : <LastBackup backup={backup} />}
+      </div>
     </dl>
+  );
+}
+
+function LastBackup({ backup: { newest, hasProblem } }: { readonly backup: Backup }) {
+  return (
+    <dd class={hasProblem ? "warning" : ""}>
+      {newest === null ? "never" : `${formatDuration(Math.round(newest.ageMs))} ago`}
+      <small>{newest === null ? "make one with qdfs backup --to" : `to ${newest.target}`}</small>
+    </dd>
   );
 }
 

@@ -1,0 +1,53 @@
+/** Findings about the backups of the whole store. Having none is not a finding, because a mirror or snapshots may protect it. */
+import { shellCommand } from "../base/shell.ts";
+import { oneLine } from "../base/text.ts";
+import { formatDuration } from "../base/units.ts";
+import type { BackupStatus } from "../cluster/health/backup-status.ts";
+import { type DoctorFinding, finding } from "./finding.ts";
+import type { Observations } from "./observations.ts";
+
+export function backupFindings({ backups = [] }: Pick<Observations, "backups">): readonly DoctorFinding[] {
+  return backups.flatMap((backup) => [runFinding(backup) ?? [], pinFinding(backup) ?? []].flat());
+}
+
+/** One line for each target. There is none if the state of the backups is unknown. */
+export function formatBackups({ backups }: Pick<Observations, "backups">): readonly string[] {
+  if (backups?.length === 0) return ["no backup of the files is recorded   # qdfs backup --to TARGET"];
+  return (backups ?? []).map((backup) => {
+    const schedule = backup.schedule === null ? "" : `, daily at ${backup.schedule}`;
+    return oneLine(`backup to ${backup.target}${schedule}: ${formatSuccess(backup)}`);
+  });
+}
+
+function formatSuccess({ successAtMs, ageMs }: BackupStatus): string {
+  return successAtMs === null ? "no run has succeeded yet" : `the last success was ${formatDuration(Math.round(ageMs))} ago`;
+}
+
+function runFinding(backup: BackupStatus): DoctorFinding | undefined {
+  const { target, schedule, problem, successAtMs, ageMs, ageMsMax } = backup;
+  const fix = [shellCommand`qdfs backup --to ${target} --backup-key FILE`];
+  if (problem !== null) {
+    const what = `the latest backup to ${target} has failed, and ${formatSuccess(backup)}`;
+    return finding("backup-failed", schedule === null && successAtMs === null ? "note" : "warning", what, {
+      examples: [problem],
+      fix,
+    });
+  }
+  if (ageMs <= ageMsMax) return undefined;
+  const age = formatDuration(Math.round(ageMs));
+  if (schedule === null) return finding("backup-old", "note", `the newest backup in ${target} is ${age} old`, { fix });
+  const state = successAtMs === null ? `no run has finished in the ${age} since it was scheduled` : formatSuccess(backup);
+  const what = `the backup to ${target} is overdue: ${state}. Check that a server with --backup-to runs, and read its log`;
+  return finding("backup-overdue", "warning", what, { fix });
+}
+
+function pinFinding({ target, pinned }: BackupStatus): DoctorFinding | undefined {
+  if (pinned === null) return undefined;
+  return finding("backup-pinned", "warning", `the backup in ${target} has a pinned generation, because data may have been lost`, {
+    examples: [pinned],
+    fix: [
+      shellCommand`qdfs backup --list ${target} --backup-key FILE   # shows the generation to restore from`,
+      shellCommand`qdfs backup --to ${target} --backup-key FILE --accept   # only if the store is right as it is`,
+    ],
+  });
+}

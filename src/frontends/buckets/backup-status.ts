@@ -1,0 +1,45 @@
+/** Decides which of the recorded backup targets are still in use, and how old their backups are. */
+import type { Client } from "../../client/client.ts";
+import { isExpected } from "../../core/base/errors.ts";
+import { type BackupStatus, newestBackup } from "../../core/cluster/health/backup-status.ts";
+import { backupRuns, CLOCK_SKEW_MS_MAX, type TargetRecord } from "./backup-runs.ts";
+
+const HOUR_MS = 3_600_000;
+/** A daily run may take half a day before it is overdue. */
+const SCHEDULED_AGE_MS_MAX = 36 * HOUR_MS;
+/** A target or a schedule counts as given up after this time without use. It leaves a day's margin for weekly runs. */
+const UNUSED_MS = 8 * 24 * HOUR_MS;
+const READ_TIMEOUT_MS = 2_000;
+
+/** Returns undefined if the cluster cannot answer now, or the client may not ask. */
+export async function readBackups(client: Client, nowMs: number): Promise<readonly BackupStatus[] | undefined> {
+  try {
+    return backupStatuses((await backupRuns(client).read(READ_TIMEOUT_MS))?.value ?? [], nowMs);
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    return undefined;
+  }
+}
+
+/** The targets that are in use, and the one with the newest backup, however old that is. */
+export function backupStatuses(records: readonly TargetRecord[], nowMs: number): readonly BackupStatus[] {
+  const lastStartMs = Math.max(...records.map(({ schedule }) => schedule?.startedAtMs ?? 0).filter((atMs) => atMs <= nowMs));
+  const all = records.map(({ target, ranAtMs = 0, successAtMs, schedule, problem, pinned }, index) => {
+    // A server that was restarted with another target no longer confirms its former schedule.
+    const isScheduled = schedule !== undefined && schedule.seenAtMs >= lastStartMs && nowMs - schedule.seenAtMs < UNUSED_MS;
+    const ageMs = nowMs - (successAtMs ?? schedule?.sinceMs ?? ranAtMs);
+    const status: BackupStatus = {
+      target,
+      successAtMs: successAtMs ?? null,
+      ageMs: Math.max(0, ageMs),
+      ageMsMax: isScheduled ? SCHEDULED_AGE_MS_MAX : UNUSED_MS,
+      schedule: isScheduled ? schedule.at : null,
+      problem: problem ?? (ageMs < -CLOCK_SKEW_MS_MAX ? "its time is in the future, so a clock is or was wrong" : null),
+      pinned: pinned ?? null,
+    };
+    // A target that has never worked was probably mistyped, if another one was used after it.
+    return { status, isInUse: isScheduled || (nowMs - ranAtMs < UNUSED_MS && (successAtMs !== undefined || index === 0)) };
+  });
+  const newest = newestBackup(all.map(({ status }) => status));
+  return all.filter(({ status, isInUse }) => isInUse || status === newest).map(({ status }) => status);
+}
