@@ -124,7 +124,7 @@ export interface BucketSettings {
   readonly leftOut?: "pending" | "fetched";
   /** The address of the bucket that a mirror copies into this one. Gateways refuse writes, and no current object expires. */
   readonly copyOf?: string;
-  /** How long the DataNodes keep what the source of a mirror deletes or overwrites. It stays when the mirror ends. */
+  /** How long the DataNodes keep what is deleted or overwritten. That of a mirror stays when the mirror ends. */
   readonly keep?: Keep;
   /** The notification rules of a restored bucket, until `qdfs restore-backup --activate` puts them in force. */
   readonly pausedNotifications?: readonly NotificationRule[];
@@ -239,7 +239,7 @@ const Stored = v.looseObject({
   hasImportedIds: maybe(v.literal(true)),
   importedFrom: maybe(v.string()),
   copyOf: maybe(v.string()),
-  keep: maybe(v.looseObject({ forMs: v.number(), endedAtMs: Count })),
+  keep: maybe(v.looseObject({ forMs: v.number(), endedAtMs: Count, sinceMs: Count, isOwn: Flag, beganAtMs: Count })),
 });
 
 export function defaultSettings(createdAtMs: number): BucketSettings {

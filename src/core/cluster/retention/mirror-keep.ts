@@ -1,5 +1,5 @@
 /**
- * The retention guarantee of a mirror's copy (`qdfs mirror --keep`): each version stays for some time after it was superseded.
+ * The guarantee of `qdfs bucket set --keep` and `qdfs mirror --keep`: each version stays for some time after it was superseded.
  * DataNodes treat the bucket as if it had versioning, although S3 clients do not see that. The lifecycle collector discards
  * the versions whose time is over (P61). All times are cluster times (P59). Pure.
  */
@@ -11,6 +11,12 @@ export interface Keep {
   readonly forMs: number;
   /** When the mirror ended. Later versions are not covered, and the guarantee is over `forMs` after this time. */
   readonly endedAtMs?: number;
+  /** The bucket's past is exact from this time on (window.ts). Undefined: versions are kept, but no time is exact yet. */
+  readonly sinceMs?: number;
+  /** It was set on the bucket, not by a mirror, so it does not end with one. */
+  readonly isOwn?: boolean;
+  /** When it was set on the bucket. Versions that were already old count as superseded then. Unlike `sinceMs`, it never moves. */
+  readonly beganAtMs?: number;
 }
 
 type Times = Pick<Version, "writtenAtMs" | "receivedAtMs">;
