@@ -43,7 +43,7 @@ test.each([
 
 test("the help of server has its examples first, and then its flags in groups", () => {
   const headings = pages.get("server")?.match(/(?<=\n\n)[\w ]+(?=\n {2})/g);
-  expect(headings?.join(", ")).toStartWith("Examples, Network, Cluster, Storage, Security, Logs, Mirror, From MinIO");
+  expect(headings?.join(", ")).toStartWith("Examples, Network, Cluster, Storage, Security, Logs, Backup, Mirror, From MinIO");
 });
 
 test.each(["14d", "36h", "10m", "90s", "1500ms"])("a default of %s is shown as it is typed", (text) => {
