@@ -70,6 +70,8 @@ export interface NamesOptions {
   readonly times?: boolean;
   /** Only the subdirectories, in any order. An older SuperNode ignores this. */
   readonly subdirectories?: boolean;
+  /** Also ask for the stamp of each entry. An older SuperNode ignores this. */
+  readonly stamps?: boolean;
   /** How long to look for a SuperNode that answers. */
   readonly reachMs?: number;
 }

@@ -3,7 +3,7 @@ import type { DetailsOf } from "../../core/base/error-details.ts";
 import { codeOf, hasCode, QdfsError } from "../../core/base/errors.ts";
 import { nodeName, type Path } from "../../core/base/ids.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
-import { fromArchive } from "../../core/register/archived.ts";
+import { archivedCount, fromArchive } from "../../core/register/archived.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import { type ByteRange, type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
@@ -16,6 +16,8 @@ export type GetPorts = ReadPorts & DownloadPorts;
 /** What the command line gets: everything that is known about the version. */
 export interface FoundFile extends GetResult {
   readonly version: Version;
+  /** Whether the file is known to keep no other version, which saves a call of `versions`. */
+  readonly isOnlyVersion: boolean;
   /**
    * Another range of the same version. It does not read the head again, so it also works if the file has been overwritten since.
    * @throws QdfsError BAD_USAGE: the range is outside the content
@@ -30,7 +32,8 @@ export interface FoundFile extends GetResult {
  */
 export async function get(ports: GetPorts, path: Path, options: GetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
-  const fields = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
+  const isOnlyVersion = register === path && read.head?.history.length === 0 && archivedCount(read.head) === 0;
+  const fields = { path, version, isOnlyVersion, guarantee, node: nodeName(read.node), ...ageOf(read) };
   const withRange = (wanted: ByteRange | undefined): FoundFile => {
     const range = wanted && rangeWithin(path, version, wanted);
     if (bytes === undefined) {

@@ -2015,6 +2015,8 @@ export interface NamesRequest {
    * `deleted` say. Servers before 0.3.0 ignore this field.
    */
   readonly subdirectories?: boolean;
+  /** without a delimiter: give each entry a `stamp`. Servers before 0.5.0 ignore this */
+  readonly stamps?: boolean;
   /** as in ListRequest */
   readonly known?: string;
 }
@@ -2034,6 +2036,11 @@ export interface NameEntry {
   readonly labels?: number;
   /** of a name that ends with "/", as in NamePage */
   readonly changedAtUs?: number;
+  /**
+   * An opaque text that changes with every change of the file, including the tags and locks of its old versions. It may also
+   * change without one, and may repeat after the cluster was restored.
+   */
+  readonly stamp?: string;
 }
 
 export interface NamePage {

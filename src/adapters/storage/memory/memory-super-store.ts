@@ -6,7 +6,7 @@ import { isAtOrBelow, isInternalName, isMarker, markerOf, unmarked } from "../..
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { NO_VOTE } from "../../../core/cluster/map/votes.ts";
 import { EVENTS_KEPT_MAX } from "../../../core/limits.ts";
-import { compareBallots } from "../../../core/register/ballot.ts";
+import { compareBallots, formatBallot } from "../../../core/register/ballot.ts";
 import type {
   CatalogueFile,
   CatalogueLog,
@@ -171,7 +171,8 @@ export class MemoryCatalogueStore implements CatalogueStore {
     const files = [...this.#files.values()].filter(
       ({ path, tombstone }) => (query.deleted || !tombstone) && compareUtf8(path, from) >= 0 && compareUtf8(path, end) < 0,
     );
-    return namePage(query, files.map(nameEntry));
+    const stamped = (file: CatalogueFile): NameEntry => ({ ...nameEntry(file), stamp: formatBallot(file.ballot) });
+    return namePage(query, files.map(query.stamps && query.delimiter === "" ? stamped : nameEntry));
   }
 
   usage(prefix: Path): CatalogueUsage {

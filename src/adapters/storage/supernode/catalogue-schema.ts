@@ -144,6 +144,7 @@ export type ListedRow = readonly [
   checksum: string,
   kind: number,
   etag: string,
+  stamp?: string,
 ];
 const LISTED = "deleted, path, version, size, modified, written, author, checksum, kind, etag";
 
@@ -196,6 +197,10 @@ export function catalogueStatements(database: Database) {
     ),
     names: database.prepare<ListedRow>(
       `SELECT ${LISTED} FROM files WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
+    ),
+    stampedNames: database.prepare<ListedRow>(
+      `SELECT ${LISTED}, configuration || '.' || counter || '.' || node FROM files
+       WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
     ),
     // The first name of each common prefix, and all names without one. Each step skips the other names of a common prefix.
     // `skip`: the length of the listed prefix, in characters. `behind`: see NameRange.

@@ -183,7 +183,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     const { prefix, delimiter, limit } = query;
     const { from, end, behind } = nameRange(query);
     const rows = (deleted: 0 | 1): ListedRow[] => {
-      if (delimiter === "") return this.#sql.names.rows(deleted, from, end, limit + 1);
+      if (delimiter === "") return this.#sql[query.stamps ? "stampedNames" : "names"].rows(deleted, from, end, limit + 1);
       return this.#sql.groupedNames.rows(deleted, from, end, [...prefix].length, delimiter, behind, limit + 1);
     };
     const found = this.#database.reading(() => (query.deleted ? [...rows(0), ...rows(1)] : rows(0)));
@@ -459,7 +459,7 @@ function labelsIn(kind: number): { readonly labels?: number } {
 }
 
 function nameEntry(row: ListedRow): NameEntry {
-  const [deleted, name, version, sizeBytes, modifiedAtMs, writtenAtMs, , checksum, kind, etag] = checkedListedRow(row);
+  const [deleted, name, version, sizeBytes, modifiedAtMs, writtenAtMs, , checksum, kind, etag, stamp] = checkedListedRow(row);
   return {
     name,
     group: false,
@@ -471,5 +471,6 @@ function nameEntry(row: ListedRow): NameEntry {
     checksum,
     etag,
     ...labelsIn(kind),
+    ...(stamp !== undefined && { stamp }),
   };
 }
