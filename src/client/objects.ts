@@ -19,7 +19,7 @@ export interface ImportedOptions {
   readonly leftOut?: SetLeftOut | undefined;
 }
 
-export interface ObjectRemoveOptions extends RemoveOptions, ImportedOptions {}
+export interface ObjectRemoveOptions extends RemoveOptions, ImportedOptions, Pick<PutOptions, "ifAbsent"> {}
 
 export interface ObjectPutOptions extends PutOptions, ImportedOptions {
   /**

@@ -339,7 +339,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "restore-backup",
     category: "After a failure",
-    summary: "restore a SuperNode's state from a backup",
+    summary: "restore files, settings and users from a backup",
     load: async () => (await import("../commands/maintenance/restore-backup.ts")).RestoreBackupCommand,
   },
   {

@@ -42,7 +42,7 @@ const ROLES: Readonly<Record<string, Roles>> = {
 };
 
 /** The flags whose value is a plain path. */
-const PATH_FLAG = /^--(?:prefix|after)=(.*)$/s;
+const PATH_FLAG = /^--(?:prefix|after|into)=(.*)$/s;
 const CLUSTER_FLAG = /^(?:-c|--cluster)=/;
 
 export interface NamedPaths {
@@ -62,7 +62,8 @@ export function withoutClusters(command: string, words: readonly string[]): { wo
   const flags = beforeDashes(words);
   const typed = words.slice(flags.length + 1);
   const roles: Roles = ROLES[command] ?? ROLES[command.replace(/ .*/, "")] ?? (() => "path");
-  const roleAt = (index: number): Role => roles(index, typed.length);
+  const restoresStore = command === "restore-backup" && flags.some((flag) => /^--(?:from=|activate$)/.test(flag));
+  const roleAt = (index: number): Role => (restoresStore ? "plain path" : roles(index, typed.length));
   for (const flag of flags) refuseName(command, PATH_FLAG.exec(flag)?.[1] ?? "", "plain path");
   for (const [index, word] of typed.entries()) refuseName(command, word, roleAt(index));
 

@@ -71,12 +71,14 @@ const SHOWN_MAX = 20;
 
 export class BatchReport implements Batch {
   readonly #output: Output;
+  readonly #shownMax: number;
   #done = 0;
   #failed = 0;
   #directories = 0;
   #worst: QdfsError | undefined;
 
-  constructor(output: Output) {
+  constructor(output: Output, shownMax = SHOWN_MAX) {
+    this.#shownMax = shownMax;
     this.#output = output;
   }
 
@@ -128,22 +130,22 @@ export class BatchReport implements Batch {
     this.#worst = worseOf(this.#worst, failure);
     const named = new QdfsError(failure.code, failure.message, { ...failure.details, name });
     if (this.#output.options.json) printAside(failureLine(named));
-    else if (this.#failed <= SHOWN_MAX) printAside(`${oneLine(name)}: ${failureText(failure)}`);
-    else if (this.#failed === SHOWN_MAX + 1) printAside("… further failures are only counted");
+    else if (this.#failed <= this.#shownMax) printAside(`${oneLine(name)}: ${failureText(failure)}`);
+    else if (this.#failed === this.#shownMax + 1) printAside("… further failures are only counted");
   }
 
   /**
-   * Ends the command.
+   * Ends the command. `done` is for work that has counted its successes itself.
    * @throws QdfsError the worst failure's code, with the counts
    */
-  finish(): Exit {
+  finish(done = this.#done): Exit {
     if (this.#worst === undefined) return Exit.DONE;
-    const total = this.#done + this.#failed;
+    const total = done + this.#failed;
     // With a single file its error says everything.
     const message =
       total === 1
         ? this.#worst.message
         : `${formatCount(this.#failed)} of ${formatCount(total)} failed; most serious error: ${this.#worst.message}`;
-    throw new QdfsError(this.#worst.code, message, { ...this.#worst.details, done: this.#done, failed: this.#failed });
+    throw new QdfsError(this.#worst.code, message, { ...this.#worst.details, done, failed: this.#failed });
   }
 }

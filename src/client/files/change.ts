@@ -4,7 +4,7 @@ import type { ObjectRemoveOptions } from "../objects.ts";
 import type { ChangeResult } from "../types.ts";
 import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, type Mutation, mutate } from "./mutate.ts";
-import { expectedVersion } from "./preconditions.ts";
+import { preconditionOf } from "./preconditions.ts";
 
 /** See FileClient.remove. */
 export async function remove(ports: MutatePorts & LevelPorts, path: Path, options: ObjectRemoveOptions): Promise<ChangeResult> {
@@ -17,7 +17,7 @@ export async function change(
   ports: MutatePorts & LevelPorts,
   path: Path,
   what: "remove" | { readonly restore: number },
-  { ifVersion, by = "", always, trash = true, timeoutMs, originalAtMs, leftOut }: ObjectRemoveOptions,
+  { ifAbsent, ifVersion, by = "", always, trash = true, timeoutMs, originalAtMs, leftOut }: ObjectRemoveOptions,
 ): Promise<ChangeResult> {
   const { clock } = ports.runtime;
   const startedMs = clock.monotonicMs();
@@ -34,7 +34,7 @@ export async function change(
             ...(leftOut && { leftOut }),
           }
         : { restore: { version: versionNumber(what.restore), writtenAtMs, by } },
-    precondition: ifVersion === undefined ? undefined : expectedVersion(ifVersion),
+    precondition: preconditionOf({ ifAbsent, ifVersion }),
     ack: 0,
     budgetMs: timeoutMs ?? ports.holder.budgetMs,
   };

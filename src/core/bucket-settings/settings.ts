@@ -128,8 +128,6 @@ export interface BucketSettings {
   readonly keep?: Keep;
   /** The notification rules of a restored bucket, until `qdfs restore-backup --activate` puts them in force. */
   readonly pausedNotifications?: readonly NotificationRule[];
-  /** A restore has created the bucket, and has yet to set its quota and default retention. This names the saved bucket. */
-  readonly unfinishedRestore?: string;
 }
 
 /** Limit on decompressed lifecycle rules. It exceeds 1,000 rules with the longest IDs, prefixes and tags. */
@@ -228,7 +226,6 @@ const Stored = v.looseObject({
   lifecycle: Rules,
   notifications: listOf(Notification),
   pausedNotifications: maybe(v.array(Notification)),
-  unfinishedRestore: maybe(v.string()),
   objectLock: maybe(v.looseObject({ mode: Text, days: Count, years: Count })),
   hasNoTrash: maybe(v.literal(true)),
   quotaBytes: maybe(v.number()),

@@ -11,6 +11,7 @@ import { httpsFindings } from "./https.ts";
 import { mirrorFindings } from "./mirrors.ts";
 import { leftOutFindings, movedBucketFindings } from "./moved-buckets.ts";
 import type { Observations } from "./observations.ts";
+import { pausedRuleFindings } from "./paused-rules.ts";
 import { policyFindings } from "./policies.ts";
 import { quotaFindings } from "./quotas.ts";
 import { serverFindings } from "./servers.ts";
@@ -38,6 +39,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     movedBucketFindings,
     leftOutFindings,
     quotaFindings,
+    pausedRuleFindings,
     bucketNameFindings,
     webhookFindings,
     mirrorFindings,

@@ -101,7 +101,7 @@ export class Buckets {
 
   /** As `settings`, but not from the cache. */
   async readSettings(name: string): Promise<BucketSettings | undefined> {
-    return (await this.#stored(name).read())?.value;
+    return (await this.stored(name).read())?.value;
   }
 
   /** Checks after each write of an object that its bucket still exists. @throws BucketError NoSuchBucket: the write was undone */
@@ -126,7 +126,8 @@ export class Buckets {
     return (await this.settings(name))?.versioned ?? [];
   }
 
-  #stored(name: string): StoredValue<BucketSettings> {
+  /** The register of the settings. Writing it directly skips the checks of `change`, and creates no directory. */
+  stored(name: string): StoredValue<BucketSettings> {
     const encode = async (settings: BucketSettings): Promise<Uint8Array> => {
       const { bytes, isPacked } = encodeSettings(settings);
       if (isPacked) await this.#client.requireFeature("packedBucketSettings", "a bucket can have so many rules");
@@ -182,12 +183,12 @@ export class Buckets {
     if (!isBucketName(name)) throw new BucketError("InvalidBucketName", BUCKET_NAME_RULE, { BucketName: name });
     if ((await this.#directory(name)) !== undefined) throw alreadyOwned(name);
     if (hasLock) await this.#requireVersioning();
-    const left = await this.#stored(name).read();
+    const left = await this.stored(name).read();
     const settings = await this.#firstSettings(name, left?.value, hasLock);
     try {
       // The directory comes first, so that a crash in between leaves a bucket that is listed.
       await this.#client.makeDirectory(`/${name}`, { by });
-      await this.#stored(name).replace(left, { ...settings, ...more }, { by });
+      await this.stored(name).replace(left, { ...settings, ...more }, { by });
       this.#settings.forget(name);
     } catch (error) {
       // Another client created it at the same time, or the directory has only just become visible.
@@ -266,7 +267,7 @@ export class Buckets {
       return after;
     };
     const exhausted = () => new BucketError("ServiceUnavailable", "Too many others are changing the bucket.");
-    const stored = await this.#stored(name).update(next, { by, limit: CHANGE_TRIES_MAX, exhausted });
+    const stored = await this.stored(name).update(next, { by, limit: CHANGE_TRIES_MAX, exhausted });
     this.#settings.forget(name);
     return stored;
   }
@@ -339,7 +340,7 @@ export class Buckets {
   async #putBack(name: string, settings: BucketSettings, by: string): Promise<boolean> {
     await this.makeDirectory(name, by);
     try {
-      await this.#stored(name).replace(undefined, settings, { by });
+      await this.stored(name).replace(undefined, settings, { by });
       this.#settings.forget(name);
       return true;
     } catch (error) {

@@ -13,7 +13,7 @@ interface Traits {
   readonly imported: string | false;
   /** Whether a mirror copies it from its source. */
   readonly mirrored: boolean;
-  /** Whether a backup saves it. The state of a running mirror, move or restore would be wrong in another store. */
+  /** Whether a backup saves it. The state of a running mirror or move would be wrong in another store. */
   readonly saved: boolean;
 }
 
@@ -38,7 +38,6 @@ const SETTINGS = {
   copyOf: { label: "mirror", ...NOT_COPIED, saved: false },
   keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED, saved: false },
   pausedNotifications: { label: "notifications", ...NOT_COPIED, saved: true },
-  unfinishedRestore: { ...BOOKKEEPING, saved: false },
   createdAtMs: { ...BOOKKEEPING, saved: true },
   hasDeny: { ...BOOKKEEPING, saved: true },
   hasImportedIds: { ...BOOKKEEPING, saved: true },

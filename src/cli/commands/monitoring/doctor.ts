@@ -142,6 +142,10 @@ async function examineBuckets(client: Client, observations: Observations): Promi
       client,
       runtime,
     ),
+    withPausedRules: await (await import("../../../host/backup/settings/paused-rules.ts")).bucketsWithPausedRules(
+      client,
+      runtime,
+    ),
     withLeftOut: await bucketsWithLeftOut(client, runtime),
     movedWithAcls: await (await import("../../../frontends/buckets/minio-acls.ts")).movedWithAcls(client, runtime),
     usersProblem: await usersProblem(client, runtime),

@@ -1,0 +1,101 @@
+/** What the owner of a store must know before a restore writes anything. */
+import { QdfsError } from "../../../core/base/errors.ts";
+import { andList } from "../../../core/base/text.ts";
+import { formatMany } from "../../../core/base/units.ts";
+import { SecurityMode } from "../../../core/wire/messages.ts";
+import { parsePolicy } from "../../../frontends/iam/policy/parse.ts";
+import { type Generation, numberOf } from "../format/records.ts";
+import { type IdentityPlan, secretsByName } from "../settings/identities.ts";
+import type { Placement } from "../settings/placement.ts";
+import type { BucketPlan, Stores } from "../settings/plan-buckets.ts";
+import type { FileEvents } from "./restore-files.ts";
+import { selects } from "./selection.ts";
+
+const NAMES_SHOWN_MAX = 5;
+
+/** The reasons for which a restore is refused without --accept-wider-access. */
+export function lostProtection(stores: Stores, plans: readonly BucketPlan[], isSameStore: boolean): readonly string[] {
+  const { client, saved, present } = stores;
+  const losses = plans.flatMap((plan) => plan.losses);
+  if (saved.isSecure && client.map.security?.mode !== SecurityMode.SECURE)
+    losses.push("the saved store was secure, and this one admits clients without a token (see --secure)");
+  if (saved.isEncrypted && !present.isEncrypted)
+    losses.push("the saved store was encrypted, and this one is not (see --encrypt)");
+  const strangers = isSameStore ? [] : strangersIn(stores);
+  for (const { name, isNew, policy } of plans) {
+    if (!isNew || policy === undefined) continue;
+    const favoring = parsePolicy(policy.text, name).statements.filter((one) => (one.effect === "Allow") !== one.isNotPrincipal);
+    const namesakes = strangers.filter((stranger) => favoring.some(({ principals }) => principals.has(stranger)));
+    if (namesakes.length > 0)
+      losses.push(
+        `the policy of the bucket ${JSON.stringify(name)} names ${someOf(namesakes)}, who is somebody else in this store`,
+      );
+  }
+  return losses;
+}
+
+/** The names of the store's users and keys that the backup lacks, or has with another secret. */
+function strangersIn({ saved, present }: Stores): readonly string[] {
+  const secrets = secretsByName(saved);
+  return [...secretsByName(present)].flatMap(([name, secret]) => (secrets.get(name) === secret ? [] : name));
+}
+
+export function bucketWarnings(plans: readonly BucketPlan[], { from, to }: Placement): readonly string[] {
+  return plans.flatMap(({ name, isNew, settings, differences }) => {
+    const subject = `the bucket ${JSON.stringify(name)}`;
+    if (differences.length > 0)
+      return `${subject} keeps its own settings, which differ from the saved ones in ${andList(differences)}`;
+    const hasLockedCopies = isNew && from !== to && settings.objectLock !== undefined;
+    return hasLockedCopies ? `${subject} gets object lock, and the copies of locked objects are locked too` : [];
+  });
+}
+
+export function identityWarnings(
+  stores: Stores,
+  { keys, added, leftOut }: IdentityPlan,
+  { withUsers, isSameStore }: Readonly<Record<"withUsers" | "isSameStore", boolean>>,
+): readonly string[] {
+  const { saved, present } = stores;
+  const areMissing = keys.length > 0 || Object.values(added).some(Boolean);
+  const roots = saved.rootKeys
+    .map(({ accessKey }) => accessKey)
+    .filter((key) => !present.rootKeys.some((own) => own.accessKey === key));
+  const strangers = isSameStore ? [] : strangersIn(stores);
+  return [
+    withUsers &&
+      areMissing &&
+      "users and keys return as they were saved, including any that were revoked since. Review them with `qdfs user ls` and `qdfs key ls`",
+    !withUsers &&
+      (areMissing || (!isSameStore && leftOut.length > 0)) &&
+      "the backup has users or keys that this store lacks. --users restores them, including any that were revoked since",
+    withUsers &&
+      roots.length > 0 &&
+      `the root key ${someOf(roots)} is not in the backup. If programs use it or policies name it, start the server with that key`,
+    strangers.length > 0 &&
+      `this store has users or keys of its own, whose rights also apply to the restored files: ${someOf(strangers)}`,
+  ].filter((text) => text !== false);
+}
+
+/** Reports what the run that made the generation could not save, and the losses that it noticed. */
+export function reportGaps(
+  { problems, problemCount, pins }: Generation,
+  { from }: Placement,
+  events: FileEvents & { warn(text: string): void },
+): void {
+  for (const { generation, why } of pins)
+    events.warn(`generation ${numberOf(generation)} may have files that this one lacks: ${why}`);
+  for (const { path, why } of problems)
+    if (selects(from, path) || from.startsWith(`${path}/`) || selects(path, from))
+      events.fail(path, new QdfsError("CORRUPT", `the backup lacks this, or has an earlier state of it: ${why}`));
+  const unnamed = problemCount - problems.length;
+  if (unnamed > 0)
+    events.fail(
+      from,
+      new QdfsError("CORRUPT", `the backup failed to save ${formatMany(unnamed, "more file")}, which may be here`),
+    );
+}
+
+function someOf(names: readonly string[]): string {
+  const shown = names.slice(0, NAMES_SHOWN_MAX).map((name) => JSON.stringify(name));
+  return andList(names.length > shown.length ? [...shown, `${names.length - shown.length} more`] : shown);
+}

@@ -1,0 +1,106 @@
+/** Decides which saved versions of one file are written, given the versions that the store has. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import type { FileVersion } from "../../../client/types.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { isMarker } from "../../../core/base/register-name.ts";
+import { type BucketSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
+import { expiresAtMs, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../../core/cluster/retention/lifecycle.ts";
+import { unlocked } from "../../../core/cluster/retention/locks.ts";
+import { isKept, type Periods } from "../../../core/cluster/retention/versioning.ts";
+import { NULL, ownId, statusOf, storedId } from "../../../frontends/buckets/versions.ts";
+import { etagOf, originIn, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
+import type { Line, SavedVersion } from "../format/records.ts";
+
+export interface Step {
+  readonly version: SavedVersion;
+  /** False: the version gets the present time. */
+  readonly keepsTime: boolean;
+}
+
+export interface FilePlan {
+  /** Oldest first. */
+  readonly steps: readonly Step[];
+  /** The store has another current version, which stays. */
+  readonly differs: boolean;
+  /** The number of older saved versions that the store lacks, and that cannot be put under this name. */
+  readonly skippedVersions: number;
+}
+
+/** `stored` are all versions in the store, newest first, and `periods` those in which their bucket had versioning. */
+export function planFile(
+  { path, versions }: Line,
+  stored: readonly FileVersion[],
+  periods: Periods,
+  overwrite: boolean,
+): FilePlan {
+  const known = new Set(
+    stored.flatMap((one) => [ownId(storedId(one)), ...originsIn(one.headers).map(({ versionId }) => versionId)]),
+  );
+  const plan = (steps: readonly Step[], differs = false): FilePlan => {
+    const written = new Set(steps.map(({ version }) => version));
+    const skipped = versions.slice(0, -1).filter((one) => one.kind !== "deleted" && !written.has(one) && !known.has(ownId(one)));
+    return { steps, differs, skippedVersions: skipped.length };
+  };
+  const history = historySteps(versions, periods);
+  const [top] = stored;
+  if (top === undefined) return plan(history);
+  const remaining = remainingSteps(history, stored);
+  if (remaining.length > 0 && !remaining.some(({ version }) => known.has(ownId(version)))) return plan(remaining);
+  const current = versions.at(-1);
+  if (current === undefined || current.kind === "deleted" || isSame(top, current)) return plan([]);
+  // With its old time, the version would make the one below it count as replaced long ago, and retention would discard that.
+  if (top.tombstone || overwrite) return plan([{ version: current, keepsTime: false }]);
+  return plan([], !isMarker(path) || current.sizeBytes > 0);
+}
+
+/** A version has an S3 ID only if its time is in a period of versioning, so in a bucket with other periods it may need a new time. */
+function historySteps(versions: readonly SavedVersion[], periods: Periods): readonly Step[] {
+  const firstUnkept = versions.findIndex(({ versionId, writtenAtMs }) => versionId !== NULL && !isKept(periods, writtenAtMs));
+  if (firstUnkept === -1 && periods.length > 0) return versions.map((version) => ({ version, keepsTime: true }));
+  if (statusOf(periods) === "Enabled") return versions.map((version, index) => ({ version, keepsTime: index < firstUnkept }));
+  return versions.slice(-1).flatMap((version) => (version.kind === "deleted" ? [] : { version, keepsTime: true }));
+}
+
+/** The steps that an interrupted restore has left, if nobody has written the file since. Delete markers have no origin, so they are counted. */
+function remainingSteps(history: readonly Step[], stored: readonly FileVersion[]): readonly Step[] {
+  const content = stored.find(({ tombstone }) => !tombstone);
+  const markers = (content === undefined ? stored : stored.slice(0, stored.indexOf(content))).toReversed();
+  const origin = content && originIn(content.headers)?.versionId;
+  const next = history.findIndex(({ version }) => ownId(version) === origin && content && isSameContent(content, version)) + 1;
+  if (content !== undefined && next === 0) return [];
+  const areRestored = markers.every((_, index) => history[next + index]?.version.kind === "deleted");
+  return areRestored ? history.slice(next + markers.length) : [];
+}
+
+function isSameContent(stored: FileVersion, saved: SavedVersion): boolean {
+  if (stored.tombstone || stored.sizeBytes !== saved.sizeBytes) return false;
+  return stored.checksum !== "" && saved.checksum !== "" ? stored.checksum === saved.checksum : etagOf(stored) === etagOf(saved);
+}
+
+/** Times and locks are not compared: a file is not written again because it was touched, or because its lock was extended. */
+function isSame(stored: FileVersion, saved: SavedVersion): boolean {
+  const attributesOf = ({ contentType, metadata, mode, owner, headers }: FileVersion | SavedVersion) => {
+    const shown = Object.entries(unlocked(headers)).filter(([name]) => !/^(?:etag$|x-qdfs-|x-amz-checksum-)/.test(name));
+    return [contentType, new Map(Object.entries(metadata)), mode, owner?.uid, owner?.gid, new Map(shown)];
+  };
+  return isSameContent(stored, saved) && isDeepStrictEqual(attributesOf(stored), attributesOf(saved));
+}
+
+/** A lifecycle rule of the bucket that would delete one of these versions as soon as it is restored to `path`. */
+export function expiringRule(
+  settings: BucketSettings,
+  path: Path,
+  steps: readonly Step[],
+  nowMs: number,
+): LifecycleRule | undefined {
+  const key = path.slice(path.indexOf("/", 1) + 1);
+  const timeOf = ({ version, keepsTime }: Step): number => (keepsTime ? version.writtenAtMs : nowMs);
+  return rulesInForce(settings).find((rule) =>
+    steps.some((step, index) => {
+      if (key === "" || step.version.kind === "deleted" || !ruleApplies(rule, key, step.version)) return false;
+      const next = steps[index + 1];
+      if (next !== undefined) return isOldVersionExpired(rule, timeOf(next), steps.length - index - 2, nowMs);
+      return (expiresAtMs(rule, timeOf(step)) ?? Number.POSITIVE_INFINITY) <= nowMs;
+    }),
+  );
+}

@@ -1,0 +1,209 @@
+/** Writes saved files into a store, many at a time. Every write depends on the version before it, so no other writer loses anything. */
+import type { Client } from "../../../client/client.ts";
+import type { VersionId } from "../../../client/objects.ts";
+import type { FileVersion } from "../../../client/types.ts";
+import { textBytes } from "../../../core/base/bytes.ts";
+import { inParallel } from "../../../core/base/concurrency/parallel.ts";
+import { backoff, retry } from "../../../core/base/concurrency/retry.ts";
+import { ERRORS, type ErrorCode, lostRace, QdfsError } from "../../../core/base/errors.ts";
+import type { Path } from "../../../core/base/ids.ts";
+import { isMarker } from "../../../core/base/register-name.ts";
+import { type BucketSettings, defaultSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
+import { unlocked } from "../../../core/cluster/retention/locks.ts";
+import { HEADERS_BYTES_MAX, MIB } from "../../../core/limits.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { ownId, storedId, storedVersions } from "../../../frontends/buckets/versions.ts";
+import { EARLIER_ORIGINS, etagOf, originHeaders, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
+import type { Line, ListReference, SavedVersion } from "../format/records.ts";
+import { bucketIn, type Placement, placed } from "../settings/placement.ts";
+import { PieceReader } from "./piece-reader.ts";
+import { expiringRule, type FilePlan, planFile, type Step } from "./plan-file.ts";
+import { isDamage, type Source, selectedLines } from "./selection.ts";
+
+const BOUNDS = { count: 256, weight: 32 * MIB };
+/** A larger file is streamed, so it needs no more memory than this. */
+const STREAM_BYTES = 12 * MIB;
+const TRIES_MAX = 4;
+/** Any other failure would hit all remaining files too, and so ends the restore. */
+const FILE_FAILURES: readonly ErrorCode[] = [
+  "ALREADY_EXISTS",
+  "VERSION_DIFFERS",
+  "CONFLICT",
+  "CORRUPT",
+  "BAD_PATH",
+  "BAD_USAGE",
+  "BAD_REQUEST",
+  "NOT_ALLOWED",
+];
+const NO_SETTINGS = defaultSettings(0);
+
+export interface FileCounts {
+  /** The files that were written, without directories, and their versions and bytes. */
+  files: number;
+  versions: number;
+  sizeBytes: number;
+  unchanged: number;
+  /** The files that differ from the backup, and were left as they are. */
+  differing: number;
+  /** As in `FilePlan`. */
+  skippedVersions: number;
+}
+
+export interface FileEvents {
+  fail(name: string, failure: QdfsError): void;
+  /** The file has been written, or would be in a dry run. */
+  restored?(path: Path): void;
+  /** So many more bytes have been read, or need not be read. */
+  advance?(sizeBytes: number): void;
+}
+
+export interface FileJob extends Source {
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly placement: Placement;
+  /** The settings of the buckets that receive files. */
+  readonly buckets: ReadonlyMap<string, BucketSettings>;
+  /** The destination has no files, not even deleted ones, so a first attempt need not read before it writes. */
+  readonly isEmpty: boolean;
+  readonly overwrite: boolean;
+  readonly dryRun: boolean;
+  readonly events: FileEvents;
+}
+
+export class FileRestore {
+  readonly #job: FileJob;
+  readonly #pieces: PieceReader;
+  readonly #counts: FileCounts = { files: 0, versions: 0, sizeBytes: 0, unchanged: 0, differing: 0, skippedVersions: 0 };
+
+  constructor(job: FileJob) {
+    this.#job = job;
+    this.#pieces = new PieceReader(job.backup, (sizeBytes) => job.events.advance?.(sizeBytes));
+  }
+
+  /** Writes nothing. @throws QdfsError WRONG_STATE: a lifecycle rule of an existing bucket would delete what is restored */
+  async requireNothingExpires(): Promise<void> {
+    const { client, buckets, placement } = this.#job;
+    for (const [name, settings] of buckets) {
+      if (rulesInForce(settings).length === 0) continue;
+      const check = async (line: Line): Promise<void> => {
+        const path = placed(placement, line.path);
+        const ruleFor = ({ steps }: FilePlan) => expiringRule(settings, path, steps, client.timeMs());
+        const rule = ruleFor(this.#plan(line, path, [])) && ruleFor(this.#plan(line, path, await this.#stored(path)));
+        if (rule === undefined) return;
+        const why = `the lifecycle rule ${JSON.stringify(rule.id)} would delete ${JSON.stringify(path)} again`;
+        throw new QdfsError("WRONG_STATE", `nothing was restored, because ${why}`, {
+          hint: "Restore into a new bucket with --into, or disable the rule first",
+        });
+      };
+      const selected = bucketIn(placement.to) === "" ? `/${name}/` : placement.from;
+      await inParallel(
+        selectedLines(this.#job, selected, () => {}),
+        BOUNDS,
+        () => 0,
+        check,
+      );
+    }
+  }
+
+  async run(): Promise<FileCounts> {
+    const { runtime, placement, isEmpty, events } = this.#job;
+    const onDamage = ({ first, last }: ListReference, error: QdfsError): void =>
+      events.fail(`the files from ${JSON.stringify(first)} to ${JSON.stringify(last)}`, error);
+    const weigh = ({ versions }: Line): number => Math.min(bytesOf(versions), STREAM_BYTES);
+    await inParallel(selectedLines(this.#job, placement.from, onDamage), BOUNDS, weigh, async (line) => {
+      const path = placed(placement, line.path);
+      let mustRead = !isEmpty || isMarker(path);
+      try {
+        await retry({ limit: TRIES_MAX, on: isTransient, between: backoff(runtime, 100, 2_000) }, async () => {
+          const stored = mustRead ? await this.#stored(path) : [];
+          mustRead = true;
+          await this.#restore(line, path, stored);
+        });
+      } catch (error) {
+        if (!(error instanceof QdfsError && FILE_FAILURES.includes(error.code))) throw error;
+        events.fail(path, error);
+      }
+    });
+    return this.#counts;
+  }
+
+  #stored(path: Path): Promise<readonly FileVersion[]> {
+    return Array.fromAsync(storedVersions(this.#job, path));
+  }
+
+  #settings(path: Path): BucketSettings {
+    return this.#job.buckets.get(bucketIn(path)) ?? NO_SETTINGS;
+  }
+
+  #plan(line: Line, path: Path, stored: readonly FileVersion[]): FilePlan {
+    return planFile(line, stored, this.#settings(path).versioned, this.#job.overwrite);
+  }
+
+  async #restore(line: Line, path: Path, stored: readonly FileVersion[]): Promise<void> {
+    const { events, dryRun } = this.#job;
+    const { steps, differs, skippedVersions } = this.#plan(line, path, stored);
+    const counts = this.#counts;
+    const one = isMarker(path) ? 0 : 1;
+    let top = stored[0] && storedId(stored[0]);
+    let isWhole = true;
+    for (const step of steps) {
+      try {
+        if (!dryRun) top = await this.#write(path, step, top);
+        counts.versions += one;
+        counts.sizeBytes += step.version.sizeBytes;
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+        isWhole = false;
+        const which = step === steps.at(-1) ? "the current version" : `the old version ${step.version.versionId}`;
+        const effect = step === steps.at(-1) && top !== undefined ? ", so another one is current" : "";
+        events.fail(path, new QdfsError(error.code, `${which} is not restored${effect}: ${error.message}`, error.details));
+      }
+    }
+    events.advance?.(bytesOf(line.versions) - (dryRun ? 0 : bytesOf(steps.map(({ version }) => version))));
+    counts.skippedVersions += skippedVersions;
+    if (differs) {
+      counts.differing += 1;
+      events.fail(
+        path,
+        new QdfsError("ALREADY_EXISTS", "the file differs from the backup; add --overwrite or --into to restore it"),
+      );
+    } else if (steps.length === 0) counts.unchanged += one;
+    else if (isWhole) {
+      counts.files += one;
+      events.restored?.(path);
+    }
+  }
+
+  async #write(path: Path, { version, keepsTime }: Step, top: VersionId | undefined): Promise<VersionId> {
+    const { client } = this.#job;
+    const { kind, by, contentType, metadata, modifiedAtMs, modifiedNs, mode, owner, sizeBytes } = version;
+    const options = {
+      by,
+      originalAtMs: keepsTime ? version.writtenAtMs : undefined,
+      ifVersion: top,
+      ifAbsent: top === undefined,
+    };
+    if (kind === "deleted") return await client.remove(path, { ...options, always: true });
+    const headers = () => headersOf(version, this.#settings(path));
+    const attributes = { kind, contentType, metadata, modifiedAtMs, modifiedNs, mode, owner, headers };
+    return await client.put(path, await this.#pieces.content(version), { ...options, ...attributes, sizeHintBytes: sizeBytes });
+  }
+}
+
+/** The ETag is always stored, because otherwise it would follow the version's new number. The origin keeps the old ID valid. */
+function headersOf(version: SavedVersion, { objectLock }: BucketSettings): FileVersion["headers"] {
+  const { [EARLIER_ORIGINS]: _, ...saved } = objectLock === undefined ? unlocked(version.headers) : version.headers;
+  const headers = { ...saved, etag: etagOf(version) };
+  const origin = { versionId: ownId(version), modifiedAt: new Date(version.writtenAtMs).toISOString() };
+  const withOrigin = { ...headers, ...originHeaders(origin, originsIn(version.headers), headers) };
+  return textBytes(withOrigin) <= HEADERS_BYTES_MAX ? withOrigin : saved;
+}
+
+function bytesOf(versions: readonly SavedVersion[]): number {
+  return versions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
+/** Each attempt begins with what the store has, so it is safe even if the outcome of the last one is unknown. */
+function isTransient(error: unknown): boolean {
+  return lostRace(error) || (error instanceof QdfsError && error.code !== "STORAGE_FULL" && ERRORS[error.code].retry !== "never");
+}

@@ -1,0 +1,94 @@
+/** Restores S3 keys and users. Nothing that exists is replaced, and no key gets more rights than it had. */
+import { isDeepStrictEqual } from "node:util";
+import { USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
+import { S3Keys } from "../../../frontends/iam/keys/s3-keys.ts";
+import { UserAdministration } from "../../../frontends/iam/users/administration.ts";
+import { parseExportFile } from "../../../frontends/iam/users/export-file.ts";
+import { mergeUsers } from "../../../frontends/iam/users/merge.ts";
+import type { Users } from "../../../frontends/iam/users/model.ts";
+import type { Administrator } from "../../../frontends/s3/provision.ts";
+import { statementsOf } from "./bucket-access.ts";
+import type { SavedKey, SavedSettings } from "./saved-settings.ts";
+
+export interface IdentityPlan {
+  /** The saved keys that the store lacks. */
+  readonly keys: readonly SavedKey[];
+  /** How many entries of each kind the store lacks. */
+  readonly added: Readonly<Record<"users" | "groups" | "policies" | "serviceAccounts", number>>;
+  /** What cannot be restored, each with the reason. */
+  readonly leftOut: readonly string[];
+}
+
+/** @throws QdfsError BAD_USAGE: the users have an unknown field */
+export function usersIn({ users }: SavedSettings): Users {
+  return parseExportFile(Buffer.from(JSON.stringify(users ?? null)), undefined, 0).users;
+}
+
+/** The secret of every key, user and service account, by each name that a policy can use for it. */
+export function secretsByName(settings: SavedSettings): ReadonlyMap<string, string> {
+  const { users, serviceAccounts } = usersIn(settings);
+  const secrets = new Map([...users, ...serviceAccounts].map(([name, { secretKey }]) => [name, secretKey]));
+  for (const { name, accessKey, secretKey } of settings.keys) secrets.set(name, secretKey).set(accessKey, secretKey);
+  return secrets;
+}
+
+export async function planIdentities(
+  { client, runtime }: Administrator,
+  saved: SavedSettings,
+  present: SavedSettings,
+): Promise<IdentityPlan> {
+  const nowMs = client.timeMs();
+  const accounts = present.isSecure ? await client.accounts() : [];
+  const keyNames = new Set([
+    USERS_ACCOUNT,
+    ...[...present.rootKeys, ...present.keys].flatMap((key) => [key.name, key.accessKey]),
+  ]);
+  const taken = new Set([
+    ...keyNames,
+    ...secretsByName(present).keys(),
+    ...accounts.flatMap(({ name, s3 }) => [name, s3?.accessKey]),
+  ]);
+  const keys: SavedKey[] = [];
+  const leftOut: string[] = [];
+  for (const key of saved.keys) {
+    if ((key.untilMs !== 0 && key.untilMs < nowMs) || present.keys.some((other) => isSameKey(key, other))) continue;
+    const subject = `the S3 key ${JSON.stringify(key.name)}`;
+    if (taken.has(key.name) || taken.has(key.accessKey))
+      leftOut.push(`${subject}: this cluster already has a different one with that name or access key`);
+    else if (!present.isSecure && isLimited(key, saved)) leftOut.push(`${subject}: an open store cannot enforce its limits`);
+    else keys.push(key);
+  }
+  const context = { nowMs, random: runtime.random, isS3Key: (name: string) => keyNames.has(name) };
+  const merged = mergeUsers(usersIn(present), usersIn(saved), context);
+  return { keys, added: merged.added, leftOut: [...leftOut, ...merged.leftOut] };
+}
+
+/** The users come last and in one write, so a store that has users has got all keys. Returns what else had to be left out. */
+export async function restoreIdentities(
+  { client, runtime, by }: Administrator,
+  saved: SavedSettings,
+  plan: IdentityPlan,
+): Promise<readonly string[]> {
+  const keys = new S3Keys(client, runtime);
+  for (const { accessKey, secretKey, ...rights } of plan.keys) await keys.create(rights, { accessKey, secretKey });
+  if (!Object.values(plan.added).some(Boolean)) return [];
+  const file = Buffer.from(JSON.stringify(saved.users));
+  const { leftOut } = await new UserAdministration(client, runtime, by).import(file, { partial: true });
+  return leftOut.filter((one) => !plan.leftOut.includes(one));
+}
+
+function isSameKey(a: SavedKey, b: SavedKey): boolean {
+  return (["accessKey", "secretKey", "role", "prefixes", "untilMs"] as const).every((field) =>
+    isDeepStrictEqual(a[field], b[field]),
+  );
+}
+
+/** An open store knows a key only by its access key, so a Deny that uses its name would miss it there. */
+function isLimited({ name, accessKey, role, prefixes, untilMs }: SavedKey, { isSecure, buckets }: SavedSettings): boolean {
+  if (role !== "writer" || !prefixes.includes("/") || untilMs !== 0) return true;
+  return (
+    isSecure &&
+    name !== accessKey &&
+    buckets.some((bucket) => statementsOf(bucket, "Deny").some((one) => one.principals.has(name)))
+  );
+}

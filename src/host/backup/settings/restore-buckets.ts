@@ -1,0 +1,120 @@
+/**
+ * Stores the settings and policies of restored buckets. Only front ends apply quotas and default retention, so neither affects the
+ * objects that are restored afterwards.
+ */
+import { isDeepStrictEqual } from "node:util";
+import type { Client } from "../../../client/client.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { policyName } from "../../../core/base/register-name.ts";
+import { USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
+import { OPEN_USERS_AUTHOR, userAuthor } from "../../../core/cluster/user-authors.ts";
+import { SETTINGS_KNOWN_MS } from "../../../core/limits.ts";
+import { Buckets } from "../../../frontends/buckets/buckets.ts";
+import { unchanged } from "../../../frontends/buckets/unchanged.ts";
+import type { Caller } from "../../../frontends/iam/policy/decide.ts";
+import { Policies } from "../../../frontends/iam/policy/policies.ts";
+import { requireUsersAccount } from "../../../frontends/iam/users/account.ts";
+import type { Administrator } from "../../../frontends/s3/provision.ts";
+import { usersIn } from "./identities.ts";
+import type { BucketPlan } from "./plan-buckets.ts";
+import type { SavedPolicy, SavedSettings } from "./saved-settings.ts";
+
+const BUCKETS_IN_FLIGHT = 16;
+
+/**
+ * `present` includes the restored keys and users. The policies come first, because a repeated restore leaves a bucket alone once it
+ * has its settings. Returns warnings.
+ */
+export async function restoreBuckets(
+  admin: Administrator,
+  plans: readonly BucketPlan[],
+  present: SavedSettings,
+): Promise<readonly string[]> {
+  const { client, runtime, by } = admin;
+  const created = plans.filter(({ isNew }) => isNew);
+  if (created.some(({ settings }) => settings.encryption)) await client.requireEncryption();
+  const warnings = await restorePolicies(admin, plans, present);
+  const buckets = new Buckets(client, runtime);
+  await forEachConcurrently(plans, BUCKETS_IN_FLIGHT, async ({ name, isNew, before, settings, hasVersionIds }) => {
+    const ids = hasVersionIds && settings.versioned.length > 0 && !settings.hasImportedIds ? { hasImportedIds: true } : undefined;
+    if (!isNew) return void (ids && (await buckets.change(name, () => ids, by)));
+    const register = buckets.stored(name);
+    const found = await register.read();
+    if (!isDeepStrictEqual(found?.value, before)) throw changedMeanwhile(name);
+    await register.replace(found, { ...settings, ...ids }, { by });
+  });
+  // No object may arrive before all servers know its bucket's Deny statements and versioning.
+  if (created.some(({ policy, settings }) => policy || settings.versioned.length > 0))
+    await sleep(runtime.timers, SETTINGS_KNOWN_MS);
+  return warnings;
+}
+
+async function restorePolicies(
+  admin: Administrator,
+  plans: readonly BucketPlan[],
+  present: SavedSettings,
+): Promise<readonly string[]> {
+  const { client, runtime } = admin;
+  const policies = new Policies(client, runtime, new Buckets(client, runtime));
+  const { users } = usersIn(present);
+  const warnings: string[] = [];
+  const writes: { readonly account: string | undefined; write(asAuthor: Client): Promise<unknown> }[] = [];
+  for (const { name, isNew, policy } of plans) {
+    if (policy === undefined) continue;
+    const { text, newestUserMs, grantsId } = policy;
+    // An earlier restore without --users has stored this policy before the key of its author was there.
+    const own = present.buckets.find((bucket) => bucket.name === name)?.policy;
+    if (!isNew && !(own?.text === text && own.author.kind === "revoked" && policy.author.kind === "key")) continue;
+    const author = await authorOf(admin, policy, present);
+    if (author === undefined && policy.author.kind === "key")
+      warnings.push(
+        `the policy of the bucket ${JSON.stringify(name)} allows nothing, because this store lacks the S3 key ${JSON.stringify(policy.author.accessKey)} that stored it`,
+      );
+    if (author === undefined && !isNew) continue;
+    const found = await policies.of(name);
+    if (found !== undefined && found.text !== text) throw changedMeanwhile(name);
+    const user = author && users.get(policy.user ?? "");
+    const metadata = {
+      accessKey: (author ?? policy.author).accessKey,
+      ...(user && { userId: user.id }),
+      ...(newestUserMs > 0 && { newestUserMs: String(newestUserMs) }),
+      ...(grantsId !== undefined && { grantsId }),
+    };
+    // A policy without an author gets a name that no S3 key can have.
+    const by = user ? userAuthor(user.name) : (author?.name ?? client.grant?.name ?? "a revoked key");
+    writes.push({
+      account: present.isSecure ? author?.name : undefined,
+      write: (asAuthor) => asAuthor.put(policyName(`/${name}`), Buffer.from(text), { ...unchanged(found?.stored), metadata, by }),
+    });
+  }
+  for (const [account, own] of Map.groupBy(writes, (one) => one.account)) {
+    const writeAll = (asAuthor: Client) =>
+      forEachConcurrently(own, BUCKETS_IN_FLIGHT, async ({ write }) => void (await write(asAuthor)));
+    await (account === undefined ? writeAll(client) : admin.actAs(account, writeAll));
+  }
+  return warnings;
+}
+
+/** The new root key succeeds the old one. If there is none yet, the account of the users does, which has the same rights. */
+async function authorOf(
+  { client, runtime }: Administrator,
+  { author }: SavedPolicy,
+  present: SavedSettings,
+): Promise<Caller | undefined> {
+  const { isSecure, keys, rootKeys } = present;
+  const callerOf = (key: Caller | undefined) => key && { name: isSecure ? key.name : key.accessKey, accessKey: key.accessKey };
+  if (author.kind === "revoked") return undefined;
+  if (author.kind === "key") return callerOf(keys.find((key) => key.accessKey === author.accessKey && key.policies));
+  if (author.kind === "root" && rootKeys.length > 0) return callerOf(rootKeys.at(-1));
+  return isSecure
+    ? { name: USERS_ACCOUNT, accessKey: (await requireUsersAccount(client, runtime)).accessKey }
+    : OPEN_USERS_AUTHOR;
+}
+
+function changedMeanwhile(bucket: string): QdfsError {
+  return new QdfsError("CONFLICT", `somebody has changed the bucket ${JSON.stringify(bucket)} during the restore`, {
+    hint: "Run the same command again",
+  });
+}
