@@ -333,7 +333,7 @@ export const VERBS: readonly Verb[] = [
   {
     name: "backup",
     category: "Routine maintenance",
-    summary: "back up the cluster map (not the files) to a local file",
+    summary: "back up the whole store to a directory or a bucket",
     load: async () => (await import("../commands/maintenance/backup.ts")).BackupCommand,
   },
   {

@@ -9,6 +9,7 @@ export const S3_PORT_OFFSET = 2_000;
 /** Stands for the wildcard address, which depends on whether the machine has IPv6. */
 export const ALL_ADDRESSES = "all addresses";
 export const BACKUP_AT_DEFAULT = "03:00";
+export const BACKUP_KEEP_DEFAULT = "30d";
 
 /** The defaults in which `qdfs up` and `qdfs server` differ. */
 export interface ClusterDefaults {

@@ -8,6 +8,13 @@ const STOPS: readonly Stop[] = ["SIGINT", "SIGTERM"];
 
 let advice: string | undefined;
 let isStopExpected = false;
+let cleanUp: (() => Promise<void>) | undefined;
+const CLEAN_UP_MS_MAX = 3_000;
+
+/** Sets work that may briefly delay the exit after an interruption, such as releasing a lock. */
+export function cleanUpIfInterrupted(work: () => Promise<void>): void {
+  cleanUp = work;
+}
 
 /** A server runs until it is stopped, so SIGTERM is no failure, even while the server still waits to start. */
 export function expectStop(): void {
@@ -26,8 +33,9 @@ export function adviceIfInterrupted(): string | undefined {
 /** Call this once, before a command runs. */
 export function watchSignals(format: () => FailureFormat): void {
   for (const signal of STOPS) {
-    process.on(signal, () => {
+    process.on(signal, async () => {
       if (process.listenerCount(signal) > 1) return;
+      if (cleanUp !== undefined) await Promise.race([cleanUp(), Bun.sleep(CLEAN_UP_MS_MAX)]);
       removeTemporaries();
       if (isStopExpected && signal === "SIGTERM") process.exit(Exit.DONE);
       reportFailure(new QdfsError("INTERRUPTED", `interrupted by ${signal}`, { hint: advice }), format());

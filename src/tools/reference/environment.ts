@@ -8,6 +8,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   "Commands and servers": {
     QDFS_SUPERNODE: "the cluster: addresses or a token, as for `--supernode`. The library reads it, too",
     QDFS_SUPERNODE_FILE: "a file that holds the same",
+    QDFS_BACKUP_KEY_FILE: "the key file of `backup` and `restore-backup`, like `--backup-key`",
     QDFS_SERVER_DIR: "a directory of this machine's `qdfs server`, whose token commands then use (default: ask port 7100)",
     QDFS_CLUSTER_SECRET: "the [secret](../start/cluster.md#the-secret-and-the-root-key) of `qdfs server` on several machines",
     QDFS_SYSTEMD_UNIT: "set by the units of the Debian package, so that `qdfs doctor` suggests `systemctl` commands",

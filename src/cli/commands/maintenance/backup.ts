@@ -5,39 +5,123 @@ import type { Client } from "../../../client/connect.ts";
 import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
-import { formatMany, formatSize } from "../../../core/base/units.ts";
+import { formatMany, formatSize, parseDuration } from "../../../core/base/units.ts";
+import type { Target } from "../../../host/backup/target/target.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { writeDurably } from "../../../host/local/replace-file.ts";
+import { within } from "../../../host/supervisor/time-limit.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
+import { backupKeyFlag } from "../../flags/backup-flags.ts";
+import { BACKUP_KEEP_DEFAULT } from "../../flags/defaults.ts";
 import type { Output } from "../../output/output.ts";
 
-const NO_FILES = "this backup holds the cluster map and none of your files; `qdfs sync` copies files to another place";
+const NO_FILES = "this backup holds the cluster map and none of your files; `qdfs backup --to TARGET` saves everything";
 
 export class BackupCommand extends ClientCommand {
   static override paths = [["backup"]];
   static override usage = Command.Usage({
     details: `
-      Backs up the SuperNode's state, which is the cluster map and the IDs of the DataNodes, to a local file while the cluster
-      keeps running. It does not back up the files in the cluster: copy those with \`qdfs sync\`. An existing file is replaced
-      atomically. A symbolic link is followed, and a pipe or a device, such as /dev/stdout, is written to.
+      With --to, backs up the running store: all files with their attributes, S3 versions, headers, tags and locks, and the bucket
+      settings, users, policies and S3 keys. \`qdfs restore-backup --from\` brings them back. TARGET is a local directory, or a
+      bucket of another S3 service with an optional prefix, whose URL and credentials are given as for \`qdfs import\`.
 
-      One backup covers all SuperNodes, and is needed only if all of them are lost.
+      The first run needs --init, which creates the backup, and the key file unless it exists. Keep a copy of the key elsewhere.
+      Each run adds a generation and copies only what has changed. After an interruption, the next run continues.
 
-      A lost SuperNode can usually be rebuilt without a backup (\`qdfs help recovery\`), but then you have to know where the
-      DataNodes are. The backup contains neither files, which are on the DataNodes, nor the catalogue, which is rebuilt from the
-      DataNodes' change logs.
+      After exit code 0, the generation holds every file that existed throughout the run. A file that is renamed meanwhile can be
+      missed. The trash, old versions outside of S3 versioning, unfinished uploads and tokens are not saved. If a file cannot be
+      read, the run names it, saves the rest, and exits with 11.
+
+      A complete run deletes the generations that are older than --keep, but always keeps seven complete ones. If half of a
+      bucket was deleted or replaced, the generation before that is pinned until you back up with --accept.
+
+      --list and --verify need no cluster. If --verify finds damage, it exits with 9, and the next run saves that content again.
+
+      With FILE instead of these flags, the command saves only the cluster map, which helps if all SuperNodes are lost
+      (\`qdfs help recovery\`). An existing file is replaced atomically. A symbolic link is followed, and a pipe or a device, such
+      as /dev/stdout, is written to.
     `,
     examples: [
-      ["Back up the cluster map, for example every night", "$0 backup /backups/super.qdfs"],
-      ["Print the result as JSON", "$0 backup super.qdfs --json"],
+      ["Create a backup and its key", "$0 backup --to /mnt/usb/store --init --backup-key backup.key"],
+      ["Add a generation, for example every night", "$0 backup --to /mnt/usb/store --backup-key backup.key"],
+      ["Back up to a bucket, and keep 90 days", "$0 backup --to s3://backups/store --backup-key backup.key --keep 90d"],
+      ["Show the generations", "$0 backup --list /mnt/usb/store --backup-key backup.key"],
+      ["Read and check a part of the content", "$0 backup --verify /mnt/usb/store --backup-key backup.key --sample 5%"],
+      ["Save only the cluster map", "$0 backup /backups/super.qdfs"],
     ],
   });
 
-  readonly file = Option.String({ name: "FILE" });
+  readonly to = Option.String("--to", { description: "TARGET back up the whole store to this directory or bucket" });
+  readonly list = Option.String("--list", { description: "TARGET show the generations of this backup" });
+  readonly verify = Option.String("--verify", { description: "TARGET read this backup and check it for damage" });
+  readonly backupKey = backupKeyFlag();
+  readonly init = Option.Boolean("--init", false, { description: "create the backup in an empty TARGET, and then run it" });
+  readonly plain = Option.Boolean("--plain", false, { description: "use no key; the backup then exposes all files and secrets" });
+  readonly keep = Option.String("--keep", {
+    description: `DURATION delete generations after this long (default: ${BACKUP_KEEP_DEFAULT})`,
+  });
+  readonly adopt = Option.Boolean("--adopt", false, { description: "continue the backup of a cluster that this one replaces" });
+  readonly accept = Option.Boolean("--accept", false, {
+    description: "confirm that large deletions were intended, so that pinned generations can expire",
+  });
+  readonly sample = Option.String("--sample", {
+    description: "PERCENT with --verify, read only this much of the content, as in 5%",
+  });
+  readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the service that hosts s3://BUCKET" });
+  readonly profile = Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
+  readonly file = Option.String({ name: "FILE", required: false });
 
   override async run(output: Output): Promise<Exit> {
-    const file = resolve(this.file);
+    const [typed, ...others] = [this.to, this.list, this.verify, this.file].filter((value) => value !== undefined);
+    if (typed === undefined || others.length > 0)
+      throw new QdfsError("BAD_USAGE", "backup needs exactly one of --to TARGET, --list TARGET, --verify TARGET and FILE");
+    this.#refuseStrayFlags();
+    if (this.file !== undefined) return await this.#saveMap(output, typed);
+    const { locateTarget } = await import("../../transfers/backup-target.ts");
+    const locate = (): Promise<Target> => locateTarget(typed, this, output);
+    if (this.to !== undefined) return await this.#saveStore(output, typed, locate);
+    const timeoutMs = this.timeoutMs();
+    const late = (): QdfsError => new QdfsError("DEADLINE", `not finished within --timeout ${this.timeout}`);
+    const inspecting = this.#inspect(output, locate);
+    return await (timeoutMs === undefined ? inspecting : within(timeoutMs, inspecting, late));
+  }
+
+  #refuseStrayFlags(): void {
+    const refuse = (needed: string, flags: Readonly<Record<string, string | boolean | undefined>>): void => {
+      const stray = Object.keys(flags).find((name) => flags[name] !== undefined && flags[name] !== false);
+      if (stray !== undefined) throw new QdfsError("BAD_USAGE", `--${stray} needs ${needed} TARGET`);
+    };
+    const { init, plain, keep, adopt, accept, sample, profile } = this;
+    const hasKeyFlag = this.backupKey !== undefined && this.backupKey !== process.env.QDFS_BACKUP_KEY_FILE;
+    if (this.to === undefined) refuse("--to", { init, keep, adopt, accept });
+    if (this.verify === undefined) refuse("--verify", { sample });
+    if (this.file !== undefined) refuse("--to", { plain, profile, "endpoint-url": this.endpointUrl, "backup-key": hasKeyFlag });
+    if (plain && this.backupKey) throw new QdfsError("BAD_USAGE", "--plain takes no --backup-key or QDFS_BACKUP_KEY_FILE");
+  }
+
+  async #saveStore(output: Output, typed: string, locate: () => Promise<Target>): Promise<Exit> {
+    const keyFile = this.backupKey || undefined;
+    if (this.init && !this.plain && keyFile === undefined)
+      throw new QdfsError("BAD_USAGE", "--init needs --backup-key FILE, which it creates, or --plain for an unencrypted backup");
+    const keepMs = parseDuration(this.keep ?? BACKUP_KEEP_DEFAULT);
+    const request = { typed, locate, keyFile, keepMs, inits: this.init, adopts: this.adopt, accepts: this.accept };
+    const { backUpStore } = await import("../../transfers/backup-store.ts");
+    return await this.withClient((client) => backUpStore(client, output, request));
+  }
+
+  async #inspect(output: Output, locate: () => Promise<Target>): Promise<Exit> {
+    const percent = Number(/^(\d+(?:\.\d+)?)%$/.exec(this.sample ?? "100%")?.[1]);
+    if (!(percent > 0 && percent <= 100))
+      throw new QdfsError("BAD_USAGE", "--sample takes a share above 0% and up to 100%, as in 5%");
+    const { Backup } = await import("../../../host/backup/format/backup.ts");
+    const { listGenerations, verifyGenerations } = await import("../../transfers/backup-inspect.ts");
+    const backup = await Backup.open(await locate(), this.backupKey || undefined);
+    return await (this.list === undefined ? verifyGenerations(output, backup, percent) : listGenerations(output, backup));
+  }
+
+  async #saveMap(output: Output, typed: string): Promise<Exit> {
+    const file = resolve(typed);
     const {
       file: bytes,
       clusterId,
@@ -46,7 +130,7 @@ export class BackupCommand extends ClientCommand {
       nodes,
     } = await this.withClient(async (client) => {
       const backup = await client.backup();
-      if (!existsSync(file)) await refuseClusterDirectory(client, this.file);
+      if (!existsSync(file)) await refuseClusterDirectory(client, typed);
       return backup;
     });
     if (isStandardOutput(file)) {
@@ -78,6 +162,8 @@ async function refuseClusterDirectory(client: Client, typed: string): Promise<vo
   throw new QdfsError(
     "BAD_USAGE",
     `${typed} is a directory in the cluster, but backup saves no files: it writes the cluster map to a local file`,
-    { hint: `\`${shellCommand`qdfs get -r ${typed} LOCAL_DIR`}\` copies the files. For the map, choose another file name` },
+    {
+      hint: `\`qdfs backup --to TARGET\` saves the store, and \`${shellCommand`qdfs get -r ${typed} LOCAL_DIR`}\` copies these files. For the map, choose another file name`,
+    },
   );
 }

@@ -8,7 +8,7 @@ import { gunzip, gzip } from "node:zlib";
 import * as v from "valibot";
 import { newDataKey, openDataKey } from "../../../adapters/storage/files/key-file.ts";
 import { SEAL_BYTES, type SealingKey } from "../../../adapters/storage/files/sealing-key.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { type ByteRange, FILE_BYTES_MAX, type Target } from "../target/target.ts";
@@ -17,6 +17,7 @@ import {
   GENERATION_NAME,
   GENERATIONS,
   Generation,
+  HEADER_COPY_FILE,
   HEADER_FILE,
   Header,
   Line,
@@ -52,8 +53,24 @@ export class Backup {
 
   /** @throws QdfsError NOT_FOUND, CORRUPT, CLIENT_TOO_OLD, WRONG_KEY, LOCAL_FILE */
   static async open(target: Target, keyFile: string | undefined): Promise<Backup> {
+    try {
+      return await Backup.#openWith(HEADER_FILE, target, keyFile);
+    } catch (error) {
+      const mayBeDamage = ["NOT_FOUND", "CORRUPT", "WRONG_KEY"].includes(codeOf(error) ?? "");
+      if (!mayBeDamage || !(await Backup.#openWith(HEADER_COPY_FILE, target, keyFile).catch(ignoreFailure))) throw error;
+      throw new QdfsError(
+        "CORRUPT",
+        `${target.address}/${HEADER_FILE} is ${codeOf(error) === "NOT_FOUND" ? "missing" : "damaged"}`,
+        {
+          hint: `${HEADER_COPY_FILE} is intact; copy it to that name`,
+        },
+      );
+    }
+  }
+
+  static async #openWith(headerFile: string, target: Target, keyFile: string | undefined): Promise<Backup> {
     const { address } = target;
-    const { id, key } = await readHeader(target);
+    const { id, key } = await readHeader(target, headerFile);
     if (key === null && keyFile === undefined) return new Backup(target, id, undefined);
     // Anybody who can write to the target can forge a plain backup, so a reader who expects an encrypted one must be told.
     if (key === null)
@@ -170,8 +187,8 @@ export class Backup {
   }
 }
 
-async function readHeader(target: Target): Promise<Header> {
-  const bytes = await target.get(HEADER_FILE);
+async function readHeader(target: Target, file: string): Promise<Header> {
+  const bytes = await target.get(file);
   if (bytes === undefined)
     throw new QdfsError("NOT_FOUND", `there is no backup in ${target.address}: it has no ${HEADER_FILE}`, {
       hint: "check the name, and that the disk is mounted. `qdfs backup --to TARGET --init` starts a new backup",

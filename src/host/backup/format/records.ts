@@ -6,6 +6,7 @@ import * as v from "valibot";
 
 export const FORMAT = 1;
 export const HEADER_FILE = "qdfs-backup.json";
+export const HEADER_COPY_FILE = "qdfs-backup-copy.json";
 export const SCRIPT_FILE = "read.py";
 export const GENERATIONS = "generations/";
 export const LISTS = "lists/";
@@ -113,6 +114,11 @@ export const Generation = v.strictObject({
   settings: v.unknown(),
 });
 export type Generation = v.InferOutput<typeof Generation>;
+
+/** The form that the number of a generation or a list has in its name. */
+export function padded(number: number): string {
+  return String(number).padStart(8, "0");
+}
 
 /** The number by which people name a generation. */
 export function numberOf(generationName: string): number {

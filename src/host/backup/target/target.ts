@@ -15,6 +15,9 @@ export interface ByteRange {
 /** No file of a backup is larger, so a larger one is never read into memory. */
 export const FILE_BYTES_MAX = 128 * 2 ** 20;
 
+/** An interrupted put may leave a file whose name ends with this. */
+export const TEMPORARY_SUFFIX = /\.[0-9a-f]{8}\.part$/;
+
 /** Every failure is a QdfsError. */
 export interface Target {
   /** The absolute path or the URL, without any secret. */

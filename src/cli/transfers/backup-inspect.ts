@@ -1,0 +1,86 @@
+/** Runs `qdfs backup --list` and `--verify`, which need no cluster. */
+import { codeOf, Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatCount, formatFiles, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
+import type { Backup } from "../../host/backup/format/backup.ts";
+import { type Generation, numberOf, type Pin } from "../../host/backup/format/records.ts";
+import { type Damage, verifyBackup } from "../../host/backup/save/verify.ts";
+import { type Output, table } from "../output/output.ts";
+import { startProgress } from "../output/progress.ts";
+
+interface GenerationRow extends Omit<Generation, "problems" | "pins" | "lists" | "packs" | "settings" | "writtenBy"> {
+  readonly generation: number;
+  readonly complete: boolean;
+}
+
+export function generationRow(generation: Generation): GenerationRow {
+  const { name, startedAtMs, finishedAtMs, clusterId, files, versions, sizeBytes, problemCount } = generation;
+  const counts = { files, versions, sizeBytes, problemCount };
+  return { generation: numberOf(name), name, startedAtMs, finishedAtMs, clusterId, ...counts, complete: problemCount === 0 };
+}
+
+export function warn(output: Output, text: string): void {
+  output.warning(`warning: ${oneLine(text)}`, { message: text });
+}
+
+/** @throws QdfsError CORRUPT after the intact generations were printed */
+export async function listGenerations(output: Output, backup: Backup): Promise<Exit> {
+  const names = await backup.generationNames();
+  const rows: (GenerationRow & { readonly pinned: string | null })[] = [];
+  let pins: readonly Pin[] | undefined;
+  for (const name of names.toReversed()) {
+    try {
+      const generation = await backup.readGeneration(name);
+      pins ??= generation.pins;
+      rows.unshift({ ...generationRow(generation), pinned: pins.find((pin) => pin.generation === name)?.why ?? null });
+    } catch (error) {
+      if (codeOf(error) !== "CORRUPT") throw error;
+      warn(output, messageOf(error));
+    }
+  }
+  const stateOf = ({ complete, problemCount, pinned }: (typeof rows)[number]): string =>
+    (complete ? "complete" : `lacks ${formatFiles(problemCount)}`) + (pinned === null ? "" : `, pinned: ${oneLine(pinned)}`);
+  if (names.length === 0) output.notice(noGeneration(backup));
+  else if (output.options.json) for (const row of rows) output.row(row);
+  else {
+    const text = table(rows, [
+      { title: "GENERATION", cell: (row) => String(row.generation), right: true },
+      { title: "STARTED", cell: (row) => formatTime(row.startedAtMs) },
+      { title: "FILES", cell: (row) => formatCount(row.files), right: true },
+      { title: "VERSIONS", cell: (row) => formatCount(row.versions), right: true },
+      { title: "SIZE", cell: (row) => formatSize(row.sizeBytes), right: true },
+      { title: "STATE", cell: stateOf },
+    ]);
+    output.text(text);
+  }
+  if (rows.length === names.length) return Exit.DONE;
+  throw new QdfsError("CORRUPT", `${formatMany(names.length - rows.length, "generation")} cannot be read`);
+}
+
+/** @throws QdfsError CORRUPT; NOT_FOUND if there is nothing to restore */
+export async function verifyGenerations(output: Output, backup: Backup, percent: number): Promise<Exit> {
+  const onDamage = (damage: Damage): void => {
+    const generation = numberOf(damage.generation);
+    const path = damage.path === undefined ? "" : `${JSON.stringify(damage.path)}: `;
+    output.row({ event: "damaged", ...damage, generation }, oneLine(`generation ${generation}: ${path}${damage.why}`));
+  };
+  const progress = startProgress(output, "verify", "bytes", 0);
+  const options = { share: percent / 100, progress, onDamage, warn: (text: string) => warn(output, text) };
+  const { generations, readBytes, ...found } = await verifyBackup(backup, options).finally(progress.stop);
+  if (generations === 0) throw new QdfsError("NOT_FOUND", noGeneration(backup));
+  const [damaged, incomplete] = [found.damaged.map(numberOf).reverse(), found.incomplete.map(numberOf).reverse()];
+  if (incomplete.length > 0) warn(output, `these generations were incomplete when they were written: ${incomplete.join(", ")}`);
+  const read = `${percent === 100 ? "all content" : `${percent}% of the packs`} (${formatSize(readBytes)})`;
+  output.row(
+    { event: "done", generations, damaged, incomplete, readBytes, samplePercent: percent },
+    `checked ${formatMany(generations, "generation")} and ${read}${damaged.length === 0 ? ": no damage found" : ""}`,
+  );
+  if (damaged.length === 0) return Exit.DONE;
+  throw new QdfsError("CORRUPT", `the backup is damaged in generation${damaged.length > 1 ? "s" : ""} ${damaged.join(", ")}`, {
+    hint: "the next `qdfs backup --to` writes an intact generation, and a restore returns everything that is not damaged",
+  });
+}
+
+function noGeneration({ target }: Backup): string {
+  return `the backup in ${target.address} has no generation, because no run has finished yet`;
+}

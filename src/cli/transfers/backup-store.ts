@@ -1,0 +1,109 @@
+/** Runs `qdfs backup --to`, prints its result, and records it in the store. */
+import { existsSync } from "node:fs";
+import { realRuntime } from "../../adapters/runtime/runtime.ts";
+import type { Client } from "../../client/connect.ts";
+import { codeOf, Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { oneLine } from "../../core/base/text.ts";
+import { formatCount, formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { type BackupRun, recordBackupRun } from "../../frontends/buckets/backup-runs.ts";
+import { Backup } from "../../host/backup/format/backup.ts";
+import { numberOf, type Pin, type Problem } from "../../host/backup/format/records.ts";
+import { initBackup } from "../../host/backup/save/init.ts";
+import { BackupInUse, BackupLock } from "../../host/backup/save/lock.ts";
+import { type Saved, saveStore, UNCONFIRMED_RESTORE } from "../../host/backup/save/save.ts";
+import type { Target } from "../../host/backup/target/target.ts";
+import type { Output } from "../output/output.ts";
+import { startProgress } from "../output/progress.ts";
+import { adviseIfInterrupted, cleanUpIfInterrupted } from "../process/signals.ts";
+import { generationRow, warn } from "./backup-inspect.ts";
+
+export interface BackupRequest {
+  /** The target as it was typed. */
+  readonly typed: string;
+  readonly locate: () => Promise<Target>;
+  readonly keyFile: string | undefined;
+  readonly inits: boolean;
+  readonly keepMs: number;
+  readonly adopts: boolean;
+  readonly accepts: boolean;
+}
+
+/** @throws QdfsError VIOLATION if the new generation is incomplete */
+export async function backUpStore(client: Client, output: Output, request: BackupRequest): Promise<Exit> {
+  const runtime = realRuntime("quiet");
+  const startedAtMs = runtime.clock.wallMs();
+  const record = (run: Pick<BackupRun, "problem" | "pinned">): Promise<void> =>
+    recordBackupRun(client, runtime, { target: request.typed, startedAtMs, ...run }).catch((error: unknown) => {
+      if (codeOf(error) === undefined) throw error;
+      warn(output, `\`qdfs doctor\` will not know of this run: ${messageOf(error)}`);
+    });
+  const created = request.inits ? await create(client, runtime, output, request) : undefined;
+  const saved = await save(client, runtime, output, request, created).catch(async (error: unknown) => {
+    if (!(error instanceof BackupInUse) && codeOf(error) !== "INTERRUPTED") await record({ problem: messageOf(error) });
+    throw error;
+  });
+  const { name, problemCount, pins } = saved.generation;
+  const problem =
+    problemCount === 0
+      ? undefined
+      : `generation ${numberOf(name)} is incomplete: ${formatFiles(problemCount)} could not be saved`;
+  const loss = pins.findLast(({ why }) => why !== UNCONFIRMED_RESTORE);
+  await record({ problem, pinned: loss === undefined ? null : describePin(loss) });
+  printResult(output, saved);
+  if (problem === undefined) return Exit.DONE;
+  throw new QdfsError("VIOLATION", problem, { hint: "everything else was saved, and no generation was deleted" });
+}
+
+async function create(client: Client, runtime: Runtime, output: Output, { locate, keyFile }: BackupRequest): Promise<Backup> {
+  const isNewKey = keyFile !== undefined && !existsSync(keyFile);
+  const backup = await initBackup(client, runtime, await locate(), keyFile);
+  output.notice(`created a backup in ${backup.target.address}${isNewKey ? `, and its key in ${keyFile}` : ""}`);
+  if (keyFile === undefined) warn(output, "this backup is not encrypted: whoever can read it gets all files and S3 secret keys");
+  else output.notice(`keep a copy of ${keyFile} away from this machine: without it, nobody can read the backup`);
+  return backup;
+}
+
+async function save(client: Client, runtime: Runtime, output: Output, request: BackupRequest, created?: Backup): Promise<Saved> {
+  const backup = created ?? (await Backup.open(await request.locate(), request.keyFile));
+  const lock = new BackupLock(backup.target, runtime.timers);
+  adviseIfInterrupted(`run the same command again${request.inits ? ", without --init," : ""} to continue`);
+  let isInterrupted = false;
+  cleanUpIfInterrupted(() => {
+    isInterrupted = true;
+    return lock.release();
+  });
+  const onProblem = ({ path, why }: Problem): void => {
+    if (output.options.json) output.row({ event: "not-saved", path, why });
+    else warn(output, `${JSON.stringify(path)} was not saved: ${why}`);
+  };
+  const progress = startProgress(output, "backup", "bytes", 0);
+  const reports = { progress, onProblem, warn: (text: string) => warn(output, text) };
+  try {
+    return await saveStore({ ...request, ...reports, client, runtime, backup, lock });
+  } catch (error) {
+    throw isInterrupted ? new QdfsError("INTERRUPTED", "the backup was interrupted") : error;
+  } finally {
+    progress.stop();
+  }
+}
+
+function describePin({ generation, why }: Pin): string {
+  return oneLine(`generation ${numberOf(generation)} is pinned, because ${why}`);
+}
+
+function printResult(output: Output, { generation, ...counts }: Saved): void {
+  const { name, files, sizeBytes, startedAtMs, finishedAtMs } = generation;
+  for (const pin of generation.pins) {
+    const release = pin.why === UNCONFIRMED_RESTORE ? "run `qdfs confirm-restore`" : "back up once with --accept";
+    warn(output, `${describePin(pin)}. If that was intended, ${release}`);
+  }
+  const parts = [
+    `generation ${numberOf(name)}: ${formatFiles(files)}, ${formatSize(sizeBytes)}`,
+    `${formatCount(counts.changedFiles)} new or changed, ${formatSize(counts.addedBytes)} added in ${formatDuration(finishedAtMs - startedAtMs)}`,
+  ];
+  if (counts.expiredGenerations > 0)
+    parts.push(`${formatMany(counts.expiredGenerations, "generation")} expired, ${formatSize(counts.freedBytes)} freed`);
+  const pins = generation.pins.map((pin) => ({ ...pin, generation: numberOf(pin.generation) }));
+  output.row({ event: "done", ...generationRow(generation), ...counts, pins }, parts.join("; "));
+}

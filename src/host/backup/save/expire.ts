@@ -1,0 +1,57 @@
+/** Deletes old generations, and then the lists and packs that no remaining generation names. */
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import type { Backup } from "../format/backup.ts";
+import { DAMAGED, GENERATION_NAME, GENERATIONS, type Generation, LIST_NAME, LISTS, PACK_ID, PACKS } from "../format/records.ts";
+import { TEMPORARY_SUFFIX } from "../target/target.ts";
+import type { BackupLock } from "./lock.ts";
+
+/** This many complete generations stay, whatever the clock says. */
+export const GENERATIONS_MIN = 7;
+const DELETES_IN_FLIGHT = 8;
+
+export interface Expired {
+  readonly expiredGenerations: number;
+  readonly freedBytes: number;
+}
+
+/**
+ * Everything is chosen before the lock is confirmed. A later run builds only on `newest`, so the deletions stay safe even if this
+ * process then freezes and loses the lock.
+ * @throws QdfsError CORRUPT if a generation is unreadable. Nothing is deleted then, because its packs are unknown
+ */
+export async function expire(backup: Backup, lock: BackupLock, newest: Generation, keepMs: number): Promise<Expired> {
+  const { target } = backup;
+  const names = await backup.generationNames();
+  if (names.at(-1) !== newest.name) throw new QdfsError("WRONG_STATE", `${target.address} does not list the new generation last`);
+  const [kept, usedPacks] = [new Set<string>(), new Set<string>()];
+  let completeCount = 0;
+  for (const name of names.toReversed()) {
+    const { finishedAtMs, problemCount, packs } = await backup.readGeneration(name);
+    const isPinned = newest.pins.some(({ generation }) => generation === name);
+    if (completeCount >= GENERATIONS_MIN && !isPinned && finishedAtMs <= newest.finishedAtMs - keepMs) continue;
+    if (problemCount === 0) completeCount += 1;
+    kept.add(name);
+    for (const { id } of packs) usedPacks.add(id);
+  }
+  const isUnused = (folder: string, file: string): boolean => {
+    const name = file.replace(TEMPORARY_SUFFIX, "");
+    const id = name.slice(folder.length);
+    if (folder === GENERATIONS) return name !== file && GENERATION_NAME.test(id);
+    if (folder === LISTS) return LIST_NAME.test(name) && !kept.has(id.slice(0, id.indexOf("/")));
+    return PACK_ID.test(id) && !usedPacks.has(id);
+  };
+  const unused: string[] = [];
+  let freedBytes = 0;
+  for (const folder of [GENERATIONS, LISTS, PACKS, DAMAGED]) {
+    for await (const { name, sizeBytes } of target.list(folder)) {
+      if (!isUnused(folder, name)) continue;
+      unused.push(name);
+      freedBytes += sizeBytes;
+    }
+  }
+  await lock.confirm();
+  for (const name of names) if (!kept.has(name)) await target.delete(GENERATIONS + name);
+  await forEachConcurrently(unused, DELETES_IN_FLIGHT, (name) => target.delete(name));
+  return { expiredGenerations: names.length - kept.size, freedBytes };
+}

@@ -1,0 +1,76 @@
+/** Writes the lines of a generation as lists, and adds up what they refer to. */
+import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
+import type { Backup } from "../format/backup.ts";
+import { LISTS, type Line, type ListReference, padded } from "../format/records.ts";
+import { WriteQueue } from "./write-queue.ts";
+
+/** A list ends with the line that reaches this many characters. */
+const LIST_LENGTH = 2 ** 20;
+const WRITES_MAX = 4;
+
+/** A line with its JSON, so that an unchanged one is not encoded again. */
+export interface EncodedLine extends Line {
+  readonly text: string;
+}
+
+export function encoded(line: Line): EncodedLine {
+  return { ...line, text: JSON.stringify(line) };
+}
+
+export class ListWriter {
+  readonly totals = { files: 0, versions: 0, sizeBytes: 0 };
+  /** How many bytes of each pack the lines use. */
+  readonly usedBytes = new Map<string, number>();
+  /** Complete after `finish`. */
+  readonly references: ListReference[] = [];
+  readonly #backup: Backup;
+  readonly #generation: string;
+  readonly #writes = new WriteQueue();
+  #count = 0;
+  #open: { readonly first: string; last: string; readonly texts: string[]; length: number } | undefined;
+
+  constructor(backup: Backup, generation: string) {
+    this.#backup = backup;
+    this.#generation = generation;
+  }
+
+  get isFull(): boolean {
+    return (this.#open?.length ?? 0) >= LIST_LENGTH;
+  }
+
+  /** Lines must come in the order of their paths. */
+  add({ path, versions, text }: EncodedLine): void {
+    this.#open ??= { first: path, last: path, texts: [], length: 0 };
+    this.#open.last = path;
+    this.#open.texts.push(text);
+    this.#open.length += text.length;
+    this.totals.files += 1;
+    this.totals.versions += versions.length;
+    for (const { sizeBytes, pieces } of versions) {
+      this.totals.sizeBytes += sizeBytes;
+      for (const { pack, length } of pieces) this.usedBytes.set(pack, (this.usedBytes.get(pack) ?? 0) + length);
+    }
+  }
+
+  /** Ends the current list, and starts to write it. */
+  async cut(): Promise<void> {
+    this.#writes.start(this.#writeOpen());
+    await this.#writes.untilAtMost(WRITES_MAX - 1);
+  }
+
+  async finish(): Promise<void> {
+    this.#writes.start(this.#writeOpen());
+    await this.#writes.untilAtMost(0);
+  }
+
+  async #writeOpen(): Promise<void> {
+    if (this.#open === undefined) return;
+    const { first, last, texts } = this.#open;
+    this.#open = undefined;
+    const index = this.#count++;
+    const name = `${LISTS}${this.#generation}/${padded(index)}`;
+    const bytes = Buffer.from([...texts, ""].join("\n"));
+    this.references[index] = { name, first, last, lines: texts.length, ...(await this.#backup.writeText(name, bytes)) };
+    freeBytes(bytes);
+  }
+}

@@ -1,0 +1,190 @@
+/** One run of a backup. It writes packs and lists, and last the generation, so an interruption never leaves half of one. */
+import { randomBytes } from "node:crypto";
+import type { Client } from "../../../client/client.ts";
+import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
+import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { formatMany } from "../../../core/base/units.ts";
+import { VERSION } from "../../../core/base/version.ts";
+import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { Buckets } from "../../../frontends/buckets/buckets.ts";
+import { LeftOutRecord } from "../../../frontends/buckets/left-out.ts";
+import type { Progress } from "../../sync/progress.ts";
+import type { Backup } from "../format/backup.ts";
+import { GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Pin, type Problem, padded } from "../format/records.ts";
+import { readStoreSettings } from "../settings/read-settings.ts";
+import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
+import { type Expired, expire } from "./expire.ts";
+import { requirePlainAllowed } from "./init.ts";
+import { ListWriter } from "./list-writer.ts";
+import type { BackupLock } from "./lock.ts";
+import { Merge } from "./merge.ts";
+import { requireOutsideDataDirectory, requireOutsideStore } from "./outside-store.ts";
+import { PackWriter } from "./pack-writer.ts";
+import { writeRescueFiles } from "./rescue-files.ts";
+import { epochOf, listStore } from "./store-listing.ts";
+import { readStoredPacks, sizesIn } from "./stored-packs.ts";
+
+const PROBLEMS_RECORDED = 1_000;
+const NOTHING_EXPIRED: Expired = { expiredGenerations: 0, freedBytes: 0 };
+/** The reason of the pin that `qdfs confirm-restore` ends. It is stored, so it must not change. */
+export const UNCONFIRMED_RESTORE = "the store was started from an older copy of its directory after it";
+
+export interface SaveOptions {
+  readonly client: Client;
+  readonly runtime: Runtime;
+  readonly backup: Backup;
+  /** The run takes and releases it. */
+  readonly lock: BackupLock;
+  readonly keepMs: number;
+  /** Continue the backup of another cluster. */
+  readonly adopts: boolean;
+  /** The losses until now were intended, so they pin no generation. */
+  readonly accepts: boolean;
+  readonly progress: Pick<Progress, "advance" | "spare" | "expect">;
+  readonly warn: (text: string) => void;
+  readonly onProblem: (problem: Problem) => void;
+}
+
+interface Written {
+  readonly generation: Generation;
+  readonly changedFiles: number;
+  readonly addedBytes: number;
+}
+
+export type Saved = Written & Expired;
+
+/** Adds a generation, which is incomplete if it has problems. @throws QdfsError of the store or the target */
+export async function saveStore(options: SaveOptions): Promise<Saved> {
+  const { client, backup, lock, keepMs, warn } = options;
+  await client.refreshMap();
+  if (!backup.isEncrypted) requirePlainAllowed(client);
+  requireOutsideDataDirectory(backup.target);
+  return await lock.holding(async () => {
+    await requireOutsideStore(client, backup.target, lock);
+    const names = await backup.generationNames();
+    const previous = await previousGeneration(options, names);
+    await writeRescueFiles(backup.target);
+    const written = await writeFiles(options, numberOf(names.at(-1) ?? "0") + 1, previous);
+    await commit(options, written.generation);
+    if (written.generation.problemCount > 0) return { ...written, ...NOTHING_EXPIRED };
+    try {
+      return { ...written, ...(await expire(backup, lock, written.generation, keepMs)) };
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      const advice = codeOf(error) === "CORRUPT" ? ". Delete that file to give up its generation" : "";
+      warn(`old generations could not be deleted: ${messageOf(error)}${advice}`);
+      return { ...written, ...NOTHING_EXPIRED };
+    }
+  });
+}
+
+/** The newest generation that is intact. @throws QdfsError WRONG_CLUSTER */
+async function previousGeneration(options: SaveOptions, names: readonly string[]): Promise<Generation | undefined> {
+  const { backup, client, adopts, warn } = options;
+  for (const name of names.toReversed()) {
+    const generation = await backup.readGeneration(name).catch((error: unknown): undefined => {
+      if (codeOf(error) !== "CORRUPT") throw error;
+      warn(messageOf(error));
+    });
+    if (generation === undefined) continue;
+    if (adopts || generation.clusterId === client.map.clusterId) return generation;
+    throw new QdfsError(
+      "WRONG_CLUSTER",
+      `${backup.target.address} holds the backup of cluster ${generation.clusterId}, but this is cluster ${client.map.clusterId}`,
+      {
+        hint: "if this store replaces that one, restore it with `qdfs restore-backup --from`, and then back up once with --adopt",
+      },
+    );
+  }
+  return undefined;
+}
+
+/** Writes everything but the generation itself. */
+async function writeFiles(options: SaveOptions, number: number, previous: Generation | undefined): Promise<Written> {
+  const { client, runtime, backup, lock, progress, warn } = options;
+  const name = `${padded(number)}-${randomBytes(8).toString("hex")}`;
+  const [startedAtMs, epoch] = [Math.floor(runtime.clock.wallMs()), epochOf(client.map)];
+  const problems: Problem[] = [];
+  let problemCount = 0;
+  const onProblem = (problem: Problem): void => {
+    if (++problemCount <= PROBLEMS_RECORDED) problems.push(problem);
+    options.onProblem(problem);
+  };
+  const { settings, warnings } = await readStoreSettings(client, runtime);
+  for (const warning of warnings) warn(warning);
+  await forEachConcurrently(settings.buckets, 4, (bucket) => reportLeftOut({ ...options, onProblem }, bucket.name));
+  progress.expect((await client.usage("/")).sizeBytes);
+
+  const stored = await readStoredPacks(backup.target, previous);
+  if (stored.brokenCount > 0)
+    warn(`the backup has ${formatMany(stored.brokenCount, "missing or damaged pack")}; what the store still has is saved again`);
+  const [packs, lists] = [new PackWriter(backup), new ListWriter(backup, name)];
+  const earlier = {
+    previous: new EarlierLines(backup, previous?.lists ?? [], warn),
+    interrupted: (await interruptedLists(backup, number)).map((found) => new EarlierLines(backup, found, warn)),
+  };
+  const merge = new Merge({ client, lock, stored, packs, lists, progress, onProblem, ...earlier });
+  await merge.run(listStore(client, settings.buckets));
+  if (epochOf(await client.refreshMap()) !== epoch)
+    throw new QdfsError("CONFLICT", "the store was restored during the backup; run the backup again");
+
+  const sizeOf = (id: string): number => packs.sizes.get(id) ?? stored.sizes.get(id) ?? 0;
+  const generation: Generation = {
+    name,
+    startedAtMs,
+    finishedAtMs: Math.floor(runtime.clock.wallMs()),
+    clusterId: client.map.clusterId,
+    writtenBy: VERSION,
+    ...lists.totals,
+    problemCount,
+    problems,
+    pins: previous === undefined ? [] : await pinsAfter(options, previous, merge.losses.describe()),
+    lists: lists.references,
+    packs: Array.from(lists.usedBytes, ([id, usedBytes]) => ({ id, sizeBytes: sizeOf(id), usedBytes })),
+    settings,
+  };
+  return { generation, changedFiles: merge.changedFiles, addedBytes: packs.addedBytes };
+}
+
+/** This precedes the listing, so that an object that is fetched meanwhile is either reported or saved. */
+async function reportLeftOut({ client, runtime, onProblem }: SaveOptions, bucket: string): Promise<void> {
+  if ((await new Buckets(client, runtime).readSettings(bucket))?.leftOut !== "pending") return;
+  const check = async (path: string): Promise<void> => {
+    if ((await client.leftOut.read(path)) !== undefined)
+      onProblem({ path, why: "the move from MinIO has left it out; fetch it with `qdfs import --left-out`, or delete it" });
+  };
+  try {
+    await inParallel(new LeftOutRecord(client, bucket).paths(), { count: FILES_IN_FLIGHT, weight: 0 }, () => 0, check);
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    onProblem({ path: `/${bucket}/`, why: `the move from MinIO may have left objects out: ${messageOf(error)}` });
+  }
+}
+
+async function pinsAfter({ client, accepts }: SaveOptions, previous: Generation, loss: string | undefined): Promise<Pin[]> {
+  const isUnconfirmed = (await client.status()).raised.some(({ alarm }) => alarm.kind === "restored");
+  const isOfRestore = ({ why }: Pin): boolean => why === UNCONFIRMED_RESTORE;
+  const pins = previous.pins.filter((pin) => (isOfRestore(pin) ? isUnconfirmed : !accepts));
+  if (isUnconfirmed && !pins.some(isOfRestore)) pins.push({ generation: previous.name, why: UNCONFIRMED_RESTORE });
+  if (loss !== undefined && !accepts) pins.push({ generation: previous.name, why: loss });
+  return pins;
+}
+
+async function commit({ backup, lock }: SaveOptions, generation: Generation): Promise<void> {
+  const { target } = backup;
+  const folder = `${LISTS}${generation.name}/`;
+  const [packSizes, listSizes] = [await sizesIn(target, PACKS), await sizesIn(target, folder)];
+  await lock.confirm();
+  const isIntact =
+    generation.packs.every(({ id, sizeBytes }) => packSizes.get(id) === sizeBytes) &&
+    generation.lists.every(({ name, sizeBytes }) => listSizes.get(name.slice(folder.length)) === sizeBytes);
+  if (!isIntact) throw new QdfsError("CORRUPT", `${target.address} has lost or cut a file during the backup; run it again`);
+  try {
+    await backup.writeText(GENERATIONS + generation.name, Buffer.from(JSON.stringify(generation)));
+    await lock.confirm();
+  } finally {
+    // If this process froze just before the write, another run may have deleted its packs.
+    if (!lock.isHeld) await target.delete(GENERATIONS + generation.name);
+  }
+}

@@ -1,0 +1,45 @@
+/** Lists the files that a backup saves, each with a stamp that stays the same only while its line would. */
+import type { Client } from "../../../client/client.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import type { Periods } from "../../../core/cluster/retention/versioning.ts";
+import type { ClusterMap, NameEntry, NamePage } from "../../../core/wire/messages.ts";
+import { hasBegun } from "../../../frontends/buckets/versions.ts";
+import { sha256Of } from "../format/backup.ts";
+import { type SavedBucket, settingsOf } from "../settings/saved-settings.ts";
+import { topDirectoryOf } from "./losses.ts";
+
+export interface ListedFile {
+  readonly entry: NameEntry;
+  readonly periods: Periods;
+  /** Empty if the SuperNode is too old to send stamps. The file's versions are then read in every run. */
+  readonly stamp: string;
+}
+
+/** The server's stamps can be compared only within one epoch, because a restored cluster uses ballots again. */
+export function epochOf({ clusterId, restored, restoredBy }: ClusterMap): string {
+  return `${clusterId} ${restored ?? 0} ${restoredBy ?? ""}`;
+}
+
+/** Yields pages in the order of paths, and fetches one ahead. @throws QdfsError CLUSTER_WAITING if a page may lack files */
+export async function* listStore(client: Client, buckets: readonly SavedBucket[]): AsyncGenerator<readonly ListedFile[]> {
+  // The periods decide which versions are visible, and with which IDs.
+  const scopeOf = (periods: Periods) => ({
+    periods,
+    hash: sha256Of(Buffer.from(JSON.stringify([epochOf(client.map), periods]))).slice(0, 12),
+  });
+  const unversioned = scopeOf([]);
+  const scopes = new Map(buckets.map((bucket) => [`/${bucket.name}/`, scopeOf(settingsOf(bucket).versioned)]));
+  const listed = (entry: NameEntry): ListedFile => {
+    const directory = topDirectoryOf(entry.name);
+    const { periods, hash } = (directory !== entry.name && scopes.get(directory)) || unversioned;
+    return { entry, periods, stamp: entry.stamp ? `${hash} ${entry.stamp}` : "" };
+  };
+  const pageAfter = (after = ""): Promise<NamePage> => client.names("/", { after, deleted: true, stamps: true });
+  for (let next: Promise<NamePage> | undefined = pageAfter(); next !== undefined; ) {
+    const { entries, more, incomplete }: NamePage = await next;
+    if (incomplete !== "") throw new QdfsError("CLUSTER_WAITING", `the list of files is incomplete: ${incomplete}`);
+    next = more ? pageAfter(entries.at(-1)?.name) : undefined;
+    next?.catch(() => {}); // the next round throws it
+    yield entries.map(listed).filter(({ entry, periods }) => !entry.deleted || hasBegun(periods, entry.writtenAtMs));
+  }
+}
