@@ -77,7 +77,7 @@ import { move } from "./files/move.ts";
 import { finishMove, moveDirectory } from "./files/move-directory.ts";
 import { MultipartUploads } from "./files/multipart.ts";
 import type { Fence } from "./files/mutate.ts";
-import { type PastFile, pastFiles, type VersionAtTime, versionAt, versionAtTime } from "./files/past.ts";
+import { type PastFile, PastListing, pastFile, type VersionAtTime, versionAt, versionAtTime } from "./files/past.ts";
 import { patch } from "./files/patch.ts";
 import { type PutPorts, put } from "./files/put.ts";
 import { restore } from "./files/restore.ts";
@@ -371,9 +371,13 @@ export class Client implements FileClient {
   }
 
   /** Every file below a directory that exists now or existed at `atMs`, with what it was then. Needs the SuperNode. */
-  past(directory: string, atMs: number): AsyncIterable<PastFile> {
-    const options = { recursive: true, withEmpty: true };
-    return pastFiles(this.#ports, this.list(directory, options), this.trash(directory, options), atMs);
+  past(directory: string, atMs: number): PastListing {
+    return new PastListing(this.#ports, this, checkedDirectory(directory), atMs);
+  }
+
+  /** Like `past`, for a single name. Needs no SuperNode. */
+  async pastFile(path: string, atMs: number): Promise<PastFile> {
+    return await pastFile(this.#ports, checkedName(path), atMs);
   }
 
   /** The version of a file that was current at `atMs`. @throws QdfsError NOT_FOUND: there was none, or it is no longer kept */

@@ -4,66 +4,119 @@
  */
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import { isMarker } from "../../core/base/register-name.ts";
-import { compareUtf8 } from "../../core/base/utf8-order.ts";
-import { FILES_IN_FLIGHT, OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import { isArchived } from "../../core/register/archived.ts";
-import { Kind, type ListEntry, type Version } from "../../core/wire/messages.ts";
-import type { Listing } from "./listing.ts";
+import { isMarker, markerOf } from "../../core/base/register-name.ts";
+import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import { lastNumber } from "../../core/register/archived.ts";
+import { type Head, Kind, type ListEntry, type NameEntry, type NamePage, type Version } from "../../core/wire/messages.ts";
+import type { NamesOptions } from "../objects.ts";
+import type { ListOptions } from "../types.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
-import { archivedAt } from "./versions.ts";
+import { archivedAt, versionsOf } from "./versions.ts";
 
-/** A file that exists now, or existed at the requested time. */
-export interface PastFile {
+export interface VersionAtTime {
+  /** Undefined: the file did not exist then, or its version of that time is no longer kept. */
+  readonly version: Version | undefined;
+  /** The file's history does not reach back to that time. */
+  readonly isDropped: boolean;
+  /** The version after the one that was found is no longer kept, and may have been current at that time. */
+  readonly isUncertain?: true;
+}
+
+/** A name that is a file now, or has been one. */
+export interface PastFile extends Omit<VersionAtTime, "version"> {
   readonly path: Path;
   /** The file at the requested time. Undefined if it did not exist, or that version is no longer kept. */
   readonly past: ListEntry | undefined;
-  readonly isDropped: boolean;
   /** The file now. Undefined if it is deleted. */
   readonly now: ListEntry | undefined;
+  /** Undefined if the file was not written since. `current` may be a tombstone. */
+  readonly changed?: { readonly earlier: Version | undefined; readonly current: Version };
 }
 
-interface Known {
-  readonly entry: ListEntry;
-  readonly deleted: boolean;
+interface Lister {
+  names(prefix: string, options: NamesOptions): Promise<NamePage>;
+  list(prefix: string, options: ListOptions): AsyncIterable<ListEntry>;
 }
 
-/** All files of both listings, in byte order. Only those that have changed since are looked up, many at a time. */
-export async function* pastFiles(ports: ReadPorts, live: Listing, trash: Listing, atMs: number): AsyncGenerator<PastFile> {
-  const batch: Known[] = [];
-  const lookUp = () => Promise.all(batch.splice(0).map((known) => pastFile(ports, known, atMs)));
-  let before = lookUp();
-  for await (const known of merged(live, trash)) {
-    batch.push(known);
-    if (batch.length < FILES_IN_FLIGHT) continue;
-    const next = lookUp(); // while the caller is busy with the previous files
-    next.catch(() => {}); // thrown when its turn comes
-    yield* await before;
-    before = next;
+/**
+ * The marker of a directory and all names below it, in byte order. They come from one listing of both existing and deleted
+ * names, so a concurrent deletion hides none. If the path is or was a file instead of a directory, that file is the last entry.
+ */
+export class PastListing implements AsyncIterable<PastFile> {
+  /** Says which names may be missing, or is empty. It is valid once the iteration has ended. */
+  incomplete = "";
+  readonly #ports: ReadPorts;
+  readonly #lister: Lister;
+  readonly #directory: Path;
+  readonly #atMs: number;
+
+  constructor(ports: ReadPorts, lister: Lister, directory: Path, atMs: number) {
+    this.#ports = ports;
+    this.#lister = lister;
+    this.#directory = directory;
+    this.#atMs = atMs;
   }
-  yield* await before;
-  yield* await lookUp();
-}
 
-async function* merged(live: Listing, trash: Listing): AsyncGenerator<Known> {
-  const deleted = trash[Symbol.asyncIterator]();
-  let next = await deleted.next();
-  for await (const entry of live) {
-    for (; !next.done && compareUtf8(next.value.path, entry.path) < 0; next = await deleted.next())
-      yield { entry: next.value, deleted: true };
-    // A file that was deleted between the two listings is in both.
-    if (!next.done && next.value.path === entry.path) next = await deleted.next();
-    yield { entry, deleted: false };
+  async *[Symbol.asyncIterator](): AsyncGenerator<PastFile, undefined> {
+    let [wasDirectory, isDirectory] = [false, false];
+    for await (const file of this.#below()) {
+      wasDirectory ||= file.past !== undefined;
+      isDirectory ||= file.now !== undefined;
+      yield file;
+    }
+    if ((wasDirectory && isDirectory) || this.#directory === markerOf(this.#directory)) return;
+    const file = await pastFile(this.#ports, this.#directory, this.#atMs);
+    if (file.past !== undefined || file.isDropped ? !wasDirectory : file.now !== undefined && !isDirectory) yield file;
   }
-  for (; !next.done; next = await deleted.next()) yield { entry: next.value, deleted: true };
+
+  async *#below(): AsyncGenerator<PastFile, undefined> {
+    // The first page is small, because some callers only ask whether there was anything.
+    for (let [after, limit, more] = ["", FILES_IN_FLIGHT, true]; more; limit = 0) {
+      const page = await this.#lister.names(markerOf(this.#directory), { after, limit, deleted: true });
+      this.incomplete ||= page.incomplete;
+      const details = await this.#details(page.entries, after);
+      const lookUp = (from: number): Promise<PastFile[]> =>
+        Promise.all(page.entries.slice(from, from + FILES_IN_FLIGHT).map((entry) => this.#file(entry, details.get(entry.name))));
+      for (let [from, next] = [0, lookUp(0)]; from < page.entries.length; from += FILES_IN_FLIGHT) {
+        const files = await next;
+        next = lookUp(from + FILES_IN_FLIGHT); // This runs while the caller is busy with the previous files.
+        next.catch(() => {}); // A failure is thrown when its turn comes.
+        yield* files;
+      }
+      after = page.entries.at(-1)?.name ?? after;
+      more = page.more && page.entries.length > 0;
+    }
+  }
+
+  /** A page of names lacks the kinds and authors of files. A listing has them, which saves a read for each unchanged file. */
+  async #details(names: readonly NameEntry[], after: string): Promise<ReadonlyMap<Path, ListEntry>> {
+    const limit = names.filter(({ deleted }) => !deleted).length;
+    const details = new Map<Path, ListEntry>();
+    for await (const entry of this.#lister.list(this.#directory, { recursive: true, eventual: true, after, limit }))
+      details.set(entry.path, entry);
+    return details;
+  }
+
+  async #file({ name: path, deleted, version, writtenAtMs }: NameEntry, listed: ListEntry | undefined): Promise<PastFile> {
+    const isKnown = deleted || (listed?.version === version && listed.writtenAtMs === writtenAtMs);
+    if (writtenAtMs > this.#atMs || !isKnown) return await pastFile(this.#ports, path, this.#atMs);
+    const now = deleted ? undefined : listed;
+    return { path, past: now, isDropped: false, now };
+  }
 }
 
-async function pastFile(ports: ReadPorts, { entry, deleted }: Known, atMs: number): Promise<PastFile> {
-  const { path } = entry;
-  const now = deleted ? undefined : entry;
-  if (entry.writtenAtMs <= atMs) return { path, past: now, isDropped: false, now };
-  const { version, isDropped } = await versionAtTime(ports, path, atMs);
-  return { path, past: version === undefined ? undefined : entryOf(path, version), isDropped, now };
+/** Reads what one file is now, and what it was at a time. */
+export async function pastFile(ports: ReadPorts, path: Path, atMs: number): Promise<PastFile> {
+  const head = await headOf(ports, path);
+  const { version: earlier, ...doubts } = await versionIn(ports, path, head, atMs);
+  const current = head?.current.version ? head.current : undefined;
+  return {
+    ...doubts,
+    path,
+    past: earlier && entryOf(path, earlier),
+    now: current === undefined || current.tombstone ? undefined : entryOf(path, current),
+    ...(current !== undefined && current.writtenAtMs > atMs && { changed: { earlier, current } }),
+  };
 }
 
 function entryOf(path: Path, version: Version): ListEntry {
@@ -72,26 +125,43 @@ function entryOf(path: Path, version: Version): ListEntry {
   return { path, directory: isMarker(path), link: kind === Kind.LINK, ...fields };
 }
 
-export interface VersionAtTime {
-  /** Undefined: the file did not exist then, or its version of that time is no longer kept. */
-  readonly version: Version | undefined;
-  readonly isDropped: boolean;
+export async function versionAtTime(ports: ReadPorts, path: Path, atMs: number): Promise<VersionAtTime> {
+  return await versionIn(ports, path, await headOf(ports, path), atMs);
 }
 
-export async function versionAtTime(ports: ReadPorts, path: Path, atMs: number): Promise<VersionAtTime> {
-  const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs: OPERATION_BUDGET_MS });
-  const versions = head === undefined || head.current.version === 0 ? [] : [head.current, ...head.history];
-  const inHead = versions.find(({ writtenAtMs }) => writtenAtMs <= atMs);
-  const found = inHead ?? (head && (await archivedAt(ports, path, head, atMs)));
-  const { version: oldest = 0, replaced = 0 } = versions.at(-1) ?? {};
-  const isDropped = found === undefined && oldest - replaced > 1 && !(head && isArchived(head, 1));
-  return { version: found === undefined || found.tombstone ? undefined : found, isDropped };
+async function headOf(ports: ReadPorts, path: Path): Promise<Head | undefined> {
+  return (await readStrong(ports, { path, version: 0, want: "head", budgetMs: ports.holder.budgetMs })).head;
+}
+
+async function versionIn(ports: ReadPorts, path: Path, head: Head | undefined, atMs: number): Promise<VersionAtTime> {
+  if (head === undefined || head.current.version === 0) return { version: undefined, isDropped: false };
+  const inHead = [head.current, ...head.history].find(({ writtenAtMs }) => writtenAtMs <= atMs);
+  const found = inHead ?? (await archivedAt(ports, path, head, atMs));
+  const hasGap = await hasGapAfter(ports, path, head, found?.version ?? 0);
+  if (found === undefined) return { version: undefined, isDropped: hasGap };
+  return { version: found.tombstone ? undefined : found, isDropped: false, ...(hasGap && { isUncertain: true }) };
+}
+
+/** Whether the version after this number is no longer kept. The earlier parts of one save (P49) do not count. */
+async function hasGapAfter(ports: ReadPorts, path: Path, head: Head, number: number): Promise<boolean> {
+  const inHead = [head.current, ...head.history].findLast(({ version }) => version > number);
+  if (inHead === undefined) return lastNumber(head) > number;
+  const ranges = head.older?.archived ?? [];
+  const archived = ranges.find((_, at) => at % 2 === 0 && (ranges[at + 1] ?? 0) > number);
+  if (archived !== undefined && archived <= number + 1) return false;
+  const [next] = archived === undefined ? [inHead] : await versionsOf(ports, path, { below: archived + 1, limit: 1 });
+  return next === undefined || next.version <= number || next.version - (next.replaced ?? 0) > number + 1;
+}
+
+/** The error for a file that did not exist at a time, or whose version of that time is no longer kept. */
+export function missingThen(path: Path, isDropped: boolean): QdfsError {
+  const why = isDropped ? "the version of that time is no longer kept" : "no version of that time is known";
+  return new QdfsError("NOT_FOUND", `${path}: ${why}`, { path });
 }
 
 /** The version of a file that was current then. @throws QdfsError NOT_FOUND: there was none, or it is no longer kept */
 export async function versionAt(ports: ReadPorts, path: Path, atMs: number): Promise<Version> {
   const { version, isDropped } = await versionAtTime(ports, path, atMs);
-  if (version !== undefined) return version;
-  const why = isDropped ? "the version of that time is no longer kept" : "it did not exist at that time";
-  throw new QdfsError("NOT_FOUND", `${path}: ${why}`, { path });
+  if (version === undefined) throw missingThen(path, isDropped);
+  return version;
 }

@@ -105,7 +105,13 @@ export class RestoreCommand extends ClientCommand {
     const { path, past, now, isDropped } = file;
     if (isDropped) return report.fail(path, new QdfsError("NOT_FOUND", "the version of that time is no longer kept", { path }));
     if (past !== undefined && !isSame(past, now)) await restoreAny(client, output, report, { path, version: past.version });
-    if (past !== undefined || now === undefined || !this.deletes) return;
+    if (
+      past !== undefined ||
+      now === undefined ||
+      !this.deletes ||
+      this.files.some((one) => path === `${parseDirectoryPath(one)}/`)
+    )
+      return;
     await report.attemptDirectory(path, async () => {
       await client.remove(path, { ifVersion: { version: now.version }, by: author() });
       output.row({ path, deleted: true }, `${typedName(path)} deleted`);
