@@ -4,10 +4,12 @@
  */
 import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
 import { isExpected, QdfsError } from "../../core/base/errors.ts";
 import { mirrorName } from "../../core/base/register-name.ts";
 import type { MirrorStatus } from "../../core/cluster/health/mirror-status.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
+import type { LifecycleRule } from "../../core/cluster/retention/lifecycle.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "./buckets.ts";
 import { LEASE_TIMEOUT_MS } from "./lease.ts";
@@ -16,6 +18,9 @@ import { type UnbegunMirror, UnbegunMirrors } from "./unbegun-mirrors.ts";
 
 /** With a change feed, a copy counts as behind at this age. Without one, the time of two passes is added. */
 const AGE_MS_MAX = 15 * 60_000;
+
+export const COPY_LACKS =
+  "users, keys, the bucket policy, public access, CORS rules, notifications, the quota, and the settings for websites and encryption";
 
 export const COPY_IS_FULL = "the copy has no free space, and nothing that it keeps is dropped to make room";
 
@@ -30,6 +35,20 @@ export type FailedKey = v.InferOutput<typeof FailedKey>;
 /** A bucket of a qdfs cluster from which a copy gets its objects. */
 const Ancestor = v.object({ clusterId: v.string(), bucket: v.string(), createdAt: v.optional(v.string()) });
 export type Ancestor = v.InferOutput<typeof Ancestor>;
+
+/** The settings of the source that do not apply to a copy, because they would let the source destroy versions there. */
+const Withheld = v.object({
+  /** Versioning is suspended at the source. */
+  isSuspended: v.boolean(),
+  /** The lifecycle rules that are enabled at the source, by `ruleKey`. */
+  rules: v.array(v.string()),
+});
+export type Withheld = v.InferOutput<typeof Withheld>;
+
+/** Identifies a rule in a few bytes, and without showing its name to the readers of the change feed. */
+export function ruleKey({ id }: LifecycleRule): string {
+  return checksumOf(Buffer.from(id));
+}
 
 /** All times are by the clock of the mirror's machine. 0 stands for never. */
 const MirrorState = v.looseObject({
@@ -58,6 +77,7 @@ const MirrorState = v.looseObject({
   baselines: v.optional(v.array(Baseline)),
   /** What the mirror's key may not read at the source. */
   unreadable: v.optional(v.array(v.string())),
+  withheld: v.optional(Withheld),
   /** Why the last attempt has failed. The mirror keeps trying. */
   problem: v.optional(v.string()),
   /** Why the mirror waits for an operator. */
@@ -183,6 +203,36 @@ export class Mirrors {
     if (copyOf === undefined && (stored === undefined || stored.endedAtMs !== undefined)) return;
     const { fastestMs: endedAtMs } = await this.#client.clocks();
     await this.#buckets.changeEverywhere(bucket, ({ keep }) => ({ copyOf: undefined, keep: keep && { ...keep, endedAtMs } }), by);
+  }
+
+  /**
+   * After `end`, suspends versioning if the source had, which drops no version. Lifecycle rules do delete, and an intruder may
+   * have written them, so they are enabled only on request. Resolves with the IDs of the rules that were waiting for that.
+   */
+  async applyWithheld(
+    bucket: string,
+    by: string,
+    enablesRules: boolean,
+  ): Promise<{ readonly isSuspended: boolean; readonly ruleIds: readonly string[] }> {
+    const { withheld, endedAtMs = 0 } = (await this.state(bucket)) ?? {};
+    const settings = await this.#buckets.readSettings(bucket);
+    // The state outlives a bucket that is deleted.
+    if (withheld === undefined || settings === undefined || settings.createdAtMs > endedAtMs)
+      return { isSuspended: false, ruleIds: [] };
+    const isSuspended = withheld.isSuspended && settings.objectLock === undefined;
+    if (isSuspended) await this.#buckets.setVersioning(bucket, false, by);
+    const isWaiting = (rule: LifecycleRule) => rule.isOff && withheld.rules.includes(ruleKey(rule));
+    const ruleIds = settings.lifecycle.filter(isWaiting).map(({ id }) => id);
+    const enabled = (rule: LifecycleRule) => (isWaiting(rule) ? { ...rule, isOff: false } : rule);
+    if (enablesRules && ruleIds.length > 0)
+      await this.#buckets.changeEverywhere(bucket, ({ lifecycle }) => ({ lifecycle: lifecycle.map(enabled) }), by);
+    const left = { isSuspended: false, rules: enablesRules ? [] : withheld.rules };
+    const applied = (state: MirrorState | undefined): MirrorState => {
+      if (state === undefined) throw noMirror(bucket);
+      return state.endedAtMs === endedAtMs ? { ...state, withheld: left } : state;
+    };
+    await mirrorRegister(this.#client, bucket).update(applied, { by });
+    return { isSuspended, ruleIds };
   }
 
   async #change(bucket: string, by: string, change: (state: MirrorState) => Partial<MirrorState>): Promise<void> {

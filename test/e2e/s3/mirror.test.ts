@@ -225,7 +225,8 @@ test.if(LONG)(
     expect(await textOf(cluster, "/photos/1", at)).toBe("1");
     await cluster.ok(["mirror", "end", "photos"], at);
     await write();
-    expect([await textOf(cluster, "/photos/1", at), await cluster.rows(["mirror", "status"], at)]).toEqual(["new", []]);
+    expect(await textOf(cluster, "/photos/1", at)).toBe("new");
+    expect((await cluster.rows(["mirror", "status"], at)).filter(({ state }) => state !== "cannot begin")).toEqual([]);
     server.kill("SIGTERM");
     expect(await server.exited).toBe(0);
   },

@@ -8,7 +8,7 @@ import { formatCompleteness } from "../../../core/doctor/mirrors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { formatMirror, mirrorRow } from "../../../core/views/mirrors.ts";
 import { isBucketName } from "../../../frontends/buckets/bucket-name.ts";
-import { Mirrors, noMirror } from "../../../frontends/buckets/mirrors.ts";
+import { COPY_LACKS, Mirrors, noMirror } from "../../../frontends/buckets/mirrors.ts";
 import { KEEP_DEFAULT_MS } from "../../../frontends/s3/mirror/keep.ts";
 import { author } from "../../../host/local/author.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -125,6 +125,7 @@ class MirrorStatusCommand extends ClientCommand {
         bucket === undefined ? await mirrors.list() : [(await mirrors.status(bucket)) ?? (await requireUnbegun(mirrors, bucket))];
       if (found.length === 0) output.notice("no mirror copies into this cluster");
       for (const status of found) output.row(mirrorRow(status), formatMirror(status, client.map.policy.keepVersions));
+      if (found.length > 0 && !output.options.json) output.notice(`a mirror does not copy ${COPY_LACKS}`);
     });
     return Exit.DONE;
   }
@@ -221,25 +222,54 @@ class MirrorEndCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Ends a mirror, and makes its copy an ordinary bucket that accepts writes. The source need not answer. What was
-      written there after the time that is shown may be missing. The bucket stays private, and the lifecycle rules of the source
-      stay disabled. What the source has deleted or overwritten stays for the rest of the time of --keep.
+      written there after the time that is shown may be missing. The bucket stays private. What the source has deleted or
+      overwritten stays for the rest of the time of --keep.
+
+      If the source had suspended versioning, it is now suspended here. The lifecycle rules that were enabled at the source are
+      named, and stay disabled. After you have checked them, run the command again with --enable-rules.
     `,
     examples: [["Fail over to the copy", "$0 mirror end photos"]],
   });
 
+  readonly enableRules = Option.Boolean("--enable-rules", false, {
+    description: "enable the lifecycle rules that were enabled at the source",
+  });
   readonly bucket = Option.String({ name: "BUCKET" });
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
     const bucket = parseBucket(this.bucket);
-    const status = await this.withClient(async (client) => {
+    const { status, isSuspended, ruleIds } = await this.withClient(async (client) => {
       const mirrors = await mirrorsOf(client);
       await mirrors.end(bucket, author());
-      return await requireStatus(mirrors, bucket);
+      return {
+        ...(await mirrors.applyWithheld(bucket, author(), this.enableRules)),
+        status: await requireStatus(mirrors, bucket),
+      };
     });
     const completeAt = status.completeAtMs === 0 ? null : isoTime(status.completeAtMs);
     const was = completeAt === null ? "never complete" : formatCompleteness(status);
-    output.row({ bucket, ended: true, completeAt }, `the bucket ${bucket} accepts writes now. As a copy, it was ${was}`);
+    output.row(
+      {
+        bucket,
+        ended: true,
+        completeAt,
+        versioningSuspended: isSuspended,
+        [this.enableRules ? "enabledRules" : "disabledRules"]: ruleIds,
+      },
+      `the bucket ${bucket} accepts writes now. As a copy, it was ${was}`,
+    );
+    output.notice(`the mirror did not copy ${COPY_LACKS}`);
+    if (isSuspended) output.notice("versioning is suspended, as it was at the source");
+    const rules = oneLine(ruleIds.map((id) => JSON.stringify(id)).join(", "));
+    if (this.enableRules)
+      output.notice(rules === "" ? "no lifecycle rule was waiting to be enabled" : `these lifecycle rules are enabled: ${rules}`);
+    else if (rules !== "") {
+      const enable = shellCommand`qdfs mirror end --enable-rules ${bucket}`;
+      output.notice(
+        `these lifecycle rules were enabled at the source, and are disabled here: ${rules}. To enable them: ${enable}`,
+      );
+    }
     return Exit.DONE;
   }
 }

@@ -69,6 +69,8 @@ async function mirrorOf({ client, runtime, request }: Call, createdAtMs: number 
   return {
     CompleteAsOf: new Date(completeAtMs(state)).toISOString(),
     IsEnded: state.endedAtMs !== undefined,
+    WithholdsSuspension: state.withheld?.isSuspended,
+    WithheldRule: state.withheld?.rules.map((Key) => ({ Key })),
     Ancestor: ancestors?.map((one) => ({ ClusterId: one.clusterId, Bucket: one.bucket, CreationDate: one.createdAt })),
   };
 }

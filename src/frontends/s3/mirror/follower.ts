@@ -167,7 +167,7 @@ export class Follower {
   async #prepareTarget(stored: MirrorState, page: Changes | undefined): Promise<MirrorTarget> {
     const fetchesEarlier = isRepairRequested(stored) && (await keepsAllVersions(this.#parts));
     const hasVersions = page?.hasVersions ?? (await hasVersioning(this.#parts.source));
-    await this.#keepSettings(hasVersions);
+    await this.#keepSettings(hasVersions, page !== undefined);
     this.#lease.note({ everyMs: page === undefined ? this.#options.everyMs : undefined });
     return new MirrorTarget(this.#parts, { hasVersions, fetchesEarlier });
   }
@@ -204,15 +204,15 @@ export class Follower {
   }
 
   /** Versioning must be on here before the first version of a source that has turned it on is copied. */
-  async #keepSettings(hasVersions: boolean): Promise<void> {
+  async #keepSettings(hasVersions: boolean, hasFeed: boolean): Promise<void> {
     if (hasVersions === this.#hadVersions && !this.#isDue("settings")) return;
-    const unreadable = await copySettings(this.#parts, hasVersions, (what) => {
+    const { unreadable, withheld } = await copySettings(this.#parts, { hasVersions, hasFeed }, (what) => {
       if (!this.#said.has(what) && this.#said.size < FAILED_MAX) this.#options.say(what, true);
       if (this.#said.size < FAILED_MAX) this.#said.add(what);
     });
     // What the key may read now is still missing, and is reported until a full pass has copied it.
     this.#unreadable = unreadable;
-    this.#lease.note({ unreadable: [...new Set([...(this.#lease.state.unreadable ?? []), ...unreadable])] });
+    this.#lease.note({ withheld, unreadable: [...new Set([...(this.#lease.state.unreadable ?? []), ...unreadable])] });
     this.#hadVersions = hasVersions;
     this.#dueMs.settings = this.#parts.runtime.clock.monotonicMs() + SETTINGS_MS;
   }

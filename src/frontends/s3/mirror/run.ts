@@ -3,9 +3,9 @@
 import { pause } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, ignoreFailure, isExpected, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
-import { Mirrors } from "../../buckets/mirrors.ts";
+import { COPY_LACKS, Mirrors } from "../../buckets/mirrors.ts";
 import { ALL_BUCKETS, UnbegunMirrors } from "../../buckets/unbegun-mirrors.ts";
-import { OwnCopy } from "./ancestry.ts";
+import { OwnCopy, refuseLoop } from "./ancestry.ts";
 import { type BeginOptions, beginMirror, isUnmarked } from "./begin.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
 import { applyKeep } from "./keep.ts";
@@ -56,7 +56,7 @@ async function followWithLease(parts: MirrorParts, options: RunOptions): Promise
     isWaiting = true;
   });
   if (lease === undefined) return;
-  options.say(`copying from ${parts.source.address}`);
+  options.say(`copying from ${parts.source.address}, without ${COPY_LACKS}`);
   // A request to the source can take minutes to fail. Whatever is left of the work can change nothing without the lease.
   const lost = new Promise((resolve) => lease.signal.addEventListener("abort", resolve));
   await Promise.race([new Follower(parts, lease, options).run(), lost]).finally(() => lease.release());
@@ -76,6 +76,12 @@ function stoppedError(bucket: string, why: string): QdfsError {
   });
 }
 
+function endedError({ source, bucket }: MirrorParts): QdfsError {
+  return new QdfsError("WRONG_STATE", "the mirror has ended, so changes at the source are no longer copied", {
+    hint: `if that is right, stop mirroring this bucket. To begin again: ${shellCommand`qdfs mirror ${source.address} ${bucket}`}`,
+  });
+}
+
 export interface SourceService {
   /** `https://HOST[:PORT]` */
   readonly address: string;
@@ -89,7 +95,7 @@ export interface ServiceOptions extends Omit<RunOptions, "say" | "beginsAgain"> 
 
 /**
  * Mirrors each bucket of a source into the bucket of its name, including later ones, until the signal fires. A mirror that cannot
- * begin or has stopped is reported and tried again. One that was ended does not begin again.
+ * begin or has stopped is reported and tried again. One that was ended is reported until an operator begins it again.
  */
 export async function runMirrors(
   parts: Omit<MirrorParts, "source" | "bucket">,
@@ -141,8 +147,10 @@ export async function runMirrors(
     return repeat(bucket, RETRY_MS, async () => {
       const running = runMirror(own, { ...options, accepts, say });
       accepts = false;
-      if ((await running) === "ended") say("the mirror has ended");
-      return true;
+      if ((await running) === "interrupted") return true;
+      // After a failback, the source is the copy, and nothing is missing.
+      await refuseLoop(own, (await own.source.changes("").catch(ignoreFailure)) ?? undefined);
+      throw endedError(own);
     }).catch(crashed.reject);
   };
   const listing = repeat(undefined, BUCKETS_MS, async () => {

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { Buckets } from "../../buckets/buckets.ts";
+import { ruleKey, type Withheld } from "../../buckets/mirrors.ts";
 import type { MirroredSettings } from "../../buckets/setting-traits.ts";
 import { statusOf } from "../../buckets/versions.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
@@ -18,6 +19,7 @@ import type { MirrorSource } from "./source.ts";
 import { MIRROR_AUTHOR, type MirrorParts } from "./target.ts";
 
 const SETTINGS = {
+  versioning: "the state of versioning (s3:GetBucketVersioning)",
   "object-lock": "the object lock configuration (s3:GetBucketObjectLockConfiguration)",
   tagging: "tags of the bucket (s3:GetBucketTagging)",
   lifecycle: "lifecycle rules (s3:GetLifecycleConfiguration)",
@@ -49,12 +51,15 @@ export async function unreadableOfObjects(source: MirrorSource, hasVersions: boo
   ];
 }
 
-/** Returns what the key may not read. `onSkipped` is called with everything that cannot be copied, and why. */
+/**
+ * Returns what the key may not read, and what is withheld until the mirror ends. `onSkipped` is called with everything that cannot
+ * be copied, and why.
+ */
 export async function copySettings(
   parts: MirrorParts,
-  hasVersions: boolean,
+  { hasVersions, hasFeed }: { readonly hasVersions: boolean; readonly hasFeed: boolean },
   onSkipped: (what: string) => void,
-): Promise<string[]> {
+): Promise<{ readonly unreadable: string[]; readonly withheld: Withheld }> {
   const { client, runtime, source, bucket } = parts;
   const unreadable = await unreadableOfObjects(source, hasVersions);
   const read = async <Value>(name: keyof typeof SETTINGS, parse: (node: XmlNode) => Value): Promise<Value | undefined> => {
@@ -73,16 +78,20 @@ export async function copySettings(
   const objectLock = hasVersions ? await read("object-lock", objectLockIn) : undefined;
   const tags = await read("tagging", (node) => bucketTagsIn(node.first("TagSet")));
   const rules = await read("lifecycle", importedRules);
+  const isSuspended = hasVersions && (await read("versioning", (node) => node.textOf("Status"))) === "Suspended";
+  // In a restore, the source is itself a copy, and knows what the original had.
+  const inherited = hasFeed && (hasVersions || rules) ? (await source.changes(""))?.mirror?.withheld : undefined;
+  const enabled = rules?.filter(({ isOff }) => !isOff).map(ruleKey) ?? [];
+  const waiting = enabled.length > 0 ? enabled : (rules ?? []).map(ruleKey).filter((key) => inherited?.rules.includes(key));
   for (const what of unreadable) onSkipped(`not copied, because the key may not read it: ${what}`);
   const changed = (own: BucketSettings): Partial<BucketSettings> => {
     if (own.copyOf === undefined) return {}; // the mirror has ended
-    const hasOwnRules = own.lifecycle.some(({ isOff }) => !isOff);
     const mirrored: MirroredSettings = {
       // An operator may also turn versioning on for the copy alone.
       versioned: hasVersions || statusOf(own.versioned) === "Enabled" ? ALWAYS_VERSIONED : own.versioned,
       objectLock: objectLock ?? own.objectLock,
       tags: tags ?? own.tags,
-      lifecycle: rules && !hasOwnRules ? rules.map((rule) => ({ ...rule, isOff: true })) : own.lifecycle,
+      lifecycle: rules && !hasOwnRules(own) ? rules.map((rule) => ({ ...rule, isOff: true })) : own.lifecycle,
     };
     return { ...mirrored, hasNoTrash: undefined, ...(hasVersions && { hasImportedIds: true }) };
   };
@@ -91,5 +100,12 @@ export async function copySettings(
   const stored = (settings: BucketSettings): unknown => JSON.parse(JSON.stringify(settings));
   if (!isDeepStrictEqual(stored(own), stored({ ...own, ...changed(own) })))
     await buckets.changeEverywhere(bucket, changed, MIRROR_AUTHOR);
-  return unreadable;
+  return {
+    unreadable,
+    withheld: { isSuspended: isSuspended || inherited?.isSuspended === true, rules: hasOwnRules(own) ? [] : waiting },
+  };
+}
+
+function hasOwnRules({ lifecycle }: BucketSettings): boolean {
+  return lifecycle.some(({ isOff }) => !isOff);
 }

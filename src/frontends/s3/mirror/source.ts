@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { codeOf } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
-import type { Ancestor } from "../../buckets/mirrors.ts";
+import type { Ancestor, Withheld } from "../../buckets/mirrors.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { Connection, type ConnectionOptions, refusalIn, wrongAnswer } from "../import/connection.ts";
 import type { RemoteObject } from "../import/listing.ts";
@@ -35,6 +35,7 @@ export interface SourceMirror {
   readonly ancestors: readonly Ancestor[];
   readonly completeAtMs: number;
   readonly isEnded: boolean;
+  readonly withheld?: Withheld;
 }
 
 /** A page of the change feed. See RevisionsReply in cluster.proto. */
@@ -132,7 +133,8 @@ const Page = v.object({
 });
 const Time = v.pipe(Text, v.transform(Date.parse), v.finite());
 const Name = v.pipe(Text, v.maxLength(100));
-const Mirror = v.object({ CompleteAsOf: Time, IsEnded: Flag });
+const Mirror = v.object({ CompleteAsOf: Time, IsEnded: Flag, WithholdsSuspension: v.optional(Flag, "false") });
+const WithheldRule = v.object({ Key: Name });
 const MirrorAncestor = v.object({ ClusterId: Name, Bucket: Name, CreationDate: v.optional(Name) });
 const Change = v.object({ Key: Text, IsTruncated: Flag });
 const Version = v.object({
@@ -160,12 +162,16 @@ function parseChanges(node: XmlNode): Changes {
 }
 
 function parseMirror(node: XmlNode): SourceMirror {
-  const { CompleteAsOf, IsEnded } = parsed(Mirror, node);
+  const { CompleteAsOf, IsEnded, WithholdsSuspension } = parsed(Mirror, node);
   const ancestors = node.all("Ancestor").map((one): Ancestor => {
     const { ClusterId, Bucket, CreationDate } = parsed(MirrorAncestor, one);
     return { clusterId: ClusterId, bucket: Bucket, createdAt: CreationDate };
   });
-  return { ancestors, completeAtMs: CompleteAsOf, isEnded: IsEnded };
+  const withheld = {
+    isSuspended: WithholdsSuspension,
+    rules: node.all("WithheldRule").map((one) => parsed(WithheldRule, one).Key),
+  };
+  return { ancestors, completeAtMs: CompleteAsOf, isEnded: IsEnded, withheld };
 }
 
 function parseChange(node: XmlNode): SourceKey {

@@ -148,6 +148,27 @@ test("a source that cannot be listed and a bucket that cannot become a copy are 
   expect(await shown()).toMatchObject([{ bucket: BUCKET, state: "running" }]);
 });
 
+test("a mirror of all buckets reports one whose mirror has ended, and takes it over when it has begun again", async () => {
+  const site = await openSite();
+  const { client, runtime, source, mirrors } = site;
+  const service = { address: "http://source.test", buckets: async () => [BUCKET], open: () => source };
+  void runMirrors({ client, runtime, signal: new AbortController().signal }, service, {
+    everyMs: EVERY_MS,
+    lossMax: 1,
+    say() {},
+  });
+  await site.caughtUp();
+  await site.until(mirrors.end(BUCKET, "test"));
+  site.wait(12_000);
+  expect(JSON.stringify(mirrorFindings({ mirrors: await site.until(mirrors.list()) }))).toContain("no longer copied");
+  const byHand = await site.start({ beginsAgain: true });
+  await site.caughtUp();
+  byHand.stop();
+  site.wait(20_000);
+  await site.caughtUp();
+  expect(await site.until(mirrors.list())).toMatchObject([{ state: "running" }]);
+});
+
 test("the log and verify name the failed keys for which the status has no room", async () => {
   const site = await openSite();
   const [keys, said] = [keysUpTo(23), []];
