@@ -100,6 +100,11 @@ export function writeClusters(clusters: Clusters): void {
   writeDurably(file, bytes);
 }
 
+/** A URL such as s3://bucket looks like a location in a cluster with one of these names. */
+const URL_SCHEMES: readonly string[] = ["s3", "s3a", "gs", "http", "https"];
+const FOR_URLS =
+  "a bucket of this cluster is qdfs:/BUCKET. `qdfs import URL` copies from another S3 service, and `qdfs backup --to URL` saves to one";
+
 /** The addresses of the named cluster or, without a name, of the default one. @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function addressesOf(name: string | undefined, clusters = readClusters()): readonly string[] | undefined {
   const meant = name === undefined || name === USUAL ? [...clusters.keys()][0] : name;
@@ -108,7 +113,7 @@ export function addressesOf(name: string | undefined, clusters = readClusters())
   const add = `\`${shellCommand`qdfs cluster add ${meant} HOST:PORT`}\``;
   if (addresses === undefined)
     throw new QdfsError("BAD_USAGE", `there is no cluster called ${meant}`, {
-      hint: `${add} adds it; \`qdfs cluster ls\` lists those that exist`,
+      hint: URL_SCHEMES.includes(meant.toLowerCase()) ? FOR_URLS : `${add} adds it; \`qdfs cluster ls\` lists those that exist`,
     });
   try {
     return parseAddresses(addresses);

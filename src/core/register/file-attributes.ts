@@ -3,7 +3,7 @@ import { checksumOf } from "../base/checksum.ts";
 import type { Version } from "../wire/messages.ts";
 
 /** The headers that survive a change of content. The others describe the bytes of one version, lock it, or make it public. */
-const LASTING_HEADERS = [
+export const LASTING_HEADERS = [
   "cache-control",
   "content-disposition",
   "content-encoding",

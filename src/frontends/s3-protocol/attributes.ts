@@ -21,12 +21,12 @@ import { asXmlText } from "./xml.ts";
 export const OWNER = { ID: "qdfs", DisplayName: "qdfs" };
 
 const META = "x-amz-meta-";
-const CHECKSUM = "x-amz-checksum-";
+export const CHECKSUM = "x-amz-checksum-";
 export const CHECKSUM_TYPE = `${CHECKSUM}type`;
 /** Headers that are stored unchanged. */
 const KEPT = ["cache-control", "content-disposition", "content-language", "expires"] as const;
 /** The content type of S3 objects without one. */
-const TYPE_DEFAULT = "binary/octet-stream";
+export const TYPE_DEFAULT = "binary/octet-stream";
 const TAGS_MAX = 10;
 /** Size limit of an object's tags. They share the version's header space with its checksums, object lock and so on. */
 const TAGS_BYTES_MAX = HEADERS_BYTES_MAX - 512;

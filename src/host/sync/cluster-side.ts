@@ -14,6 +14,7 @@ import { collision, refuseBelowFile } from "./collisions.ts";
 import type { Ignored } from "./ignored.ts";
 import { largeFile } from "./large-file.ts";
 import { OrderedLookups } from "./ordered-lookups.ts";
+import { carried, headerChanges, type Properties, updateFor } from "./properties.ts";
 import type { Obstacle, OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
 import { getRow, putRow } from "./transfer-rows.ts";
 
@@ -147,11 +148,17 @@ export class ClusterSide implements TreeSide {
     const version = this.#options.atMs === undefined ? 0 : found;
     if (kind === "directory") {
       const attributes = location === ROOT ? undefined : await this.#current(markerOf(location), version);
-      return await work({ attributes, content: new Uint8Array() });
+      return await work({ attributes, properties: attributes, content: new Uint8Array() });
     }
     const result = await this.#client.get(location, { ...this.#options.get, version });
     const large = largeFile(result, this.#options.get);
-    return await work({ attributes: result.version, content: result.passingBody, large, row: getRow(result) });
+    return await work({
+      attributes: result.version,
+      properties: result.version,
+      content: result.passingBody,
+      large,
+      row: getRow(result),
+    });
   }
 
   /** The current version of a file or marker, or another one. Undefined: there is none. */
@@ -159,9 +166,15 @@ export class ClusterSide implements TreeSide {
     return (await ifFound(this.#client.get(register, { ...this.#options.get, version })))?.version;
   }
 
-  async write({ name, kind }: TreeItem, { attributes, content }: Read): Promise<object | undefined> {
+  async write({ name, kind }: TreeItem, { attributes, properties, content }: Read): Promise<object | undefined> {
     const path = this.locationOf(name);
-    const options = { ...this.#options.put, ...(attributes === undefined ? {} : uploadOptions(attributes)), by: author() };
+    const copied = properties && carried(properties);
+    const options = {
+      ...this.#options.put,
+      ...(copied && { ...copied, headers: () => copied.headers }),
+      ...(attributes === undefined ? {} : uploadOptions(attributes)),
+      by: author(),
+    };
     if (kind !== "directory") return putRow(await this.#client.put(path, content, { ...options, kind }));
     if (path !== ROOT && attributes !== undefined) await this.#client.makeDirectory(path, { ...options, ifAbsent: false });
     return undefined;
@@ -171,6 +184,21 @@ export class ClusterSide implements TreeSide {
     const [found] = await this.#client.versions(location, { below: version + 1, limit: 1 });
     const operationId = found?.version === version ? found.operation.random : "";
     await this.#client.touch(location, { version, random: operationId }, { modifiedAtMs, modifiedNs, mode });
+  }
+
+  async properties({ location, version = 0 }: TreeItem): Promise<Properties | undefined> {
+    return await this.#client.head(location, { version });
+  }
+
+  async setProperties({ location, kind, version = 0 }: TreeItem, properties: Properties): Promise<void> {
+    const { version: found } = await this.#client.stat(location, { version });
+    const [id, by] = [{ version, random: found.operation.random }, author()];
+    if (updateFor(properties, found) === "new version") {
+      // A copy onto itself shares its chunks, so no content is sent again.
+      const { modifiedAtMs, modifiedNs, mode, owner } = found;
+      const attributes = { ...carried(properties), kind, modifiedAtMs, modifiedNs, mode, owner };
+      await this.#client.copy(location, location, { version, ifVersion: id, attributes, by });
+    } else await this.#client.amend(location, id, headerChanges(properties), { by });
   }
 
   async remove({ location, kind, version }: TreeItem): Promise<boolean> {

@@ -92,7 +92,9 @@ export async function* pairs(
   }
 }
 
-export interface Difference {
+export interface Comparison {
+  /** Both trees have this file, with the same content. */
+  readonly isSame?: boolean;
   /** The path relative to the roots of both trees. A directory's path ends with "/". */
   readonly name: string;
   /** The item in each tree, or undefined if that tree has nothing of this name. */
@@ -100,8 +102,8 @@ export interface Difference {
   readonly b: TreeItem | undefined;
 }
 
-/** What differs, in byte order. If a directory is only in one tree, it stands for everything below it. */
-export async function* differences(a: TreeSide, b: TreeSide, failed: OnFailure): AsyncIterable<Difference> {
+/** Compares two trees in byte order. If a directory is only in one tree, it stands for everything below it. */
+export async function* comparisons(a: TreeSide, b: TreeSide, failed: OnFailure): AsyncIterable<Comparison> {
   const [inA, inB] = [new Cursor(a.items(failed)), new Cursor(b.items(failed))];
   await Promise.all([inA.next(), inB.next()]);
   let last: string | undefined;
@@ -109,7 +111,8 @@ export async function* differences(a: TreeSide, b: TreeSide, failed: OnFailure):
     const order = inA.item === undefined ? 1 : inB.item === undefined ? -1 : compareUtf8(inA.key, inB.key);
     const [itemA, itemB] = [order <= 0 ? inA.item : undefined, order >= 0 ? inB.item : undefined];
     if (itemA !== undefined && itemB !== undefined) {
-      if (!(await isSame(a, itemA, b, itemB, failed))) yield { name: inA.key, a: itemA, b: itemB };
+      const isSame = itemA.kind === "directory" ? undefined : await isSameFile(a, itemA, b, itemB, failed);
+      if (isSame !== undefined) yield { name: inA.key, a: itemA, b: itemB, isSame };
     } else {
       const name = itemB === undefined ? missing(inA.key, inB) : missing(inB.key, inA);
       if (name !== undefined && name !== last) yield { name, a: itemA, b: itemB };
@@ -120,15 +123,20 @@ export async function* differences(a: TreeSide, b: TreeSide, failed: OnFailure):
   }
 }
 
-/** Whether two items are equal. If the comparison fails, the failure is reported and the result is true. */
-async function isSame(a: TreeSide, itemA: TreeItem, b: TreeSide, itemB: TreeItem, failed: OnFailure): Promise<boolean> {
-  if (itemA.kind === "directory") return true;
+/** Whether two files are equal. If the comparison fails, the failure is reported and the result is undefined. */
+async function isSameFile(
+  a: TreeSide,
+  itemA: TreeItem,
+  b: TreeSide,
+  itemB: TreeItem,
+  failed: OnFailure,
+): Promise<boolean | undefined> {
   try {
     return itemA.kind === itemB.kind && (await isSameContent(a, itemA, b, itemB));
   } catch (error) {
     if (!(error instanceof QdfsError)) throw error;
     failed(itemA.location, error);
-    return true;
+    return undefined;
   }
 }
 

@@ -6,6 +6,7 @@ import { markerOf } from "../../core/base/register-name.ts";
 import type { FileAttributes } from "../local/local-source.ts";
 import type { LargeFile } from "../local/local-target.ts";
 import type { ClaimOptions } from "./name-claims.ts";
+import type { Properties } from "./properties.ts";
 
 export interface TreeItem {
   /** The path relative to the tree's root, and empty for the root itself. In a cluster, it can be any text. */
@@ -27,6 +28,8 @@ export interface TreeItem {
 export interface Read {
   /** Undefined for a directory that only exists because something is in it. */
   readonly attributes: FileAttributes | undefined;
+  /** Only a file in a cluster has them. */
+  readonly properties?: Properties | undefined;
   /** A link's content is its target. A piece may be overwritten once the next one is requested. */
   readonly content: Content;
   /** Given if the transfer can continue after an interruption. */
@@ -76,6 +79,10 @@ export interface TreeSide {
   write(item: TreeItem, read: Read): Promise<object | undefined>;
   /** Gives a file that has the right content the mode and times of the source. */
   touch(existing: TreeItem, attributes: FileAttributes): Promise<void>;
+  /** Only in a cluster. Resolves with undefined if the file has been deleted since it was found. */
+  properties?(item: TreeItem): Promise<Properties | undefined>;
+  /** Only in a cluster. Gives a file that has the right content the properties of the source. */
+  setProperties?(existing: TreeItem, properties: Properties): Promise<void>;
   /** Deletes the item if it is still as it was found. False: it is a local directory that is not empty, and stays. */
   remove(item: TreeItem): Promise<boolean>;
   /** Call it after the last `write`. */

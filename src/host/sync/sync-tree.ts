@@ -16,6 +16,7 @@ import { extras } from "./extras.ts";
 import { withProgress } from "./large-file.ts";
 import { withLocalNames } from "./local-names.ts";
 import type { Progress } from "./progress.ts";
+import { carried, type Lacks, NO_PROPERTIES, type Properties, updateFor } from "./properties.ts";
 import type { OnFailure, Sides, TreeItem, TreeSide } from "./side.ts";
 
 /** Bytes of files in flight. Even with the buffers of one large upload, the process then stays under 200 MiB. */
@@ -23,6 +24,8 @@ const BYTES_IN_FLIGHT = 16 * 2 ** 20;
 const BOUNDS = { count: FILES_IN_FLIGHT, weight: BYTES_IN_FLIGHT };
 /** A transfer holds only a few chunks in memory, however large the file is. */
 const WEIGHT_MAX = 4 * CHUNK_BYTES_DEFAULT;
+/** Of the files that a local copy does not read, so many are examined for what it lacks. Each costs a request. */
+const SAMPLES_MAX = 100;
 
 export interface CopyTreeOptions {
   /** Default: content. */
@@ -35,6 +38,8 @@ export interface CopyTreeOptions {
   readonly renames?: boolean;
   /** Only report what would be done. */
   readonly dryRun?: boolean;
+  /** Collects what the copies lack. */
+  readonly lacks?: Lacks;
 }
 
 /** Receives what a copy between trees does. */
@@ -61,12 +66,21 @@ interface Job extends Sides {
   readonly report: TreeObserver;
   /** The work on the items in flight. */
   readonly running: Set<Promise<void>>;
+  samplesLeft: number;
 }
 
 /** A file that fails is reported, and the others continue; nothing is deleted then. */
 export async function syncTree(sides: Sides, options: CopyTreeOptions, report: TreeObserver, progress: Progress): Promise<void> {
-  const writer = options.dryRun ? DRY_RUN : writerOf(sides, progress);
-  const job = { ...sides, options, writer, progress, report, running: new Set<Promise<void>>() };
+  const writer = options.dryRun ? DRY_RUN : writerOf(sides, progress, options.lacks);
+  const job = {
+    ...sides,
+    options,
+    writer,
+    progress,
+    report,
+    running: new Set<Promise<void>>(),
+    samplesLeft: options.lacks ? SAMPLES_MAX : 0,
+  };
   await (options.delete ? mirror(job) : copy(job, pairs(sourceItems(job), job.target, report.onFailure)));
   report.sourceEnded();
   await writer.finish(report.onFailure);
@@ -125,13 +139,33 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
     if (action === "touch") await writer.touch(item, existing);
     if (action !== "copy") {
       progress.spare(item.sizeBytes);
-      return report.kept(action, item, existing);
+      return report.kept((await syncProperties(job, item, existing)) ? "touch" : action, item, existing);
     }
   }
+  if (options.dryRun) await syncProperties(job, item, undefined);
   const beganMs = performance.now();
   const row = await writer.copyFile(item);
   if (row === undefined) report.notice(`${oneLine(item.location)}: deleted since it was listed, skipped`);
   else report.copied(item, row, performance.now() - beganMs);
+}
+
+/**
+ * For a file whose content is not copied, updates its properties, and notes those that it lacks. Resolves with whether it needed
+ * the update. Tags change without a new version or time, so between clusters both files are read in every run.
+ */
+async function syncProperties(job: Job, item: TreeItem, existing: TreeItem | undefined): Promise<boolean> {
+  const { source, target, options, writer } = job;
+  if (source.isLocal || (target.isLocal && job.samplesLeft-- <= 0)) return false;
+  const [wanted, found] = await Promise.all([source.properties?.(item), existing && target.properties?.(existing)]);
+  if (wanted === undefined) return false;
+  const isStale = existing !== undefined && found !== undefined && updateFor(wanted, found) !== "none";
+  if (isStale) await writer.setProperties(existing, wanted);
+  options.lacks?.compare(item.location, wanted, found && !isStale ? found : copyIn(target, wanted));
+  return isStale;
+}
+
+function copyIn(target: TreeSide, properties: Properties): Properties {
+  return target.isLocal ? NO_PROPERTIES : carried(properties);
 }
 
 /** Copies, then deletes. A file that replaces a directory, or the other way round, can only be copied after that. */
@@ -189,24 +223,27 @@ async function* asNew(items: AsyncIterable<TreeItem>): AsyncIterable<Pair> {
 /** A copy between trees makes all its changes through a writer. In a dry run, the writer does nothing. */
 interface TreeWriter extends Pick<TreeSide, "remove" | "finish"> {
   copyDirectory(item: TreeItem): Promise<unknown>;
-  /** Copies a file. Resolves with the result for the or with undefined if the source no longer has the file. */
+  /** Copies a file. Resolves with the result for the output, or with undefined if the source no longer has the file. */
   copyFile(item: TreeItem): Promise<object | undefined>;
   /** Gives `existing` the mode and times of `item`. */
   touch(item: TreeItem, existing: TreeItem): Promise<unknown>;
+  setProperties(existing: TreeItem, properties: Properties): Promise<unknown>;
 }
 
-function writerOf({ source, target }: Sides, progress: Progress): TreeWriter {
+function writerOf({ source, target }: Sides, progress: Progress, lacks: Lacks | undefined): TreeWriter {
   return {
     copyDirectory: (item) => source.read(item, (read) => target.write(item, read)),
     copyFile: (item) =>
       ifFound(
         source.read(item, async (read) => {
+          if (read.properties) lacks?.compare(item.location, read.properties, copyIn(target, read.properties));
           const [content, large] = [progress.through(read.content), withProgress(read.large, progress)];
           return (await target.write(item, { ...read, content, large })) ?? read.row ?? {};
         }),
       ),
     touch: (item, existing) =>
       ifFound(source.read(item, async ({ attributes }) => attributes && (await target.touch(existing, attributes)))),
+    setProperties: async (existing, properties) => await target.setProperties?.(existing, properties),
     remove: (item) => target.remove(item),
     finish: (failed) => target.finish(failed),
   };
@@ -216,6 +253,7 @@ const DRY_RUN: TreeWriter = {
   copyDirectory: async () => {},
   copyFile: async () => ({}),
   touch: async () => {},
+  setProperties: async () => {},
   remove: async () => true,
   finish: async () => {},
 };

@@ -2,17 +2,20 @@ import { existsSync } from "node:fs";
 import { Command, Option } from "clipanion";
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import type { Client } from "../../../client/connect.ts";
+import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, Exit, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { isExact, parseDirectoryPath, parseVersionedPath } from "../../../core/base/path.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatSize } from "../../../core/base/units.ts";
+import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { isLocalDirectory, joined, withLocalFile } from "../../../host/local/local-source.ts";
 import { ClusterSide } from "../../../host/sync/cluster-side.ts";
-import { checksumOfContent, differences } from "../../../host/sync/compare.ts";
+import { checksumOfContent, comparisons } from "../../../host/sync/compare.ts";
 import { isDirectory } from "../../../host/sync/existence.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
-import type { TreeSide } from "../../../host/sync/side.ts";
+import { Lacks, NO_PROPERTIES, type Properties } from "../../../host/sync/properties.ts";
+import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { type Location, parseLocation } from "../../locations/clusters.ts";
@@ -27,8 +30,11 @@ const TEXT_BYTES_MAX = 16 * 2 ** 20;
 const DIFFERENT_LINES_MAX = 10_000;
 
 interface ComparedFile {
+  readonly path: string;
+  /** The path, and in a cluster the version. */
   readonly location: string;
   readonly sizeBytes: number;
+  readonly properties: Properties;
   readonly checksum: () => Promise<string>;
   read(): Promise<Uint8Array>;
 }
@@ -43,7 +49,10 @@ export class DiffCommand extends ClientCommand {
       A path that begins with / is in the cluster, and any other path is local. If one path is written as qdfs:/PATH or
       NAME:/PATH, as for sync, the other one is local even if it begins with /.
 
-      The exit code is 0 if there is no difference, and 11 if there is one. Any other code means that the comparison failed (see
+      For files with the same content, it says on standard error if one side lacks content types, headers, metadata, tags, locks,
+      ACLs or owners that the other has in its cluster. Earlier versions and bucket settings are not compared.
+
+      The exit code is 0 if the content is the same, and 11 if it differs. Any other code means that the comparison failed (see
       \`qdfs help exit-codes\`).
     `,
     examples: [
@@ -59,6 +68,8 @@ export class DiffCommand extends ClientCommand {
   readonly first = Option.String({ name: "A" });
   readonly second = Option.String({ name: "B" });
 
+  readonly #lacks = { a: new Lacks(), b: new Lacks() };
+
   override async run(output: Output): Promise<Exit> {
     const [a, b] = locationsOf(this.first, this.second);
     return await this.withClients(a, b, async (clientOfA, clientOfB) => {
@@ -73,7 +84,12 @@ export class DiffCommand extends ClientCommand {
   }
 
   async #compareFiles(output: Output, a: ComparedFile, b: ComparedFile): Promise<Exit> {
-    if (a.sizeBytes === b.sizeBytes && (await a.checksum()) === (await b.checksum())) return Exit.DONE;
+    if (a.sizeBytes === b.sizeBytes && (await a.checksum()) === (await b.checksum())) {
+      this.#lacks.a.compare(b.path, b.properties, a.properties);
+      this.#lacks.b.compare(a.path, a.properties, b.properties);
+      this.#sayLacks(output);
+      return Exit.DONE;
+    }
     const { json, quiet } = output.options;
     const lines = json || quiet ? undefined : await linesOf(a, b);
     if (lines === undefined) output.row({ path: a.location, difference: "content" }, differ(a, b));
@@ -84,16 +100,40 @@ export class DiffCommand extends ClientCommand {
   async #compareTrees(output: Output, a: TreeSide, b: TreeSide): Promise<Exit> {
     const report = new BatchReport(output);
     let found = 0;
-    for await (const { name, a: inA, b: inB } of differences(a, b, (location, failure) => report.fail(location, failure))) {
-      if (inA !== undefined && inB !== undefined) output.row({ path: name, difference: "content" }, differ(inA, inB));
-      else if (inB === undefined) output.row({ path: name, difference: "only-a" }, `only in ${this.first}: ${oneLine(name)}`);
-      else output.row({ path: name, difference: "only-b" }, `only in ${this.second}: ${oneLine(name)}`);
-      found += 1;
-      if (found % 100 === 0) await output.drained();
-    }
+    const compared = comparisons(a, b, (location, failure) => report.fail(location, failure));
+    await inParallel(
+      compared,
+      { count: FILES_IN_FLIGHT, weight: FILES_IN_FLIGHT },
+      () => 1,
+      async ({ name, a: inA, b: inB, isSame }) => {
+        if (isSame && inA && inB) return await report.guard(inA.location, () => this.#compareProperties(a, inA, b, inB));
+        if (inA !== undefined && inB !== undefined) output.row({ path: name, difference: "content" }, differ(inA, inB));
+        else if (inB === undefined) output.row({ path: name, difference: "only-a" }, `only in ${this.first}: ${oneLine(name)}`);
+        else output.row({ path: name, difference: "only-b" }, `only in ${this.second}: ${oneLine(name)}`);
+        found += 1;
+        if (found % 100 === 0) await output.drained();
+      },
+    );
+    this.#sayLacks(output);
     for (const side of [a, b]) sayIncomplete(output, side);
     report.finish();
     return found === 0 ? Exit.DONE : Exit.VIOLATION;
+  }
+
+  async #compareProperties(a: TreeSide, inA: TreeItem, b: TreeSide, inB: TreeItem): Promise<void> {
+    const [ofA, ofB] = await Promise.all([a.properties?.(inA) ?? NO_PROPERTIES, b.properties?.(inB) ?? NO_PROPERTIES]);
+    if (ofA === undefined || ofB === undefined) return;
+    this.#lacks.a.compare(inB.location, ofB, ofA);
+    this.#lacks.b.compare(inA.location, ofA, ofB);
+  }
+
+  #sayLacks(output: Output): void {
+    for (const [side, { text, kinds }] of Object.entries(this.#lacks)) {
+      if (text === "") continue;
+      const message = `${oneLine(side === "a" ? this.first : this.second)} lacks ${text}`;
+      if (output.options.json) output.warning(message, { side, lacks: kinds, message });
+      else output.notice(message);
+    }
   }
 }
 
@@ -121,8 +161,10 @@ async function opened(client: Client, text: string, location: Location | undefin
 
 async function localFile(location: string): Promise<ComparedFile> {
   return await withLocalFile(location, async ({ sizeBytes }) => ({
+    path: location,
     location,
     sizeBytes,
+    properties: NO_PROPERTIES,
     checksum: () => withLocalFile(location, (_, content) => checksumOfContent(content)),
     read: () => withLocalFile(location, (_, again) => joined(again)),
   }));
@@ -137,7 +179,7 @@ async function clusterFile(client: Client, file: TypedFile): Promise<ComparedFil
     const { sizeBytes, version: number } = version;
     const checksum = async () =>
       version.checksum || (await checksumOfContent((await client.get(path, { version: number })).passingBody));
-    return { location: `${path}@${number}`, sizeBytes, checksum, read: () => joined(body) };
+    return { path, location: `${path}@${number}`, sizeBytes, properties: version, checksum, read: () => joined(body) };
   } catch (error) {
     if (codeOf(error) !== "NOT_FOUND" || file.version !== 0 || !(await isDirectory(client, file.path))) throw error;
     return undefined;

@@ -10,12 +10,15 @@ import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster
 import { type FilteredTrees, filterMistakes } from "../../../host/sync/filter-mistakes.ts";
 import { type Ignored, ignoredBy } from "../../../host/sync/ignored.ts";
 import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.ts";
+import { Lacks } from "../../../host/sync/properties.ts";
 import type { TreeSide } from "../../../host/sync/side.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
 import type { Output } from "../../output/output.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
+
+const NOT_A_BACKUP = "a sync carries no earlier versions, bucket settings, users, keys or encryption; `qdfs backup --to` does";
 
 export class SyncCommand extends ClientCommand {
   static override paths = [["sync"]];
@@ -29,6 +32,10 @@ export class SyncCommand extends ClientCommand {
       permission bits are copied, and the cluster keeps no new version. If permission bits alone have changed, that is noticed
       only with --checksum, which compares them and the content instead of times. Files without a modification time are
       always compared by content.
+
+      Between clusters, files keep their content type, headers, metadata, tags and ETag. A local copy has none of these, and no
+      copy has locks, ACLs, owners, earlier versions, bucket settings, users or keys. The command says what the copy lacks.
+      \`qdfs backup --to\` saves the whole store.
 
       Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
@@ -94,12 +101,16 @@ export class SyncCommand extends ClientCommand {
           await readThrough(sideOf(other, this.target, target, { ignored: watching(false) }));
         },
       });
+      const lacks = new Lacks();
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "time",
         delete: this.deletes,
         dryRun: this.dryRun,
+        lacks,
       });
-      if (output.options.json) output.row({ event: "done", ...report.totals });
+      if (lacks.text !== "") output.notice(`the copy ${this.dryRun ? "would lack" : "lacks"} ${lacks.text}`);
+      if (source !== undefined) output.notice(NOT_A_BACKUP);
+      if (output.options.json) output.row({ event: "done", ...report.totals, ...(lacks.text !== "" && { lacks: lacks.kinds }) });
       return report.finish();
     });
   }

@@ -3,14 +3,16 @@ import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { readUpTo } from "../../../core/base/saved-file.ts";
 import { formatSize } from "../../../core/base/units.ts";
+import { isRootAccount, isUsersAccount } from "../../../core/cluster/accounts.ts";
 import { USERS_TEXT_BYTES_MAX } from "../../../core/limits.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { asLocalFailure, localFailure } from "../../../host/local/local-failure.ts";
 import { writeDurably } from "../../../host/local/replace-file.ts";
-import { fileOrStdin, UserCommand } from "../../base/user-command.ts";
+import { fileOrStdin, UserCommand, usersOf } from "../../base/user-command.ts";
 import type { Output } from "../../output/output.ts";
 import { printImport, printUnadopted } from "../../output/user-rows.ts";
 import type { Runnable } from "../../parsing/verb.ts";
+import { keysOf } from "./key.ts";
 
 class UserExportCommand extends UserCommand {
   static override paths = [["user", "export"]];
@@ -18,6 +20,9 @@ class UserExportCommand extends UserCommand {
     details: `
       Writes all users, groups, named policies and service accounts to FILE, or to standard output if FILE is -. The file contains
       the secret keys in plain text, so only its owner may read it.
+
+      It lacks the root key, the keys of \`qdfs key create\`, tokens and bucket policies, and the command names the keys that it
+      has left out. \`qdfs backup --to\` saves those keys and the bucket policies, too.
     `,
     examples: [["Back up the users", "$0 user export users.json"]],
   });
@@ -27,11 +32,22 @@ class UserExportCommand extends UserCommand {
 
   override async run(output: Output): Promise<Exit> {
     const { file } = this;
-    const bytes = await this.withUsers((users) => users.export());
+    const { bytes, keys } = await this.withClient(async (client) => ({
+      bytes: await (await usersOf(client)).export(),
+      keys: await (await keysOf(client)).list(),
+    }));
     if (file === "-" || isStandardOutput(file)) await output.bytes(bytes);
     else {
       writeDurably(file, bytes);
       output.row({ file, sizeBytes: bytes.length }, `the users and their secret keys are in ${file}`);
+    }
+    const omittedKeys = keys
+      .filter(({ name, accessKey, isOfGateway }) => !isOfGateway && !isRootAccount(name) && !isUsersAccount(name, accessKey))
+      .map(({ name }) => name);
+    output.notice("the export does not contain the root key, tokens or bucket policies");
+    if (omittedKeys.length > 0) {
+      const message = `the export lacks these keys of \`qdfs key create\`, which \`qdfs backup --to\` saves: ${omittedKeys.join(", ")}`;
+      output.warning(message, { omittedKeys, message });
     }
     return Exit.DONE;
   }
