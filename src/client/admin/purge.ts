@@ -23,11 +23,13 @@ export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "befor
   readonly olderMs?: number | undefined;
   /** Only what was deleted, replaced or begun by this time. */
   readonly untilMs?: number | undefined;
+  /** Awaited before anything is deleted. Only what was deleted, replaced or begun by this time will be purged. */
+  readonly onCutOff?: (beforeMs: number) => Promise<void>;
   readonly onProgress?: (counts: PurgeCounts) => void;
 }
 
 export interface Purged extends PurgeCounts {
-  /** Directories of buckets that were left alone, because they have versioning. */
+  /** Directories of buckets that were left alone, because they have versioning or --keep. */
   readonly skipped: readonly Path[];
   /** DataNodes that did not take part to the end. */
   readonly absent: readonly { readonly node: string; readonly why: string }[];
@@ -52,6 +54,7 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
     0,
     Math.min(olderMs === 0 ? newestMs : dateAtMs(steps, passedMs - olderMs), options.untilMs ?? Infinity),
   );
+  await options.onCutOff?.(beforeMs);
   const scope = { prefix, beforeMs, trash, versions, uploads, versioned, dryRun };
 
   // Each file is purged by its first replica. If that changes during a pass, both DataNodes may leave the file to the other.

@@ -6,7 +6,7 @@ import { nodeName, type Path } from "../../core/base/ids.ts";
 import { archivedName } from "../../core/base/register-name.ts";
 import { onlyUser } from "../../core/cluster/user-authors.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
-import { archivedBelow, archivedCount, fromArchive, isArchived } from "../../core/register/archived.ts";
+import { archivedBelow, archivedCount, fromArchive, isArchived, archivedAt as numberAt } from "../../core/register/archived.ts";
 import { isLive, keptVersion } from "../../core/register/head.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
@@ -15,8 +15,10 @@ import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 
-/** A sanity limit: a head that lists more archived versions is damaged. Their numbers alone would take 128 MiB. */
-const ARCHIVED_MAX = 2 ** 24;
+/** A sanity limit: a head that lists more archived versions is damaged. A hundred writes a second take over a year to reach it. */
+const ARCHIVED_MAX = 2 ** 32;
+/** Only a discard that is running or was interrupted leaves a number without a register. A search gives up after so many. */
+const MISSING_MAX = 100_000;
 
 /** The kept versions, newest first, tombstones included. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */
 export async function versionsOf(ports: ReadPorts, path: Path, options: VersionsOptions): Promise<readonly Version[]> {
@@ -24,11 +26,16 @@ export async function versionsOf(ports: ReadPorts, path: Path, options: Versions
   const head = await headOf(ports, path, timeoutMs);
   if (head === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   const found: Version[] = [head.current, ...head.history].filter(({ version }) => version > 0 && version < below);
-  const archived = archivedIn(head, path, below);
-  while (archived.length > 0 && found.length < limit) {
-    const numbers = archived.splice(0, Math.min(FILES_IN_FLIGHT, limit - found.length));
+  checkedCount(head, path);
+  const archived = archivedBelow(head, below);
+  for (let missing = 0; found.length < limit; ) {
+    const length = Math.min(FILES_IN_FLIGHT, limit - found.length);
+    const numbers = Array.from({ length }, () => archived.next().value).filter((number) => number !== undefined);
+    if (numbers.length === 0) break;
     const some = await Promise.all(numbers.map((number) => readArchived(ports, path, number, timeoutMs)));
     found.push(...some.filter((version) => version !== undefined));
+    missing += some.filter((version) => version === undefined).length;
+    if (missing > MISSING_MAX) throw tooManyMissing(path);
   }
   return found.sort((a, b) => b.version - a.version).slice(0, limit);
 }
@@ -45,19 +52,19 @@ export async function findVersion(ports: ReadPorts, path: Path, options: HeadOpt
 
 /** The newest archived version that was written by then. The times of a file's versions never go back. */
 export async function archivedAt(ports: ReadPorts, path: Path, head: Head, atMs: number): Promise<Version | undefined> {
-  const numbers = archivedIn(head, path, Number.POSITIVE_INFINITY);
   let found: Version | undefined;
-  let [from, to] = [0, numbers.length];
+  let [from, to, missing] = [0, checkedCount(head, path), 0];
   while (from < to) {
     const middle = Math.floor((from + to) / 2);
-    const version = await readArchived(ports, path, numbers[middle] ?? 0, ports.holder.budgetMs);
-    if (version === undefined) {
-      numbers.splice(middle, 1);
-      to -= 1;
-    } else if (version.writtenAtMs <= atMs) {
-      found = version;
-      to = middle;
-    } else from = middle + 1;
+    // A number without a register counts as discarded, so the next older version takes its place.
+    let [index, version]: [number, Version | undefined] = [middle, undefined];
+    for (; version === undefined && index < to; index += 1) {
+      version = await readArchived(ports, path, numberAt(head, index) ?? 0, ports.holder.budgetMs);
+      if (version === undefined) missing += 1;
+      if (missing > MISSING_MAX) throw tooManyMissing(path);
+    }
+    if (version !== undefined && version.writtenAtMs > atMs) from = index;
+    else [found, to] = [version ?? found, middle];
   }
   return found;
 }
@@ -101,10 +108,15 @@ export async function isInArchive(ports: ReadPorts, path: Path, version: number)
   return head !== undefined && isArchived(head, version);
 }
 
-/** The numbers of the archived versions below this one, newest first. @throws QdfsError CORRUPT */
-function archivedIn(head: Head, path: Path, below: number): number[] {
+function tooManyMissing(path: Path): QdfsError {
+  const message = `the head of ${path} lists over ${MISSING_MAX} old versions that do not exist`;
+  return new QdfsError("CORRUPT", message, { path, hint: "if the file is being purged, try again afterwards" });
+}
+
+/** The number of archived versions. @throws QdfsError CORRUPT */
+function checkedCount(head: Head, path: Path): number {
   const count = archivedCount(head);
-  if (count <= ARCHIVED_MAX) return [...archivedBelow(head, below)];
+  if (count <= ARCHIVED_MAX) return count;
   throw new QdfsError("CORRUPT", `the head of ${path} is damaged: it lists ${count} old versions`, { path });
 }
 

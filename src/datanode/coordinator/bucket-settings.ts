@@ -29,7 +29,7 @@ const TIMEOUT_MS = 250;
 const CHECK_MS = 10_000;
 
 export interface Settings {
-  /** When every version is kept, either by versioning or by the guarantee of a mirror. */
+  /** When every version is kept, either by versioning or by `--keep`. */
   readonly periods: Periods;
   readonly versioned: Periods;
   readonly keep?: Keep | undefined;

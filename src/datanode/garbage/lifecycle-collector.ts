@@ -1,7 +1,7 @@
 /**
  * Applies the lifecycle rules of buckets (cluster/lifecycle.ts) to the files whose home this DataNode is. No S3 gateway has to
  * run. A file is changed only if it still has the version that the rule was about. So nothing is lost that was written meanwhile.
- * It also discards what a mirror target has kept for long enough (cluster/mirror-keep.ts).
+ * It also discards what `--keep` has kept for long enough (cluster/retention/mirror-keep.ts).
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -18,7 +18,7 @@ import {
   ruleApplies,
 } from "../../core/cluster/retention/lifecycle.ts";
 import { isLocked } from "../../core/cluster/retention/locks.ts";
-import { isCovered, keptUntilMs } from "../../core/cluster/retention/mirror-keep.ts";
+import { isCovered, keptUntilMs, ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import { keptSinceMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import type { ClusterTime } from "../../core/cluster/time/cluster-time.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
@@ -157,7 +157,10 @@ export class LifecycleCollector {
     });
   }
 
-  /** Applies the cluster's retention to the versions that only the guarantee of a mirror has kept, once their time is over. */
+  /**
+   * Discards the versions that only `--keep` has kept, once their time is over. In a mirror's copy, the cluster's retention then
+   * applies. A bucket's own `--keep` replaces that retention, because automatic purging could never free what it leaves.
+   */
   async #expireKept(path: Path, head: Head, settings: Settings): Promise<void> {
     const { coordinator, clusterTime, maps } = this.#parts;
     const { keep, versioned } = settings;
@@ -165,12 +168,14 @@ export class LifecycleCollector {
     const { policy } = maps.map;
     const { current } = head;
     const hasLeftTrash = current.tombstone && current.writtenAtMs <= clusterTime.agoMs(tombstoneGraceMs(policy));
-    const keptCount = hasLeftTrash ? 0 : Math.min(policy.keepVersions, head.history.length);
+    const keptCount = hasLeftTrash || ownKeepMs(keep) !== undefined ? 0 : Math.min(policy.keepVersions, head.history.length);
     const sinceMs = keptSinceMs(policy, clusterTime.agoMs);
     const applies = (version: Version, next: Version): boolean =>
       isCovered(keep, version) && !mustStay(versioned, { ...version, headers: {} }, next.writtenAtMs);
+    const versionedFromMs = versioned.find(({ toMs }) => toMs === undefined)?.fromMs ?? Number.POSITIVE_INFINITY;
     await this.#discardOld(path, head, settings, {
-      isDue: (next, index) => index >= keptCount || (index > 0 && next.writtenAtMs < sinceMs),
+      isDue: (next, index) =>
+        next.writtenAtMs < versionedFromMs && (index >= keptCount || (index > 0 && next.writtenAtMs < sinceMs)),
       applies,
     });
     if (!hasLeftTrash || !hasOneVersion(this.#head(path) ?? head) || !applies(current, current)) return;
@@ -231,7 +236,7 @@ function hasOneVersion(head: Head): boolean {
   return head.current.version > 0 && head.history.length === 0 && newestArchived(head) === 0;
 }
 
-/** Whether the bucket may have versions that only the guarantee of a mirror has kept. */
+/** Whether the bucket may have versions that only `--keep` has kept. */
 function hasKeptVersions({ keep, versioned }: Settings): boolean {
   return keep !== undefined && !versioned.some(({ fromMs, toMs }) => fromMs === 0 && toMs === undefined);
 }

@@ -1,12 +1,16 @@
 /** The user-facing settings of a bucket, as the command line and the web console name them. */
 
 import { QdfsError } from "../../core/base/errors.ts";
-import { parseSize } from "../../core/base/units.ts";
+import { DAY_MS, parseDuration, parseSize } from "../../core/base/units.ts";
 import { aclsInForce } from "../../core/bucket-settings/settings.ts";
 import { withQuota } from "./bucket-sizes.ts";
 import type { Bucket, Buckets } from "./buckets.ts";
 import { withIgnoredAcls } from "./minio-acls.ts";
 import { statusOf } from "./versions.ts";
+
+/** The margin of a shorter window would not cover the differences between clocks. */
+const KEEP_MS_MIN = 60_000;
+const KEEP_MS_MAX = 100 * 366 * DAY_MS;
 
 export interface ShownOptions {
   /** `custom`: a policy or an ACL grants something to everybody. */
@@ -55,6 +59,13 @@ export function parseOptions({ public: access, publicAcls, versions, trash, quot
     hasTrash,
     quotaBytes: quota === undefined ? undefined : quota.trim() === "off" ? null : parseSize(quota),
   };
+}
+
+/** The value of `--keep` in milliseconds, which is 0 for "off". @throws QdfsError BAD_USAGE */
+export function parseKeep(typed: string): number {
+  const keepMs = typed.trim() === "off" ? 0 : parseDuration(typed);
+  if (keepMs === 0 || (keepMs >= KEEP_MS_MIN && keepMs <= KEEP_MS_MAX)) return Math.round(keepMs);
+  throw new QdfsError("BAD_USAGE", "--keep takes a duration from 1m to 100y, such as 30d, or off");
 }
 
 function choice(flag: string, value: string | undefined, yes: string, no: string): boolean | undefined {

@@ -6,14 +6,17 @@
 import { createHash } from "node:crypto";
 import type { Client } from "../../client/client.ts";
 import type { VersionId } from "../../client/objects.ts";
+import type { FileVersion } from "../../client/types.ts";
 import { codeOf } from "../../core/base/errors.ts";
-import { DAY_MS } from "../../core/base/units.ts";
+import { DAY_MS, formatDuration } from "../../core/base/units.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import { type BucketSettings, defaultSettings, type ObjectLock } from "../../core/bucket-settings/settings.ts";
 import { LOCK } from "../../core/cluster/retention/locks.ts";
+import { countsOldVersions, isCovered, isKeeping, ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
+import { dateAtMs } from "../../core/cluster/time/steps.ts";
 import { BUCKET_NAME_RULE, bucketOf, isBucketName } from "./bucket-name.ts";
 import type { Buckets } from "./buckets.ts";
-import { currentVersion } from "./versions.ts";
+import { currentVersion, isSupersededAt } from "./versions.ts";
 
 export interface WriteRules {
   /** The object must be in a bucket that exists. Without this rule, a write creates its top-level directory. */
@@ -135,10 +138,10 @@ export class ObjectWrite {
 
   /** Returns undefined if there is no quota. While the size of the bucket is not available, the bucket counts as empty. */
   async #quotaCheck(): Promise<((sizeBytes: number) => void) | undefined> {
-    const { quotaBytes, versioned } = this.settings;
+    const { quotaBytes } = this.settings;
     if (quotaBytes === undefined) return undefined;
     const usedBytes = (await this.#store.buckets.usedBytes(this.#bucket)) ?? 0;
-    const keepsVersions = versioned.length > 0;
+    const keepsVersions = countsOldVersions(this.settings);
     const replaced = keepsVersions ? undefined : await currentVersion(this.#store, this.#path);
     return (sizeBytes) => {
       if (fitsQuota(quotaBytes, usedBytes, growthBytes(sizeBytes, replaced, keepsVersions))) return;
@@ -174,7 +177,34 @@ export async function refuseIfCopy({ buckets }: Store, rules: WriteRules, bucket
   throw readOnlyCopy();
 }
 
-/** How much a bucket grows by an object of this size. The version that it replaces makes room, unless versioning keeps it. */
+/**
+ * Call this before a version or delete marker is deleted permanently. If it returns, older versions may be deleted, too (P63).
+ * @throws BucketError AccessDenied: the version is current, or was superseded within the bucket's `--keep`
+ */
+export async function protectWindow(store: Store, rules: WriteRules, path: string, version: FileVersion): Promise<void> {
+  const { client, buckets } = store;
+  const bucket = bucketOf(path);
+  if (bucket === undefined) return;
+  const { keep } = (await buckets.settings(bucket).catch((error: unknown) => void skipUnreadable(rules, error))) ?? {};
+  if (keep === undefined) return;
+  if (ownKeepMs(keep) === undefined) {
+    // After a failover, applications must be able to delete versions, so the window that a mirror has left gives way.
+    if (keep.sinceMs !== undefined && isCovered(keep, version) && isKeeping(keep, client.timeMs()))
+      await buckets.changeEverywhere(bucket, (now) => ({ keep: now.keep && { ...now.keep, sinceMs: undefined } }), "");
+    return;
+  }
+  const wasSupersededBy = async (atMs: number): Promise<boolean> =>
+    atMs >= (keep.beganAtMs ?? 0) && (await isSupersededAt(store, path, version, atMs));
+  if (await wasSupersededBy(client.timeMs() - keep.forMs)) {
+    // Only the DataNodes know how much time has certainly passed (P59).
+    const { passedMs, steps } = await client.clocks();
+    if (await wasSupersededBy(dateAtMs(steps, passedMs - keep.forMs))) return;
+  }
+  const message = `The bucket keeps each version until ${formatDuration(keep.forMs)} after it was replaced or deleted (--keep).`;
+  throw new BucketError("AccessDenied", message, { BucketName: bucket });
+}
+
+/** How much a bucket grows by an object of this size. The version that it replaces makes room, unless the bucket keeps it. */
 export function growthBytes(
   sizeBytes: number,
   replaced: { readonly sizeBytes: number } | undefined,

@@ -5,6 +5,8 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
+import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
+import { isKeeping, keptPeriods } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Periods } from "../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { UsageReply } from "../../core/wire/messages.ts";
@@ -14,7 +16,7 @@ export interface SizesByKind {
   readonly currentBytes: number;
   /** Earlier versions of existing files, and the versions behind delete markers. */
   readonly oldVersionBytes: number;
-  /** Deleted files with all their versions, unless versioning keeps them. */
+  /** Deleted files with all their versions, unless versioning or `--keep` keeps them. */
   readonly trashBytes: number;
 }
 
@@ -23,6 +25,8 @@ export interface SplitUsage {
   readonly sizes: SizesByKind;
   /** The part of the old versions that lies behind delete markers. */
   readonly behindMarkersBytes: number;
+  /** The part of the old versions that lies in buckets with `--keep`. Only `usageOf` counts it. */
+  readonly keptBytes?: number;
 }
 
 /**
@@ -37,25 +41,27 @@ export async function usageInBucket(client: Client, path: Path, [first]: Periods
 /** Counts any directory. If the settings of a bucket cannot be read, all of its deleted files count as trash. */
 export async function usageOf(
   client: Client,
-  buckets: { versioned(name: string): Promise<Periods> },
+  buckets: { settings(name: string): Promise<BucketSettings | undefined> },
   path: Path,
 ): Promise<SplitUsage> {
   const plain = await usageInBucket(client, path, []);
   // During an outage, reading the settings would only wait for timeouts.
-  if (plain.sizes.trashBytes === 0 || plain.reply.incomplete !== "") return plain;
+  if (plain.sizes.trashBytes + plain.sizes.oldVersionBytes === 0 || plain.reply.incomplete !== "") return plain;
   const top = path === ROOT ? await Array.fromAsync(client.list(ROOT)) : [{ path, directory: true }];
-  let behindMarkersBytes = 0;
+  let [behindMarkersBytes, keptBytes] = [0, 0];
   await forEachConcurrently(
     top.filter(({ directory }) => directory),
     FILES_IN_FLIGHT,
     async (entry) => {
-      const periods = await buckets.versioned(entry.path.split("/")[1] ?? "").catch(ignoreFailure);
-      if (!periods?.length) return;
+      const { versioned = [], keep } = (await buckets.settings(entry.path.split("/")[1] ?? "").catch(ignoreFailure)) ?? {};
+      const periods = keptPeriods(versioned, keep, client.timeMs());
+      if (periods.length === 0) return;
       const usage = await usageInBucket(client, entry.path, periods);
       behindMarkersBytes += usage.behindMarkersBytes;
+      if (isKeeping(keep, client.timeMs())) keptBytes += usage.sizes.oldVersionBytes;
     },
   );
-  return split(client, plain.reply, (deletedBytes) => Math.min(deletedBytes, behindMarkersBytes));
+  return { ...split(client, plain.reply, (deletedBytes) => Math.min(deletedBytes, behindMarkersBytes)), keptBytes };
 }
 
 function split(client: Client, reply: UsageReply, behindMarkers: (deletedBytes: number) => number): SplitUsage {

@@ -92,6 +92,21 @@ export async function currentVersion(store: WithClient, path: Path): Promise<Fil
   return current?.tombstone ? undefined : current;
 }
 
+/** Whether a newer version or a deletion had taken this version's place by then. */
+export async function isSupersededAt({ client }: WithClient, path: Path, version: FileVersion, atMs: number): Promise<boolean> {
+  if (version.writtenAtMs > atMs) return false;
+  const [current] = await keptVersions({ client }, path, { limit: 1 });
+  // This bisects the numbers, because the times of a file's versions never go back.
+  for (let [from, to] = [version.version + 1, current?.version ?? 0]; from <= to; ) {
+    const middle = Math.floor((from + to) / 2);
+    const [found] = await keptVersions({ client }, path, { below: middle + 1, limit: 1 });
+    if (found === undefined || found.version < from) from = middle + 1;
+    else if (found.writtenAtMs <= atMs) return true;
+    else to = found.version - 1;
+  }
+  return false;
+}
+
 /** The newest stored version that is not a deletion. */
 export async function lastContent(store: WithClient, path: Path): Promise<FileVersion | undefined> {
   for await (const version of storedVersions(store, path)) if (!version.tombstone) return version;

@@ -1,15 +1,25 @@
 /**
  * Sets `--keep` on buckets, and reads and moves their windows (core/cluster/retention/window.ts). A window never overstates: it
- * opens only after all servers keep versions, and it shrinks everywhere before anything in it is deleted or added.
+ * opens only after all servers keep versions, and it shrinks everywhere before anything in it is deleted or added (P63).
  */
+
+import type { Purged, PurgeOptions } from "../../client/admin/purge.ts";
 import type { Client } from "../../client/client.ts";
+import type { FileVersion } from "../../client/types.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf } from "../../core/base/errors.ts";
+import { isoTime } from "../../core/base/units.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { isLocked } from "../../core/cluster/retention/locks.ts";
 import type { Keep } from "../../core/cluster/retention/mirror-keep.ts";
+import { isCovered } from "../../core/cluster/retention/mirror-keep.ts";
 import { earliestKeptMs, type WindowClocks, type WindowFacts } from "../../core/cluster/retention/window.ts";
-import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
+import { CLOCK_AGREEMENT_MS, SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { bucketOf } from "./bucket-name.ts";
 import { Buckets } from "./buckets.ts";
 import { completeAtMs, Mirrors } from "./mirrors.ts";
+import { isSupersededAt, storedId } from "./versions.ts";
 
 type Ports = Pick<Runtime, "clock" | "timers">;
 
@@ -91,6 +101,7 @@ export class Windows {
    * afterwards. If the process dies, it stays closed until the work or `setKeep` is repeated. `say` tells the operator.
    */
   async rewriting<Result>(name: string, by: string, say: (text: string) => void, work: () => Promise<Result>): Promise<Result> {
+    if ((await this.#keepOf(name)) === undefined) return await work();
     if (await this.close(name, by)) say(`this changes the past of the bucket ${name}, so its window (--keep) starts again`);
     try {
       return await work();
@@ -102,6 +113,49 @@ export class Windows {
         await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
         await this.open(name, by);
       }
+    }
+  }
+
+  /** Purges like the client, after it has moved the windows of the buckets in `options.versioned` to the purge's cut-off. */
+  async purge(path: string, options: PurgeOptions, by: string, say: (text: string) => void): Promise<Purged> {
+    const { versioned = [], trash, versions, dryRun } = options;
+    const onCutOff = async (beforeMs: number): Promise<void> => {
+      for (const name of trash || versions ? versioned.map((directory) => directory.slice(1)) : []) {
+        const { sinceMs = Infinity, forMs = 0 } = (await this.#keepOf(name)) ?? {};
+        if (sinceMs >= beforeMs) continue;
+        if (!dryRun) await this.moveStart(name, beforeMs, by);
+        if (beforeMs > this.#client.timeMs() - forMs)
+          say(`the window of the bucket ${name} (--keep) ${dryRun ? "would start" : "now starts"} at ${isoTime(beforeMs)}`);
+      }
+    };
+    return await this.#client.purge(path, { ...options, onCutOff });
+  }
+
+  /** Permanently deletes one version. If the window of its bucket needs that version, the window starts again. */
+  async discard(path: string, version: FileVersion, by: string, say: (text: string) => void): Promise<void> {
+    const client = this.#client;
+    const name = bucketOf(path) ?? "";
+    const keep = await this.#keepOf(name);
+    // The DataNodes refuse to delete a locked version, and that must not cost the window.
+    const isHarmless =
+      !keep?.forMs ||
+      !isCovered(keep, version) ||
+      isLocked(version.headers, client.timeMs() + CLOCK_AGREEMENT_MS, false) ||
+      (await isSupersededAt({ client }, path, version, Math.max(keep.sinceMs ?? 0, client.timeMs() - keep.forMs)));
+    const remove = async (): Promise<void> => void (await client.removeVersion(path, storedId(version), { by }));
+    await (isHarmless ? remove() : this.rewriting(name, by, say, remove));
+  }
+
+  /** Undefined also outside the buckets, and for a token that covers only a part of the bucket and cannot read its settings. */
+  async #keepOf(name: string): Promise<Keep | undefined> {
+    if (name === "") return undefined;
+    try {
+      // Older DataNodes do not know the register. Any read brings the client's map up to date if a level has risen.
+      if (!hasFeature(this.#client.map, "mirrorKeep")) await this.#client.head(`/${name}`);
+      return hasFeature(this.#client.map, "mirrorKeep") ? (await this.#buckets.readSettings(name))?.keep : undefined;
+    } catch (error) {
+      if (codeOf(error) !== "ACCESS_DENIED") throw error;
+      return undefined;
     }
   }
 

@@ -4,6 +4,7 @@ import type { Client } from "../../client/client.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
+import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
@@ -49,6 +50,8 @@ export class BucketRules {
     try {
       const stored = await this.#buckets.readSettings(bucket);
       const settings = stored && bindingSettings(WRITE_RULES.mount, stored);
+      if (ownKeepMs(settings?.keep) && !ownKeepMs(this.#last.get(bucket)?.settings?.keep))
+        this.#log.warn("the bucket keeps every write-back (--keep), so logs and databases can take much space", { bucket });
       this.#last.set(bucket, { settings });
       return settings;
     } catch (error) {

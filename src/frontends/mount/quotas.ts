@@ -7,6 +7,7 @@ import type { Client } from "../../client/client.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
+import { countsOldVersions } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
 import { countedBytes, SIZE_KNOWN_MS, SIZE_TIMEOUT_MS } from "../buckets/bucket-sizes.ts";
@@ -63,18 +64,18 @@ export class Quotas {
     const { path } = node;
     const settings = await this.#rules.lastKnown(path);
     if (settings?.quotaBytes === undefined || node.standing === "unlinked") return;
-    const keepsVersions = settings.versioned.length > 0;
+    const keepsVersions = countsOldVersions(settings);
     const moreBytes = growthBytes(sizeBytes, node.stored, keepsVersions) - pendingBytes(node, keepsVersions);
     await this.#requireFree(path, settings, moreBytes);
   }
 
   /**
-   * With versioning, the old name keeps its version, so a rename adds the file's size to the bucket. Counts it as stored.
+   * With versioning or --keep, the old name keeps its version, so a rename adds the file's size to the bucket. Counts it as stored.
    * @throws MountError EDQUOT
    */
   async reserveForRename(to: Path, sizeBytes: number): Promise<void> {
     const settings = await this.#rules.lastKnown(to);
-    if (settings?.quotaBytes === undefined || settings.versioned.length === 0) return;
+    if (settings?.quotaBytes === undefined || !countsOldVersions(settings)) return;
     await this.#requireFree(to, settings, sizeBytes);
     this.#add(to, sizeBytes);
   }
@@ -106,7 +107,7 @@ export class Quotas {
     const bucket = bucketOf(path) ?? "";
     const size = this.#sizes.get(bucket) ?? { usedBytes: 0, addedBytes: 0, countedMs: -Infinity, keepsVersions: false };
     this.#sizes.set(bucket, size);
-    size.keepsVersions = settings.versioned.length > 0;
+    size.keepsVersions = countsOldVersions(settings);
     if (this.#clock.monotonicMs() - size.countedMs >= ageMs)
       await this.#bestEffort.ask(() => this.#count(bucket, settings, size));
     const open = this.#open.values().filter((node) => bucketOf(node.path) === bucket);

@@ -10,6 +10,7 @@ import { assert, codeOf, ignoreFailure, messageOf } from "../../core/base/errors
 import type { Path } from "../../core/base/ids.ts";
 import { joinPath } from "../../core/base/path.ts";
 import { markerOf } from "../../core/base/register-name.ts";
+import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT, RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import { chunksOf } from "../../core/wire/extents.ts";
@@ -143,7 +144,9 @@ class Renaming {
     const { buckets, retention, ports } = this.#tree;
     retention.forget(node);
     try {
-      if ((await buckets.of(this.#fromPath))?.versioned.length) await discardTemporary(ports.client, this.#fromPath, moved);
+      const { versioned = [], keep } = (await buckets.of(this.#fromPath)) ?? {};
+      // With --keep, the temporary name belongs to the bucket's past.
+      if (versioned.length > 0 && ownKeepMs(keep) === undefined) await discardTemporary(ports.client, this.#fromPath, moved);
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       ports.runtime.log.warn("the versions of a temporary name may stay", { path: this.#fromPath, why: messageOf(error) });

@@ -25,8 +25,8 @@ export class DuCommand extends ClientCommand {
       With erasure coding, the disk space is an estimate, based on the fraction of the whole cluster's chunks that are
       erasure-coded.
 
-      Old versions and the trash are shown separately, with their logical sizes. In a bucket with versioning, the versions of
-      deleted objects count as old versions, unless your token is for only a part of the bucket.
+      Old versions and the trash are shown separately, with their logical sizes. In a bucket with versioning or --keep, the
+      versions of deleted objects count as old versions, unless your token is for only a part of the bucket.
 
       --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
       unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
@@ -57,7 +57,8 @@ export class DuCommand extends ClientCommand {
 
   async #count(client: Client, output: Output, path: Path, share: number): Promise<void> {
     const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
-    const { reply: usage, sizes, behindMarkersBytes } = await usageOf(client, new Buckets(client, realRuntime("quiet")), path);
+    const buckets = new Buckets(client, realRuntime("quiet"));
+    const { reply: usage, sizes, behindMarkersBytes, keptBytes = 0 } = await usageOf(client, buckets, path);
     const { files, sizeBytes, storedBytes, incomplete } = usage;
     sayIncomplete(output, { incomplete });
     if (files === 0 && !this.reclaimable) await refuseMissing(client, path);
@@ -66,16 +67,20 @@ export class DuCommand extends ClientCommand {
       share === 1
         ? `${formatSize(storedBytes)} stored`
         : `about ${formatSize(diskBytes)} stored, ${formatSize(storedBytes)} as copies`;
-    const old = sizes.oldVersionBytes > 0 ? `  old versions: ${formatSize(sizes.oldVersionBytes)}` : "";
+    const kept = keptBytes > 0 ? ` (${formatSize(keptBytes)} under --keep)` : "";
+    const old = sizes.oldVersionBytes > 0 ? `  old versions: ${formatSize(sizes.oldVersionBytes)}${kept}` : "";
     const trash = sizes.trashBytes > 0 ? `  trash: ${formatSize(sizes.trashBytes)}` : "";
     const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${stored})${old}${trash}`;
     if (!this.reclaimable) return output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes }, words);
+    const isAllKept = keptBytes >= sizes.oldVersionBytes + sizes.trashBytes;
+    const withKeep = (usual: string): string =>
+      keptBytes === 0 ? usual : isAllKept ? "not before the time of --keep is over" : `${usual}, except under --keep`;
     const reclaimable = (usage.reclaimable ?? []).map(({ why, count, sizeBytes: bytes, when }) => ({
       why,
       count,
       sizeBytes: bytes,
       diskBytes: COUNTED_AS_COPIES.includes(why) ? Math.round(share * bytes) : bytes,
-      when,
+      when: COUNTED_AS_COPIES.includes(why) ? withKeep(when) : when,
     }));
     const onDisks = reclaimable.map((row) => ({ ...row, sizeBytes: row.diskBytes }));
     const note = `\nthe row "trash" includes ${formatSize(behindMarkersBytes)} of old versions behind delete markers`;

@@ -6,6 +6,8 @@ import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts"
 import { isAtOrBelow } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { formatMany, formatSize } from "../../../core/base/units.ts";
+import { author } from "../../../host/local/author.ts";
+import { windowsOf } from "../../administration/windows.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { parseAgeOrDate } from "../../flags/at-flag.ts";
 import { looksLikePattern } from "../../locations/patterns.ts";
@@ -24,7 +26,8 @@ export class PurgeCommand extends ClientCommand {
       --trash, --versions and --uploads choose what is purged. Without any of them, it is the trash and the old versions.
       --uploads aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
 
-      Locked versions stay. Buckets that have or had versioning are skipped, unless --versioned names them. A client that is
+      Locked versions stay. Buckets that have --keep, or have or had versioning, are skipped unless --versioned names them. The
+      window of --keep then starts at the time of --older, or now, for the whole bucket. A client that is
       reading a version when it is purged gets an error.
 
       If a DataNode is down, the others free their space, and the command names it and exits with code 5. Run it again when the
@@ -46,7 +49,7 @@ export class PurgeCommand extends ClientCommand {
     description: "TIME only what was deleted, replaced or begun before then, as in 7d or 2026-12-01",
   });
   readonly versioned = Option.Array("--versioned", [], {
-    description: "BUCKET also purge this bucket, although it has versioning; can be repeated",
+    description: "BUCKET also purge this bucket, although it has versioning or --keep; can be repeated",
   });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only count what would be purged" });
   readonly file = Option.String({ name: "PATH" });
@@ -69,8 +72,8 @@ export class PurgeCommand extends ClientCommand {
         progress.advance(trashBytes + oldVersionBytes - shownBytes);
         shownBytes = trashBytes + oldVersionBytes;
       };
-      const purged = await client
-        .purge(path, { ...kinds, olderMs, untilMs, versioned, dryRun, onProgress })
+      const purged = await (await windowsOf(client))
+        .purge(path, { ...kinds, olderMs, untilMs, versioned, dryRun, onProgress }, author(), (text) => output.notice(text))
         .finally(() => progress.stop());
       const lines = [`${typedName(path)}: ${formatPurged(purged, kinds, dryRun)}`, ...formatLeft(purged, path, uploads)];
       output.row({ path, dryRun, ...purged }, lines.join("\n"));
@@ -95,9 +98,8 @@ function parseBucket(name: string, purged: Path): Path {
 
 /** Describes what the purge kept on purpose, and how to delete that, too. */
 function formatLeft({ lockedVersions, skipped, unfinishedBytes }: Purged, path: Path, uploads: boolean): readonly string[] {
-  const lines = skipped.map((bucket) => `skipped, because it has versioning: ${typedName(bucket)}`);
-  if (skipped.length > 0)
-    lines.push("to purge such a bucket, add --versioned BUCKET (the --keep of a mirror counts as versioning)");
+  const lines = skipped.map((bucket) => `skipped, because it has versioning or --keep: ${typedName(bucket)}`);
+  if (skipped.length > 0) lines.push("to purge such a bucket, add --versioned BUCKET");
   if (lockedVersions > 0) lines.push(`kept: ${formatMany(lockedVersions, "locked version")}`);
   if (unfinishedBytes > 0) {
     const advice = uploads

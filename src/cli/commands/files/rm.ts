@@ -9,6 +9,7 @@ import { formatFiles } from "../../../core/base/units.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
 import { author } from "../../../host/local/author.ts";
+import { windowsOf } from "../../administration/windows.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { parseVersionCondition, type VersionCondition } from "../../flags/version-condition.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
@@ -22,7 +23,7 @@ export class RmCommand extends ClientCommand {
     details: `
       Deletes a file. Its versions stay in the trash for a while: \`qdfs trash\` lists deleted files, and \`qdfs restore PATH\`
       undeletes one. --discard permanently deletes a single version, for example one that contains a secret. If that was the
-      current version, the previous one becomes current.
+      current version, the previous one becomes current. In a bucket with --keep, the window then starts again.
 
       PATH is not treated as a glob pattern if a file or directory has exactly this name, even in the trash, or if you use
       --discard.
@@ -78,7 +79,9 @@ export class RmCommand extends ClientCommand {
   async #removeVersion(client: Client, output: Output, path: Path, { version, random }: VersionCondition): Promise<void> {
     const [found] = await onFile(client, path, () => client.versions(path, { below: version + 1, limit: 1 }));
     if (found?.version !== version) throw new QdfsError("NOT_FOUND", `${typedName(path)} has no version ${version}`, { path });
-    await client.removeVersion(path, { version, random: random ?? found.operation.random }, { by: author() });
+    if (random !== undefined && random !== found.operation.random)
+      throw new QdfsError("VERSION_DIFFERS", `version ${version} of ${typedName(path)} was made by another operation`, { path });
+    await (await windowsOf(client)).discard(path, found, author(), (text) => output.notice(text));
     output.row({ path, version }, `${typedName(path)}@${version} permanently deleted`);
   }
 

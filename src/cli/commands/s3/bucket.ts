@@ -4,13 +4,15 @@ import { several } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
-import { formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
+import { formatDuration, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
+import { isKeeping, keptPeriods } from "../../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import {
   applyOptions,
   type BucketOptions,
   optionsOf,
+  parseKeep,
   parseOptions,
   type ShownOptions,
 } from "../../../frontends/buckets/bucket-options.ts";
@@ -18,6 +20,7 @@ import { type Bucket, Buckets } from "../../../frontends/buckets/buckets.ts";
 import { openedByAcls, publicAclsOf } from "../../../frontends/buckets/public-acls.ts";
 import { type SizesByKind, usageInBucket } from "../../../frontends/buckets/usage.ts";
 import { author } from "../../../host/local/author.ts";
+import { windowsOf } from "../../administration/windows.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { printAccess } from "../../output/access-rows.ts";
 import { warnOfLapsedPolicies } from "../../output/lapsed-policies.ts";
@@ -37,10 +40,13 @@ const SETTINGS_HELP = `
   \`qdfs rm --discard\`. With --versions off, it keeps new versions as any other directory does.
 
   With --trash off, the bucket keeps neither deleted files nor old versions, as in S3, so their space is freed soon. Those that it
-  has now are permanently deleted. This cannot be combined with versioning, object lock or notifications.
+  has now are permanently deleted. This cannot be combined with versioning, --keep, object lock or notifications.
+
+  With --keep 30d, everything that is deleted or overwritten stays for 30 days, instead of the usual old versions and trash. No S3
+  request can delete it, and a full disk does not either. \`qdfs bucket at\` shows the bucket as it was at any time in that window.
 
   With --quota 500GiB, gateways, mounts and the web console reject an object that would take the bucket over this size. The quota
-  counts all versions if the bucket has versioning. It does not limit \`qdfs put\` and \`qdfs import\`.
+  counts all versions if the bucket has versioning or --keep. It does not limit \`qdfs put\` and \`qdfs import\`.
 `;
 
 abstract class BucketCommand extends ClientCommand {
@@ -63,6 +69,8 @@ abstract class BucketCommand extends ClientCommand {
   }
 }
 
+type Settings = BucketOptions & { readonly keepMs: number | undefined };
+
 /** The arguments that `create` and `set` share. */
 abstract class BucketSettingsCommand extends BucketCommand {
   readonly bucket = Option.String({ name: "NAME" });
@@ -73,14 +81,26 @@ abstract class BucketSettingsCommand extends BucketCommand {
     description: "on|off whether deleted files and old versions are kept for a while",
   });
   readonly quota = Option.String("--quota", { description: "SIZE|off maximum size of the bucket" });
+  readonly keep = Option.String("--keep", { description: "DURATION|off how long the bucket's exact past is kept" });
+
+  /** @throws QdfsError BAD_USAGE */
+  protected settings(): Settings {
+    const settings = { ...parseOptions(this), keepMs: this.keep === undefined ? undefined : parseKeep(this.keep) };
+    if (settings.keepMs && settings.hasTrash === false)
+      throw new QdfsError("BAD_USAGE", "--trash off cannot be combined with --keep");
+    return settings;
+  }
 
   /** Applies the options to an existing bucket, and prints its row. */
-  protected async apply(buckets: Buckets, client: Client, output: Output, name: string, options: BucketOptions): Promise<void> {
-    await applyOptions(buckets, name, options, author());
+  protected async apply(buckets: Buckets, client: Client, output: Output, name: string, options: Settings): Promise<void> {
+    const { keepMs, hasTrash } = options;
+    const steps = [() => applyOptions(buckets, name, options, author()), () => setKeep(client, output, name, keepMs)];
+    // A bucket with --keep needs its trash.
+    for (const step of hasTrash === false ? steps.toReversed() : steps) await step();
     // To MinIO, 0 means no quota.
     if (options.quotaBytes === 0) output.notice("with a quota of 0, the bucket cannot grow. For no quota, write --quota off");
-    if (options.hasTrash === false) await emptyTrash(client, output, name);
-    list(output, [rowOf({ ...(await buckets.require(name)), name })]);
+    if (hasTrash === false) await emptyTrash(client, output, name);
+    list(output, [rowOf({ ...(await buckets.requireCurrent(name)), name }, client.timeMs())]);
   }
 }
 
@@ -98,11 +118,11 @@ class BucketLsCommand extends BucketCommand {
     return await this.withBuckets(undefined, async (buckets, client) => {
       const all = await buckets.list();
       const sizes = new Map<string, SizesByKind>();
-      await several(all, FILES_IN_FLIGHT, async ({ name, versioned }) => {
-        const usage = await usageInBucket(client, `/${name}`, versioned).catch(ignoreFailure);
+      await several(all, FILES_IN_FLIGHT, async ({ name, versioned, keep }) => {
+        const usage = await usageInBucket(client, `/${name}`, keptPeriods(versioned, keep, client.timeMs())).catch(ignoreFailure);
         if (usage?.reply.incomplete === "") sizes.set(name, usage.sizes);
       });
-      const rows = all.map((bucket) => ({ ...rowOf(bucket), ...(sizes.get(bucket.name) ?? UNKNOWN_SIZES) }));
+      const rows = all.map((bucket) => ({ ...rowOf(bucket, client.timeMs()), ...(sizes.get(bucket.name) ?? UNKNOWN_SIZES) }));
       list(output, rows, SIZE_COLUMNS);
       for (const { what, fix } of publicAclsOf(all)) output.notice(`${what}. To end all anonymous access: ${fix}`);
       // A bucket still shows as `custom` when its policy no longer allows anything.
@@ -126,7 +146,7 @@ class BucketCreateCommand extends BucketSettingsCommand {
   });
 
   override async run(output: Output): Promise<Exit> {
-    const [name, options] = [parseBucketName(this.bucket), parseOptions(this)];
+    const [name, options] = [parseBucketName(this.bucket), this.settings()];
     return await this.withBuckets(name, async (buckets, client) => {
       await buckets.create(name, author());
       await this.apply(buckets, client, output, name, options);
@@ -146,14 +166,18 @@ class BucketSetCommand extends BucketSettingsCommand {
       ["Let everybody read the objects", "$0 bucket set photos --public read"],
       ["Keep all versions", "$0 bucket set photos --versions on"],
       ["Keep nothing that is deleted or overwritten", "$0 bucket set cache --trash off"],
+      ["Keep the exact past of the last 30 days", "$0 bucket set photos --keep 30d"],
       ["Limit the size", "$0 bucket set photos --quota 500GiB"],
     ],
   });
 
   override async run(output: Output): Promise<Exit> {
-    const [name, options] = [parseBucketName(this.bucket), parseOptions(this)];
+    const [name, options] = [parseBucketName(this.bucket), this.settings()];
     if (Object.values(options).every((option) => option === undefined))
-      throw new QdfsError("BAD_USAGE", "bucket set needs a setting: --public, --public-acls, --versions, --trash or --quota");
+      throw new QdfsError(
+        "BAD_USAGE",
+        "bucket set needs a setting: --public, --public-acls, --versions, --keep, --trash or --quota",
+      );
     return await this.withBuckets(name, (buckets, client) => this.apply(buckets, client, output, name, options));
   }
 }
@@ -218,7 +242,7 @@ class BucketRmCommand extends BucketCommand {
 export const BUCKET_COMMANDS: CommandGroup = {
   details: `
     Every top-level directory is an S3 bucket. These commands manage buckets and their settings: anonymous access, versioning,
-    trash and quota.
+    the kept past, trash and quota.
   `,
   examples: [
     ["List the buckets", "$0 bucket ls"],
@@ -241,11 +265,18 @@ function parseBucketName(typed: string): string {
   throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top-level directories are, such as /photos`);
 }
 
-function rowOf(bucket: Bucket): Row {
+async function setKeep(client: Client, output: Output, name: string, keepMs: number | undefined): Promise<void> {
+  if (keepMs === undefined) return;
+  await (await windowsOf(client)).setKeep(name, keepMs, author());
+  if (keepMs > 0) output.notice(`what is deleted or overwritten stays for ${formatDuration(keepMs)}, and takes space until then`);
+}
+
+function rowOf(bucket: Bucket, nowMs: number): Row {
   return {
     name: bucket.name,
     createdAt: isoTime(bucket.createdAtMs),
     ...optionsOf(bucket),
+    ...(isKeeping(bucket.keep, nowMs) && { keepMs: bucket.keep?.forMs }),
     ...(openedByAcls(bucket) && { publicByAcl: true }),
   };
 }
@@ -264,6 +295,7 @@ async function emptyTrash(client: Client, output: Output, bucket: string): Promi
   }
 }
 
+const KEEP_COLUMN = { title: "keep", cell: ({ keepMs }: Row) => (keepMs ? formatDuration(keepMs) : "off") };
 const UNKNOWN_SIZES = { currentBytes: null, oldVersionBytes: null, trashBytes: null };
 const SIZE_COLUMNS = (
   [
@@ -279,6 +311,7 @@ const SIZE_COLUMNS = (
 interface Row extends ShownOptions, Partial<Record<keyof SizesByKind, number | null>> {
   readonly name: string;
   readonly createdAt: string | null;
+  readonly keepMs?: number;
   readonly publicByAcl?: boolean;
 }
 
@@ -293,6 +326,7 @@ function list(output: Output, rows: readonly Row[], more: typeof SIZE_COLUMNS = 
       { title: "created", cell: (row: Row) => (row.createdAt === null ? "" : formatTime(Date.parse(row.createdAt))) },
       { title: "trash", cell: (row: Row) => row.trash },
       ...more,
+      ...(rows.some(({ keepMs }) => keepMs) ? [KEEP_COLUMN] : []),
     ];
     output.text(table(rows, columns));
   }

@@ -31,6 +31,16 @@ export function keptPeriods(versioned: Periods, keep: Keep | undefined, nowMs: n
   return isKeeping(keep, nowMs) ? [{ fromMs: 0, toMs: keep?.endedAtMs }, ...versioned] : versioned;
 }
 
+/** For how long `qdfs bucket set --keep` keeps the bucket's past. Undefined: it is off, or only a mirror has set it. */
+export function ownKeepMs(keep: Keep | undefined): number | undefined {
+  return keep?.isOwn && keep.forMs > 0 && keep.endedAtMs === undefined ? keep.forMs : undefined;
+}
+
+/** Whether a replaced or deleted version still counts against the bucket's quota. */
+export function countsOldVersions({ versioned, keep }: { readonly versioned: Periods; readonly keep?: Keep }): boolean {
+  return versioned.length > 0 || ownKeepMs(keep) !== undefined;
+}
+
 /** Whether the version was written before the mirror ended. */
 export function isCovered({ endedAtMs = Number.POSITIVE_INFINITY }: Keep, { writtenAtMs }: Times): boolean {
   return writtenAtMs < endedAtMs;
@@ -43,5 +53,5 @@ export function isCovered({ endedAtMs = Number.POSITIVE_INFINITY }: Keep, { writ
 export function keptUntilMs(keep: Keep | undefined, version: Times, next: Times): number {
   if (keep === undefined || !isCovered(keep, version)) return 0;
   const supersededAtMs = next.receivedAtMs || next.writtenAtMs;
-  return Math.min(supersededAtMs, keep.endedAtMs ?? supersededAtMs) + keep.forMs;
+  return Math.min(Math.max(supersededAtMs, keep.beganAtMs ?? 0), keep.endedAtMs ?? Infinity) + keep.forMs;
 }

@@ -1,7 +1,7 @@
 /** The web console's API calls that count the space of a bucket or folder, and free it. */
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
-import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
+import { isKeeping, keptPeriods } from "../../../core/cluster/retention/mirror-keep.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { usageInBucket } from "../../buckets/usage.ts";
 import type { FreedSpace, Space } from "../models/admin-model.ts";
@@ -29,9 +29,9 @@ export async function spaceOf(request: ConsoleRequest, folder: string): Promise<
   const path = unmarked(folder);
   const showsKept = path === `/${bucketOf(markerOf(path))}` && (await maySeeKeptSpace(rights, path));
   const count = async (): Promise<Space> => {
-    const { versioned = [] } = (await settingsOf(request, markerOf(path))) ?? {};
+    const { versioned = [], keep } = (await settingsOf(request, markerOf(path))) ?? {};
     const { reply, sizes } = showsKept
-      ? await usageInBucket(client, path, versioned)
+      ? await usageInBucket(client, path, keptPeriods(versioned, keep, client.timeMs()))
       : { reply: await client.usage(path), sizes: undefined };
     // The usage of a path includes a file of that name, which the right to list the folder does not cover.
     const file = await client.head(path).catch(rights.isOperator ? ignoreFailure : undefined);
@@ -57,7 +57,7 @@ export async function freeSpace(request: ConsoleRequest, name: string): Promise<
   const kinds = { trash: query.has("trash"), versions: query.has("versions") };
   if (!kinds.trash && !kinds.versions) throw new QdfsError("BAD_USAGE", "Choose what to delete.");
   if (isKeeping((await buckets.requireCurrent(name)).keep, client.timeMs()))
-    throw new QdfsError("WRONG_STATE", "Nothing was deleted, because the --keep of a mirror still protects this bucket.");
+    throw new QdfsError("WRONG_STATE", "Nothing was deleted, because --keep protects the past of this bucket.");
   const purged = await client.purge(path, { ...kinds, versioned: query.has("versioned") ? [path] : [] });
   const { skipped, absent, failures, waitingTombstones, movingPartitions, causes, lockedVersions } = purged;
   if (skipped.length > 0)

@@ -6,6 +6,7 @@ import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { baseName } from "../../../core/base/path.ts";
 import { checkedName, isMarker, markerOf, unmarked } from "../../../core/base/register-name.ts";
+import { countsOldVersions } from "../../../core/cluster/retention/mirror-keep.ts";
 import { bucketOf, isBucketName } from "../../buckets/bucket-name.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { keptVersions, lastContent, storedId } from "../../buckets/versions.ts";
@@ -79,8 +80,8 @@ export async function move(unchecked: UncheckedRequest, from: string, to: string
   if (source === undefined) throw new QdfsError("NOT_FOUND", `${from} does not exist`, { path: from });
   request.requireJudged(from, source);
   await permitInherited(request, source, { path: from, version: 0 }, onCreation(to));
-  // Within a bucket, a move takes no more room, unless versioning keeps the old name.
-  const isFree = bucketOf(from) === bucketOf(to) && write.settings.versioned.length === 0;
+  // Within a bucket, a move takes no more room, unless the bucket keeps the old name.
+  const isFree = bucketOf(from) === bucketOf(to) && !countsOldVersions(write.settings);
   if (!isFree) await write.requireRoom(source.sizeBytes);
   try {
     await applyDefaultLock(request, write, await client.move(from, to, { by, source, ifAbsent: true }));

@@ -3,7 +3,7 @@
 import type { FileVersion } from "../../../client/types.ts";
 import { dueAtMs, type LifecycleRule, ruleApplies } from "../../../core/cluster/retention/lifecycle.ts";
 import { LOCK, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
-import { keptUntilMs } from "../../../core/cluster/retention/mirror-keep.ts";
+import { keptUntilMs, ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { MOVED_TYPE } from "../../../core/register/file-id.ts";
@@ -34,7 +34,7 @@ export async function trashEntry(request: ConsoleRequest, entry: ListEntry): Pro
     newerOld += 1;
   }
   const isVersioned = await isKeptByVersioning(request, entry);
-  const byAgeMs = isVersioned ? NEVER : writtenAtMs + tombstoneGraceMs(request.client.map.policy);
+  const byAgeMs = isVersioned ? NEVER : writtenAtMs + (ownKeepMs(keep) ?? tombstoneGraceMs(request.client.map.policy));
   const showsRules = await maySeeRules(request, path, objectLock && content);
   const byRuleMs =
     showsRules && content && deletion ? discardedAtMs(lifecycle, path, content, deletion.writtenAtMs, newerOld) : NEVER;

@@ -6,8 +6,10 @@ import { ifFound } from "../../../core/base/if-found.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { isLocked } from "../../../core/cluster/retention/locks.ts";
+import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
+import { protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { keptVersions, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry, TrashPage } from "../models/file-model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
@@ -63,6 +65,7 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   let [deleted, locked] = [0, 0];
   const erase = async (version: typeof deletion): Promise<void> => {
     const { client, by } = await unchecked.permit(onObject("DeleteObjectVersion", path, version.version));
+    await protectWindow(request, WRITE_RULES.console, path, version);
     await ifFound(client.removeVersion(path, storedId(version), { by }));
   };
   try {
@@ -77,5 +80,6 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   if (locked > 0)
     throw new QdfsError("NOT_ALLOWED", `object lock protects ${formatMany(locked, "version")}; ${deleted} deleted`, { path });
   // Versioning would keep the delete marker forever. Any other deletion expires, and mirrors and sync read it until then.
-  if (isKept((await settingsOf(request, path))?.versioned ?? [], deletion.writtenAtMs)) await erase(deletion);
+  const { versioned = [], keep } = (await settingsOf(request, path)) ?? {};
+  if (isKept(versioned, deletion.writtenAtMs) && ownKeepMs(keep) === undefined) await erase(deletion);
 }

@@ -3,6 +3,7 @@
 import { codeOf } from "../../../core/base/errors.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
+import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import { mustStay } from "../../../core/register/history.ts";
 import type { Version } from "../../../core/wire/messages.ts";
@@ -38,12 +39,13 @@ async function unlessDenied<Value>(read: Promise<Value>): Promise<Value | null> 
 }
 
 function hasTrash({ client }: Store, settings: BucketSettings | undefined): boolean {
-  return !settings?.hasNoTrash && client.map.policy.keepVersions > 0;
+  return ownKeepMs(settings?.keep) !== undefined || (!settings?.hasNoTrash && client.map.policy.keepVersions > 0);
 }
 
 export async function deletionRule(store: ConsoleRequest, folder: string): Promise<DeletionRule> {
   const settings = await currentSettings(store, markerOf(folder));
-  const trashMs = tombstoneGraceMs(store.client.map.policy);
+  const keepMs = ownKeepMs(settings?.keep);
+  const trashMs = keepMs ?? tombstoneGraceMs(store.client.map.policy);
   if (settings === null) return { keeps: "unknown", trashMs };
   const isVersioned = statusOf(settings?.versioned ?? []) === "Enabled";
   const keeps = isVersioned ? "versions" : hasTrash(store, settings) ? "trash" : "nothing";
@@ -54,7 +56,7 @@ export async function deletionRule(store: ConsoleRequest, folder: string): Promi
       ({ isOff, discardAfterMs, prefix }) =>
         !isOff && discardAfterMs !== undefined && (own.startsWith(prefix) || prefix.startsWith(own)),
     );
-  const hasAutoPurge = keeps === "trash" && store.client.map.policy.autoPurge;
+  const hasAutoPurge = keeps === "trash" && keepMs === undefined && store.client.map.policy.autoPurge;
   return { keeps, trashMs, ...(hasLifecycle && { hasLifecycle }), ...(hasAutoPurge && { hasAutoPurge }) };
 }
 

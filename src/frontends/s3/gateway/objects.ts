@@ -1,10 +1,10 @@
 /** Puts and deletes objects. */
 
 import type { LockOptions } from "../../../client/objects.ts";
-import type { PutResult } from "../../../client/types.ts";
+import type { FileVersion, PutResult } from "../../../client/types.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
-import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
+import { ObjectWrite, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { NULL, recentVersions, storedId } from "../../buckets/versions.ts";
 import { attributesIn, checksumHeaders, etagOf, MADE_BY, UPLOAD } from "../../s3-protocol/attributes.ts";
 import { type Algorithm, checksumsOfNothing, DEFAULT_ALGORITHM } from "../../s3-protocol/checksums.ts";
@@ -109,11 +109,17 @@ async function deleteCurrent(call: Call, periods: Periods): Promise<S3Response> 
 async function deleteVersion(call: Call, periods: Periods, id: string, options: LockOptions): Promise<S3Response> {
   const { request, client } = call;
   const path = nameOf(request);
-  let stored = await Array.fromAsync(storedAs(call, path, periods, id));
+  const find = async (): Promise<readonly FileVersion[]> => {
+    const found: FileVersion[] = [];
+    for await (const version of storedAs(call, path, periods, id))
+      if (found.push(version) === 1) await protectWindow(call, WRITE_RULES.s3, path, version);
+    return found;
+  };
+  let stored = await find();
   if (stored.length === 0 && (await call.buckets.settings(request.bucket))?.leftOut !== undefined) {
     // The version may be one that a move has left out. A fetch can store it until the object is struck from the record.
     await client.leftOut.strike(path);
-    stored = await Array.fromAsync(storedAs(call, path, periods, id));
+    stored = await find();
   }
   const [shown] = stored;
   if (shown !== undefined) checkConditions(call, shown);

@@ -11,6 +11,7 @@ import { type Batch, type Reporter, RUN_AGAIN } from "../../../core/base/reporte
 import { oneLine } from "../../../core/base/text.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { ImportedSetting } from "../../buckets/setting-traits.ts";
+import { Windows } from "../../buckets/windows.ts";
 import { timeOf } from "./matching.ts";
 import { copyVersion, missingVersions } from "./objects.ts";
 import { baseOf, keyOf, type Pair, pairsOf, type Scope } from "./pairing.ts";
@@ -71,6 +72,13 @@ interface Job extends ImportOptions, ImportContext {
 
 /** An object that fails is reported, and the others continue; nothing is deleted then. */
 export async function copyBucket(client: Client, options: ImportOptions, context: ImportContext): Promise<ImportCounts> {
+  const copy = (): Promise<ImportCounts> => copyAll(client, options, context);
+  if (options.dryRun || !options.keep?.times) return await copy();
+  const [, target = ""] = options.directory.split("/");
+  return await new Windows(client, options.runtime).rewriting(target, context.by, (text) => context.output.notice(text), copy);
+}
+
+async function copyAll(client: Client, options: ImportOptions, context: ImportContext): Promise<ImportCounts> {
   const { output, report, by } = context;
   const { remote, inFlight = BOUNDS.count, smallInFlight = inFlight } = options;
   const onSkipped = (why: string, setting: ImportedSetting): void => {

@@ -16,6 +16,7 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { LeftOutRecord } from "../../buckets/left-out.ts";
 import { NULL } from "../../buckets/versions.ts";
+import { Windows } from "../../buckets/windows.ts";
 import { formatOrigin } from "../../s3-protocol/attributes.ts";
 import { BOUNDS, type ImportContext, type Source, weigh } from "./copy-bucket.ts";
 import { parseEtag, type RemoteObject } from "./listing.ts";
@@ -49,7 +50,10 @@ export async function fetchLeftOut(parts: FetchParts): Promise<FetchCounts> {
   const unseen = (await buckets.require(bucket)).objectLock && (await unseenLocks(remote, ""));
   if (unseen !== undefined) throw new QdfsError("NOT_ALLOWED", unseen, { hint: "use the key of MinIO's root user" });
   const failedBefore = report.failed;
-  const counts = await new Fetch(parts, hasVersions).run();
+  const run = (): Promise<FetchCounts> => new Fetch(parts, hasVersions).run();
+  const mayWrite = !dryRun && (await buckets.require(bucket)).leftOut !== "fetched";
+  const say = (text: string): void => parts.output.notice(text);
+  const counts = await (mayWrite ? new Windows(client, runtime, buckets).rewriting(bucket, by, say, run) : run());
   if (!dryRun && report.failed === failedBefore)
     await buckets.change(bucket, ({ leftOut }) => ({ leftOut: leftOut && "fetched" }), by);
   return counts;

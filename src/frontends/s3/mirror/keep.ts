@@ -2,8 +2,10 @@
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
 import { DAY_MS } from "../../../core/cluster/retention/lifecycle.ts";
+import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { Mirrors } from "../../buckets/mirrors.ts";
+import { Windows } from "../../buckets/windows.ts";
 import type { BeginOptions } from "./begin.ts";
 import { MIRROR_AUTHOR, type MirrorParts } from "./target.ts";
 
@@ -24,9 +26,12 @@ export interface KeepOptions extends Pick<BeginOptions, "beginsAgain"> {
 export async function applyKeep(parts: MirrorParts, { keepMs, beginsAgain, say }: KeepOptions): Promise<number | undefined> {
   const { client, runtime, bucket } = parts;
   const buckets = new Buckets(client, runtime);
-  const { keep, copyOf } = (await buckets.readSettings(bucket)) ?? {};
+  const { keep, copyOf, hasNoTrash } = (await buckets.readSettings(bucket)) ?? {};
   const isNew = async () => copyOf === undefined && (beginsAgain || !(await joinsOlderMirror(parts, buckets)));
-  const forMs = keepMs ?? keep?.forMs ?? ((await isNew()) ? KEEP_DEFAULT_MS : undefined);
+  // A mirror never shortens the bucket's own --keep. If that was turned off, a new copy still gets the default.
+  const wantedMs = keepMs === undefined ? undefined : Math.max(keepMs, ownKeepMs(keep) ?? 0);
+  const earlierMs = keep?.isOwn && copyOf === undefined ? ownKeepMs(keep) : keep?.forMs;
+  const forMs = wantedMs ?? earlierMs ?? ((await isNew()) ? KEEP_DEFAULT_MS : undefined);
   if (forMs === undefined || (forMs === keep?.forMs && keep.endedAtMs === undefined)) return forMs;
   try {
     if (forMs > 0) await client.requireFeature("mirrorKeep", "a copy can keep everything that its source deletes or overwrites");
@@ -36,7 +41,8 @@ export async function applyKeep(parts: MirrorParts, { keepMs, beginsAgain, say }
     return undefined;
   }
   await buckets.makeDirectory(bucket, MIRROR_AUTHOR);
-  await buckets.changeEverywhere(bucket, () => ({ keep: { forMs }, hasNoTrash: undefined }), MIRROR_AUTHOR);
+  if (hasNoTrash) await buckets.change(bucket, () => ({ hasNoTrash: undefined }), MIRROR_AUTHOR);
+  await new Windows(client, runtime, buckets).store(bucket, forMs, MIRROR_AUTHOR);
   // `qdfs mirror end` may have stored its time just before that change.
   const mirrors = new Mirrors(client, runtime);
   if ((await mirrors.state(bucket))?.endedAtMs !== undefined) await mirrors.end(bucket, MIRROR_AUTHOR);
