@@ -4,10 +4,24 @@ import { shellCommand } from "../base/shell.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
+export function bucketNameFindings(observations: Observations): readonly DoctorFinding[] {
+  return [...hiddenViewFindings(observations), ...invalidNameFindings(observations)];
+}
+
+function hiddenViewFindings({ invalidBuckets = [] }: Observations): readonly DoctorFinding[] {
+  const examples = invalidBuckets.filter(({ hidesView }) => hidesView).map(({ path }) => typedName(path));
+  const [first] = examples;
+  if (first === undefined) return [];
+  const what = `the directory ${first} has the name of a view, so S3 clients get its files instead of a bucket's past`;
+  return [finding("bucket-hides-view", "warning", what, { examples, fix: [shellCommand`qdfs mv ${first} /NAME`] })];
+}
+
 /** These are notes, because commands and mounts work with any name. */
-export function bucketNameFindings({ invalidBuckets = [] }: Observations): readonly DoctorFinding[] {
+function invalidNameFindings({ invalidBuckets = [] }: Observations): readonly DoctorFinding[] {
   return [false, true].flatMap((isListed) => {
-    const examples = invalidBuckets.filter((one) => one.isListed === isListed).map(({ path }) => typedName(path));
+    const examples = invalidBuckets
+      .filter((one) => one.isListed === isListed && !one.hidesView)
+      .map(({ path }) => typedName(path));
     const [first] = examples;
     if (first === undefined) return [];
     const isOne = examples.length === 1;

@@ -112,7 +112,9 @@ export interface Observations {
     | readonly { readonly bucket: string; readonly name: string; readonly isNameReused: boolean }[]
     | undefined;
   /** Top-level directories that are not valid buckets (buckets/invalid-buckets.ts). Undefined: they were not checked. */
-  readonly invalidBuckets?: readonly { readonly path: string; readonly isListed: boolean }[] | undefined;
+  readonly invalidBuckets?:
+    | readonly { readonly path: string; readonly isListed: boolean; readonly hidesView?: true }[]
+    | undefined;
   /** The restored buckets whose lifecycle rules or notifications are paused. Undefined: they were not checked. */
   readonly withPausedRules?: readonly string[] | undefined;
   /** Quotas that miss stored versions (buckets/partial-quotas.ts). Undefined: they were not checked. */

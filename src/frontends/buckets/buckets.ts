@@ -42,6 +42,7 @@ import { LeftOutRecord } from "./left-out.ts";
 import { Recent } from "./recent.ts";
 import { StoredValue } from "./stored-value.ts";
 import { currentVersion, hasBegun, statusOf, storedId, switched } from "./versions.ts";
+import { isViewName, VIEW_NAME_RULE } from "./view-name.ts";
 
 /** Retry limit for conflicting changes of the settings. Each conflict means that another change succeeded. */
 const CHANGE_TRIES_MAX = 100;
@@ -182,6 +183,7 @@ export class Buckets {
   async create(name: string, by: string, hasLock = false, more: Partial<BucketSettings> = {}): Promise<void> {
     if (!isBucketName(name)) throw new BucketError("InvalidBucketName", BUCKET_NAME_RULE, { BucketName: name });
     if ((await this.#directory(name)) !== undefined) throw alreadyOwned(name);
+    if (isViewName(name)) throw new BucketError("InvalidBucketName", VIEW_NAME_RULE, { BucketName: name });
     if (hasLock) await this.#requireVersioning();
     const left = await this.stored(name).read();
     const settings = await this.#firstSettings(name, left?.value, hasLock);

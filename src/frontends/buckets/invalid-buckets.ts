@@ -6,15 +6,20 @@ import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isBucketName, isListedBucket } from "./bucket-name.ts";
 import { Buckets } from "./buckets.ts";
+import { isViewName } from "./view-name.ts";
 
 interface InvalidBucket {
   readonly path: string;
   /** Whether ListBuckets shows it all the same. */
   readonly isListed: boolean;
+  /** The name is reserved for a view, which this directory hides. */
+  readonly hidesView?: true;
 }
 
 /** Returns undefined if the client may not list the buckets, or a part of the cluster does not answer. */
 export async function invalidBuckets(client: Client, runtime: Runtime): Promise<readonly InvalidBucket[] | undefined> {
   const all = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
-  return all?.filter(({ name }) => !isBucketName(name)).map((one) => ({ path: `/${one.name}`, isListed: isListedBucket(one) }));
+  return all
+    ?.filter(({ name }) => !isBucketName(name) || isViewName(name))
+    .map((one) => ({ path: `/${one.name}`, isListed: isListedBucket(one), ...(isViewName(one.name) && { hidesView: true }) }));
 }

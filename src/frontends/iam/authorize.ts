@@ -28,7 +28,7 @@ import { GUARDED_HEADERS, type OperationRequest, permissionFor, type RequiredPer
 import { limitedUser, requireMayGrant } from "./no-widening.ts";
 import type { ClusterAccess, Owners } from "./owners.ts";
 import { type Action, isRead, LISTINGS, OBJECT_READS, POLICY_CHANGES } from "./policy/actions.ts";
-import { bindsAllKeys, decide, decidingStatement, isPublic, type Question } from "./policy/decide.ts";
+import { allowsAnonymous, bindsAllKeys, decide, decidingStatement, isPublic, type Question } from "./policy/decide.ts";
 import type { Statement } from "./policy/parse.ts";
 import { type StoredPolicy, statementsInForce } from "./policy/policies.ts";
 import { type Grant, isDenied, ruleOn, ruleOnMovedUser } from "./policy/user-rights.ts";
@@ -81,6 +81,7 @@ export class Authorizer {
    */
   async permit(): Promise<ClusterAccess> {
     let needs = requiredPermissions(this.#conditionContext);
+    if (this.#conditionContext.signer === undefined && needs.some(({ atMs }) => atMs !== undefined)) throw notSigned();
     const [first] = needs;
     if (first?.versionId === NULL && (await this.#countsAsPlainDeletion(first))) {
       this.#isPlainDeletion = true;
@@ -96,6 +97,9 @@ export class Authorizer {
     const caller = this.#conditionContext.signer?.caller;
     if (caller === undefined) throw notSigned();
     assert(caller.kind !== "user", "every permission of a user is either granted or refused");
+    // The DataNodes would let every reader see the past.
+    const ofView = needs.find(({ atMs }, index) => atMs !== undefined && grantors[index] === undefined);
+    if (ofView !== undefined) throw denied(`The key ${caller.name}`, ofView);
     this.#isLeftToDataNodes = true;
     return this.#owners.storeFor(caller);
   }
@@ -310,11 +314,13 @@ export class Authorizer {
   async #grantOfBucket(need: RequiredPermission, question: Question, policy?: StoredPolicy): Promise<Decision | undefined> {
     const settings = await this.#owners.gateway.buckets.settings(need.bucket);
     const isRestricted = question.caller === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;
-    if (settings !== undefined && (await this.#isOpen(need, settings, isRestricted)))
+    const isOfView = need.atMs !== undefined; // what is open to everybody never includes the past
+    if (settings !== undefined && !isOfView && (await this.#isOpen(need, settings, isRestricted)))
       return { grantor: GATEWAY, title: "The public access of the bucket or the object" };
     const author = policy && this.#owners.authorOf(policy);
     if (policy === undefined || author === undefined || !hasRight(author, need)) return undefined;
-    const statements = statementsInForce(policy, settings, true);
+    const inForce = statementsInForce(policy, settings, true);
+    const statements = isOfView ? inForce.filter((one) => !allowsAnonymous(one)) : inForce;
     if (isRestricted && statements.some(isPublic)) return undefined;
     const caller = this.#conditionContext.signer?.caller;
     // A user that was added after the policy was stored is not the one that the policy names.
@@ -374,7 +380,7 @@ export class Authorizer {
 }
 
 function authorizedVersionKey(target: Target): string {
-  return JSON.stringify([nameOf(target), target.versionId]);
+  return JSON.stringify([nameOf(target), target.versionId, target.atMs]);
 }
 
 /** Whether the key's role and prefixes allow the action, as the DataNodes check it. An open cluster allows everything. */

@@ -40,15 +40,28 @@ export function inheritsTags(call: OperationRequest): boolean {
 }
 
 export function permissionFor(action: Action, target: Target): RequiredPermission {
-  return { ...target, action: target.versionId === undefined ? action : (OF_VERSION[action] ?? action) };
+  const isCurrent = target.versionId === undefined && target.atMs === undefined;
+  return { ...target, action: isCurrent ? action : (OF_VERSION[action] ?? action) };
 }
 
 export function requiredPermissions(call: OperationRequest): readonly RequiredPermission[] {
   const { request, operation } = call;
   const { action } = operation;
-  const target = { bucket: request.bucket, key: request.key, versionId: usedParameter(call, "versionId") };
+  const target = { bucket: request.bucket, key: request.key, versionId: usedParameter(call, "versionId"), atMs: request.atMs };
   const needs = [action, ...impliedActions(call)].map((one) => permissionFor(one, target));
-  return operation.headers.has("x-amz-copy-source") ? [...needs, permissionFor("GetObject", copySource(call))] : needs;
+  if (!operation.headers.has("x-amz-copy-source")) return [...needs, ...permissionsForView(call, target)];
+  const source = copySource(call);
+  return [...needs, permissionFor("GetObject", source), ...permissionsForView(call, source)];
+}
+
+/**
+ * A view shows deleted and replaced content. Whoever removed it expects that readers no longer get it, so a view also needs the
+ * right to delete the object. A listing needs that right for an arbitrary key below its prefix.
+ */
+function permissionsForView(call: OperationRequest, target: Target): readonly RequiredPermission[] {
+  if (target.atMs === undefined) return [];
+  const key = call.operation.query.has("prefix") ? `${usedParameter(call, "prefix") ?? ""}*` : target.key;
+  return key === "" ? [] : [{ ...target, key, action: "DeleteObject" }];
 }
 
 function impliedActions(call: OperationRequest): readonly Action[] {

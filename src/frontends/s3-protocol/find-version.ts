@@ -99,6 +99,7 @@ async function withImportedId(store: WithClient, path: Path, periods: Periods, i
 /** Undefined: there is no such object or version, or it is a delete marker. */
 export async function versionIfAny(store: WithBuckets, target: Target): Promise<FileVersion | undefined> {
   const path = nameOf(target);
+  if (target.atMs !== undefined) return (await store.client.versionAtTime(path, target.atMs)).version;
   if (target.versionId === undefined) return await currentVersion(store, path);
   const { value } = await storedAs(store, path, await store.buckets.versioned(target.bucket), target.versionId).next();
   return value?.tombstone ? undefined : value;

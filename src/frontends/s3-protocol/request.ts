@@ -20,6 +20,10 @@ export interface S3Request {
   readonly hasInvalidQuery: boolean;
   /** Names in lower case. Repeated values are joined with ",". */
   readonly headers: ReadonlyMap<string, string>;
+  /** Set by the gateway if the request has named a view: the time at which `bucket` is read. */
+  readonly atMs?: number;
+  /** The same for the source of a copy. */
+  readonly sourceAtMs?: number;
 }
 
 /**

@@ -10,10 +10,12 @@ export interface Target {
   readonly key: string;
   /** Undefined: the current version. */
   readonly versionId?: string | undefined;
+  /** In a view, the version that was current at this time is meant. There is no `versionId` then. */
+  readonly atMs?: number | undefined;
 }
 
-export function targetOf({ request: { bucket, key, query } }: { readonly request: S3Request }): Target {
-  return { bucket, key, versionId: query.get("versionId") };
+export function targetOf({ request: { bucket, key, query, atMs } }: { readonly request: S3Request }): Target {
+  return { bucket, key, versionId: query.get("versionId"), atMs };
 }
 
 /** The name under which the store keeps an object. @throws S3Error KeyTooLongError */
@@ -34,7 +36,8 @@ export function copySource(call: { readonly request: S3Request }): Target {
   const [, versionId] = /^versionId=(.*)$/.exec(query) ?? [];
   try {
     const [, bucket = "", key = ""] = /^\/?([^/]+)\/(.+)$/s.exec(decodeURIComponent(name)) ?? [];
-    if (bucket !== "" && (query === "") === (versionId === undefined)) return { bucket, key, versionId };
+    if (bucket !== "" && (query === "") === (versionId === undefined))
+      return { bucket, key, versionId, atMs: call.request.sourceAtMs };
   } catch {
     // Invalid percent-encoding gets the same error as a source without a bucket.
   }

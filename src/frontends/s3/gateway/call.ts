@@ -18,6 +18,7 @@ import type { RequestRecord } from "../log/request-record.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
 import type { SourceAddresses } from "../webhooks/source-addresses.ts";
 import type { Listeners } from "./listeners.ts";
+import type { Views } from "./views.ts";
 
 /** The context of one S3 request. `client`, `buckets` and `policies` act as the identity that authorize.ts selected. */
 export interface Call extends ClusterAccess {
@@ -34,6 +35,7 @@ export interface Call extends ClusterAccess {
   readonly record?: RequestRecord | undefined;
   readonly listeners: Listeners;
   readonly owners: Owners;
+  readonly views: Views;
   readonly callers: Callers;
   readonly runtime: Pick<Runtime, "clock" | "timers" | "log">;
   readonly random: Random;

@@ -45,11 +45,13 @@ interface Source {
 
 /** The version to copy, and headers that name it. @throws S3Error as requiredVersion; PreconditionFailed, InvalidRequest */
 export async function sourceVersion(call: Call, source: Target): Promise<Source> {
-  const found = await openVersion(call, source).catch((error: unknown) => {
+  const opening = call.views.reading(source, call.signer, () => openVersion(call, source));
+  const found = await opening.catch((error: unknown) => {
     if (!(error instanceof S3Error) || error.code !== "MethodNotAllowed") throw error;
     throw new S3Error("InvalidRequest", "The source of a copy may not be a delete marker.");
   });
   checkConditions(call, found.version, "x-amz-copy-source-");
+  if (source.atMs !== undefined) return { found, headers: {} };
   const id = idOf(await call.buckets.versioned(source.bucket), found.version);
   return { found, headers: id === NULL && source.versionId === undefined ? {} : { "x-amz-copy-source-version-id": id } };
 }
@@ -69,7 +71,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const replaces = (name: string) => oneOf(name, header(call, name), ["COPY", "REPLACE"]) === "REPLACE";
   const [newAttributes, newTags] = [replaces("x-amz-metadata-directive"), replaces("x-amz-tagging-directive")];
   // Copying an earlier version to the object itself restores it.
-  const isSame = from === to && source.versionId === undefined;
+  const isSame = from === to && source.versionId === undefined && source.atMs === undefined;
   const changesMore = [STORAGE_CLASS, REDIRECT, ENCRYPTION, "x-amz-acl", "x-amz-checksum-algorithm"].some(
     (name) => header(call, name) !== undefined,
   );

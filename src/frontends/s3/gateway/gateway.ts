@@ -34,7 +34,7 @@ import { currentTraceparent } from "../tracing.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
 import type { SourceAddresses } from "../webhooks/source-addresses.ts";
 import { NO_DOCUMENT } from "./acl.ts";
-import type { Call, S3Response } from "./call.ts";
+import type { Call, Handler, S3Response } from "./call.ts";
 import { corsHeaders, preflight } from "./cors.ts";
 import { ENCRYPTION, encryptionHeaders, honourEncryption } from "./encryption.ts";
 import { type ListenerNews, Listeners } from "./listeners.ts";
@@ -43,6 +43,7 @@ import { operationOf } from "./operations.ts";
 import { isPageRead, servePage } from "./pages.ts";
 import { recordExchange } from "./record-exchange.ts";
 import type { Siblings } from "./siblings.ts";
+import { headersOfView, mayNameView, Views } from "./views.ts";
 
 export interface GatewayParts {
   readonly client: Client;
@@ -141,6 +142,7 @@ export class Gateway {
   readonly #parts: GatewayParts;
   readonly #owners: Owners;
   readonly #listeners: Listeners;
+  readonly #views: Views;
   readonly #admin: AdminEndpoint | undefined;
   readonly #limit = new LineLimit(10, 1_000);
 
@@ -158,6 +160,7 @@ export class Gateway {
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
     this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
     this.#admin = parts.adminFor?.(this.callers, this.#owners, parts.runtime);
+    this.#views = new Views(this.#owners.gateway, parts.runtime);
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
   }
 
@@ -284,6 +287,7 @@ export class Gateway {
       owners,
       callers,
       listeners: this.#listeners,
+      views: this.#views,
       identifyAgain,
       memory,
       onAccepted,
@@ -421,13 +425,29 @@ function authorOf(signer: Signer | undefined): string {
   return signer.caller.kind === "user" ? userAuthor(signer.caller.name) : signer.caller.accessKey;
 }
 
+async function readView(call: Call, handler: Handler): Promise<S3Response> {
+  let answer: S3Response = {};
+  try {
+    await call.views.reading(call.request, call.signer, async () => {
+      answer = await handler(call);
+    });
+    return { ...answer, headers: headersOfView(answer.headers ?? {}) };
+  } catch (error) {
+    // The window has moved during the read. A download that has begun must release its memory.
+    if (typeof answer.body === "object") await answer.body[Symbol.asyncIterator]().return?.();
+    throw error;
+  }
+}
+
 /** Carries out a request whose signer is known: finds its operation, has it authorized, and calls its handler. */
 async function carryOut(received: Received, arrival: Arrival): Promise<S3Response> {
-  const { request, signer, nowMs, owners } = received;
+  const { signer, nowMs, owners, views } = received;
   if (signer !== undefined) received.onAccepted?.();
-  const operation = operationOf(request);
+  const operation = operationOf(received.request);
   const { name, handler, headers, xml, isCached, showsEncryption } = operation;
   if (received.record !== undefined) received.record.operation ||= name;
+  const named = { request: received.request, operation };
+  const request = mayNameView(named) ? await views.resolve(named, received.record) : received.request;
   let reading: Promise<XmlNode> | undefined;
   const read = async (ifEmpty?: XmlNode): Promise<XmlNode> => {
     const sent = await readXml(reserving(received.payload(), received.memory), ifEmpty);
@@ -454,14 +474,8 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
   const currentAuthorizer = async () =>
     new Authorizer(owners, { ...arrival, request, operation, document: judged, ...(await received.identifyAgain()) });
   await received.memory?.add(memoryNeedOf(name, request));
-  const answer = await handler({
-    ...received,
-    ...store,
-    authorizer,
-    currentAuthorizer,
-    document,
-    by: authorOf(signer),
-  });
+  const call = { ...received, ...store, request, authorizer, currentAuthorizer, document, by: authorOf(signer) };
+  const answer = await (request.atMs === undefined ? handler(call) : readView(call, handler));
   const visible = await authorizer.visibleHeaders(answer.headers);
   const encryption = showsEncryption || headers.has(ENCRYPTION) ? encryptionHeaders(store) : undefined;
   return { ...answer, headers: { "x-qdfs-guarantee": isCached ? "eventual" : "linearizable", ...encryption, ...visible } };

@@ -12,7 +12,7 @@ import { nameOf } from "../../s3-protocol/target.ts";
 import { type XmlElements, xml } from "../../s3-protocol/xml.ts";
 import type { Call, S3Response } from "./call.ts";
 import { type ListedObject, listedMetadata } from "./listed-metadata.ts";
-import { commonPrefixOf, encoder, etagIn, limitIn, NAMES_MAX, pageOf } from "./listing.ts";
+import { commonPrefixOf, encoder, etagIn, limitIn, listedName, NAMES_MAX, pageOf } from "./listing.ts";
 
 /** A version, a delete marker or a common prefix. */
 interface Item {
@@ -26,19 +26,18 @@ interface Item {
 }
 
 export async function listObjectVersions(call: Call): Promise<S3Response> {
-  const { query, bucket } = call.request;
+  const { query, atMs } = call.request;
   const encoded = encoder(call);
   const limit = limitIn(call, "max-keys");
   const keyMarker = query.get("key-marker") ?? "";
   const idMarker = query.get("version-id-marker") ?? "";
   const delimiter = query.get("delimiter");
   if (idMarker !== "" && keyMarker === "") throw invalidValue("version-id-marker", idMarker);
-  const items: Item[] = [];
-  // One item more than asked for shows that there is another page.
-  if (limit > 0) for await (const item of itemsAfter(call, keyMarker, idMarker, limit)) if (items.push(item) > limit) break;
-  const next = items.length > limit ? items[limit - 1] : undefined;
+  const { shown, next } = await (atMs === undefined
+    ? itemPage(call, keyMarker, idMarker, limit)
+    : itemPageOfView(call, keyMarker, limit));
   const page = {
-    Name: bucket,
+    Name: listedName(call),
     Prefix: encoded(query.get("prefix") ?? ""),
     KeyMarker: encoded(keyMarker),
     VersionIdMarker: idMarker,
@@ -49,13 +48,32 @@ export async function listObjectVersions(call: Call): Promise<S3Response> {
     EncodingType: query.get("encoding-type"),
     IsTruncated: next !== undefined,
   };
-  const shown = items.slice(0, limit);
   const metadata = await listedMetadata(
     call,
     shown.map(({ object }) => object),
   );
   const listed = shown.map(({ kind, elements }, at) => ({ [kind]: { ...elements, ...metadata[at] } }));
   return { body: xml("ListVersionsResult", page, ...listed) };
+}
+
+interface ItemPage {
+  readonly shown: readonly Item[];
+  readonly next: Pick<Item, "name" | "marker"> | undefined;
+}
+
+async function itemPage(call: Call, keyMarker: string, idMarker: string, limit: number): Promise<ItemPage> {
+  const items: Item[] = [];
+  // One item more than asked for shows that there is another page.
+  if (limit > 0) for await (const item of itemsAfter(call, keyMarker, idMarker, limit)) if (items.push(item) > limit) break;
+  const next = items.length > limit ? items[limit - 1] : undefined;
+  return { shown: items.slice(0, limit), next };
+}
+
+/** Each object of a view has only the null version. */
+async function itemPageOfView(call: Call, keyMarker: string, limit: number): Promise<ItemPage> {
+  const { entries, next } = await pageOf(call, keyMarker, limit);
+  const items = await Promise.all(entries.map((entry) => Array.fromAsync(itemsOf(call, entry, []))));
+  return { shown: items.flat(), next: next === undefined ? undefined : { name: next } };
 }
 
 /** Yields all items after the markers, in order. Prefetches the versions of a few objects, but not many more than `limit`. */

@@ -44,7 +44,7 @@ export async function listedMetadata(
 }
 
 async function elementsOf(call: Call, { key, versionId, version: number }: ListedObject): Promise<XmlElements> {
-  const target = { bucket: call.request.bucket, key, versionId };
+  const target = { bucket: call.request.bucket, key, versionId, atMs: call.request.atMs };
   const query = new Map(versionId === undefined ? [] : [["versionId", versionId]]);
   const request = { ...call.request, method: "HEAD", key, query, headers: new Map<string, string>() };
   const authorizer = call.authorizer.asIf({ request, operation });

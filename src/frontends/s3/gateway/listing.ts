@@ -3,29 +3,25 @@ import { isUtf8 } from "node:buffer";
 import type { NameEntry } from "../../../core/wire/messages.ts";
 import { labelElements } from "../../../core/wire/object-labels.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
+import { viewName } from "../../buckets/view-name.ts";
 import { etagOf, OWNER } from "../../s3-protocol/attributes.ts";
-import { invalidValue } from "../../s3-protocol/s3-error.ts";
+import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
 import { isTrue, oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
 import type { Call, S3Response } from "./call.ts";
 import { listedMetadata } from "./listed-metadata.ts";
+import { type Page, ViewListing } from "./view-listing.ts";
 
 /** The largest number of names on a page. */
 export const NAMES_MAX = 1_000;
 
-interface Page {
-  /** Object keys and common prefixes, without the leading bucket name. */
-  readonly entries: readonly NameEntry[];
-  /** The last name on this page. Undefined: this is the last page. */
-  readonly next: string | undefined;
-}
-
-/** The page of keys after `after`. @throws S3Error NoSuchBucket, ServiceUnavailable */
+/** The page of keys and common prefixes after `after`, without the bucket's name. @throws S3Error NoSuchBucket, ServiceUnavailable */
 export async function pageOf(call: Call, after: string, limit: number, deleted = false): Promise<Page> {
   const { request, client, buckets } = call;
   const bucket = `/${request.bucket}/`;
   await buckets.require(request.bucket);
   if (limit === 0) return { entries: [], next: undefined };
+  if (request.atMs !== undefined) return await pageOfView(call, request.atMs, after, limit);
   const delimiter = request.query.get("delimiter") ?? "";
   // This also skips the bucket's own marker, which is not an object.
   const from = {
@@ -38,6 +34,35 @@ export async function pageOf(call: Call, after: string, limit: number, deleted =
   requireComplete(incomplete);
   const own = entries.map((entry) => ({ ...entry, name: entry.name.slice(bucket.length) }));
   return { entries: own, next: more ? own.at(-1)?.name : undefined };
+}
+
+async function pageOfView(call: Call, atMs: number, after: string, limit: number): Promise<Page> {
+  const { client, authorizer } = call;
+  const { bucket, query } = call.request;
+  const root = `/${bucket}/`;
+  const keyOf = (name: string): string => name.slice(root.length);
+  const listing = new ViewListing({
+    client,
+    atMs,
+    prefix: `${root}${query.get("prefix") ?? ""}`,
+    delimiter: query.get("delimiter") ?? "",
+    groupOf: (name) => {
+      const common = commonPrefixOf(call, keyOf(name));
+      return common && `${root}${common}`;
+    },
+    requireMaySee: async (name, version) => {
+      const need = { action: "DeleteObject", bucket, key: keyOf(name), atMs } as const;
+      if (await (version === undefined ? authorizer.allows(need) : authorizer.allowsFor(version, need))) return;
+      throw new S3Error("AccessDenied", "Listing a view needs s3:DeleteObject for the objects that have changed since.");
+    },
+  });
+  const { entries, next } = await listing.page(`${root}${after}`, limit);
+  return { entries: entries.map((entry) => ({ ...entry, name: keyOf(entry.name) })), next: next && keyOf(next) };
+}
+
+/** The bucket as the client has named it. */
+export function listedName({ request: { bucket, atMs } }: Call): string {
+  return atMs === undefined ? bucket : viewName({ bucket, atMs });
 }
 
 /**
@@ -80,7 +105,7 @@ export function encoder(call: Call): (key: string) => string {
 }
 
 export async function listObjects(call: Call): Promise<S3Response> {
-  const { query, bucket } = call.request;
+  const { query } = call.request;
   const isNew = oneOf("list-type", query.get("list-type"), ["1", "2"]) === "2";
   const encoded = encoder(call);
   const limit = limitIn(call, "max-keys");
@@ -104,6 +129,8 @@ export async function listObjects(call: Call): Promise<S3Response> {
     ...labelElements(entry.labels),
     ...metadata[at],
   }));
+  // Without a delimiter, clients continue after the last key. A page of a view can end elsewhere.
+  const hasNextMarker = next !== undefined && (delimiter !== undefined || next !== entries.at(-1)?.name);
   const page = isNew
     ? {
         KeyCount: entries.length,
@@ -111,10 +138,10 @@ export async function listObjects(call: Call): Promise<S3Response> {
         StartAfter: start === "" ? undefined : encoded(start),
         NextContinuationToken: next === undefined ? undefined : tokenOf(next),
       }
-    : { Marker: encoded(start), NextMarker: next === undefined || delimiter === undefined ? undefined : encoded(next) };
+    : { Marker: encoded(start), NextMarker: hasNextMarker ? encoded(next) : undefined };
   return {
     body: xml("ListBucketResult", {
-      Name: bucket,
+      Name: listedName(call),
       Prefix: encoded(query.get("prefix") ?? ""),
       Delimiter: delimiter === undefined ? undefined : encoded(delimiter),
       MaxKeys: limit,

@@ -37,7 +37,7 @@ export async function getObject(call: Call): Promise<S3Response> {
       call.buckets.settings(target.bucket),
       openVersion(call, target, consistency(call)),
     ]);
-    const periods = settings?.versioned ?? [];
+    const periods = target.atMs === undefined ? (settings?.versioned ?? []) : [];
     checkConditions(call, found.version, "", versionHeaders(periods, found.version));
     const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);
     const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
@@ -57,7 +57,7 @@ export async function getObject(call: Call): Promise<S3Response> {
     if (settings !== undefined) call.readNotifier?.notify(target.bucket, settings, read);
     return { ...answer, headers, ...body };
   } catch (error) {
-    if (codeOf(error) === "NOT_FOUND") throw await missing(call, target);
+    if (codeOf(error) === "NOT_FOUND" && target.atMs === undefined) throw await missing(call, target);
     throw error;
   }
 }

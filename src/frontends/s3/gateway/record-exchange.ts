@@ -21,14 +21,14 @@ export function recordExchange(
     record.target ??= targetIn(query);
     return;
   }
-  record.bucket = request.bucket;
+  record.bucket ??= request.bucket;
   record.key ??= request.key;
   record.versionId = headers?.["x-amz-version-id"] ?? query.get("versionId");
   const source = request.headers.get("x-amz-copy-source") ?? query.get("x-amz-copy-source");
   try {
     // A request with a wrong signature is refused before its operation is looked up.
     record.operation ||= request.method === "OPTIONS" ? "Preflight" : operationOf(withHeadersOfUrl(request)).name;
-    if (source !== undefined) record.source = uriDecoded(source.split("?", 1)[0] ?? "").replace(/^\/?/, "/");
+    if (source !== undefined) record.source ??= uriDecoded(source.split("?", 1)[0] ?? "").replace(/^\/?/, "/");
   } catch {
     // A malformed request is recorded without these fields.
   }

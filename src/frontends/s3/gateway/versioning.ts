@@ -33,7 +33,7 @@ export function deletedHeaders(periods: Periods, written: VersionId): Record<str
 
 export async function getVersioning({ buckets, request }: Call): Promise<S3Response> {
   const { versioned } = await buckets.require(request.bucket);
-  return { body: xml("VersioningConfiguration", { Status: statusOf(versioned) }) };
+  return { body: xml("VersioningConfiguration", { Status: request.atMs === undefined ? statusOf(versioned) : undefined }) };
 }
 
 export async function putVersioning({ buckets, request, by, document }: Call): Promise<S3Response> {

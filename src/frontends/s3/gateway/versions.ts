@@ -2,9 +2,9 @@
 
 import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion, ReadOptions } from "../../../client/types.ts";
-import { codeOf } from "../../../core/base/errors.ts";
-import { currentVersion, hasBegun, keptVersions, storedId } from "../../buckets/versions.ts";
-import { storedAs } from "../../s3-protocol/find-version.ts";
+import { codeOf, ignoreFailure } from "../../../core/base/errors.ts";
+import { hasBegun, keptVersions, storedId } from "../../buckets/versions.ts";
+import { storedAs, versionIfAny } from "../../s3-protocol/find-version.ts";
 import { makingRoom } from "../../s3-protocol/part-checksums.ts";
 import { noSuchObject, S3Error } from "../../s3-protocol/s3-error.ts";
 import { nameOf, type Target, targetOf } from "../../s3-protocol/target.ts";
@@ -16,7 +16,7 @@ import { versionHeaders } from "./versioning.ts";
 export async function requiredVersion(call: Call, target: Target): Promise<FileVersion> {
   const path = nameOf(target);
   if (target.versionId === undefined) {
-    const current = await currentVersion(call, path);
+    const current = await versionIfAny(call, target);
     if (current === undefined) throw await missing(call, target);
     call.authorizer.requireJudged(target, current);
     return current;
@@ -43,6 +43,7 @@ export async function openVersion(
   target: Target,
   options: Pick<ReadOptions, "consistency"> = {},
 ): Promise<FoundFile> {
+  if (target.atMs !== undefined) return await openPast(call, target, target.atMs);
   const open = async (version?: number): Promise<FoundFile> => {
     const found = await call.client.get(nameOf(target), { ...options, version });
     call.authorizer.requireJudged(target, found.version);
@@ -55,6 +56,16 @@ export async function openVersion(
   } catch (error) {
     throw codeOf(error) === "NOT_FOUND" ? await missing(call, target) : error;
   }
+}
+
+/** An object that has not changed since takes a single read, as in the live bucket. Reads of a view are never eventual. */
+async function openPast(call: Call, target: Target, atMs: number): Promise<FoundFile> {
+  const path = nameOf(target);
+  const current = await call.client.get(path, {}).catch(ignoreFailure);
+  const isUnchanged = current !== undefined && current.version.writtenAtMs <= atMs;
+  const found = isUnchanged ? current : await call.client.get(path, { version: (await requiredVersion(call, target)).version });
+  call.authorizer.requireJudged(target, found.version);
+  return found;
 }
 
 /**
@@ -79,7 +90,8 @@ export async function missing(call: Call, target: Target): Promise<S3Error> {
     const details = { Key: key, VersionId: versionId };
     return new S3Error("NoSuchVersion", "The specified version does not exist.", details);
   }
-  const [latest] = versioned.length === 0 ? [] : await keptVersions(call, nameOf(target), { limit: 1 });
+  const [latest] =
+    versioned.length === 0 || target.atMs !== undefined ? [] : await keptVersions(call, nameOf(target), { limit: 1 });
   const isMarker = latest?.tombstone && hasBegun(versioned, latest.writtenAtMs);
   const headers = isMarker ? versionHeaders(versioned, latest) : {};
   return noSuchObject({ Key: key }, { headers });

@@ -110,6 +110,7 @@ function accessLine(record: RequestRecord, time: string, durationMs: number): st
     key: bounded(record.key),
     versionId: bounded(record.versionId),
     source: bounded(record.source),
+    at: record.atMs === undefined ? undefined : isoTime(record.atMs),
     target: bounded(record.target),
     changes: bounded(record.changes),
     status: record.status,

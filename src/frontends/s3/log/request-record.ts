@@ -41,6 +41,8 @@ export interface RequestRecord extends Subject {
   target?: string | undefined;
   /** What an administrative call has changed about them. */
   changes?: string | undefined;
+  /** The time of the view that is read or copied from. */
+  atMs?: number | undefined;
   /** The objects of a batch, each with its own outcome. */
   objects?: Subject[] | undefined;
   /** 0 until there is a response. */
