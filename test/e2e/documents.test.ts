@@ -107,6 +107,7 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
     "docs/operations/space.md",
     "docs/operations/disks.md",
     "docs/operations/backup.md",
+    "docs/operations/second-site.md",
   );
   for (const name of ["first", "others", "datanodes", "clients"]) await manual.type(name);
   await manual.run("until qdfs doctor -q; do sleep 1; done; echo report | qdfs put - /reports/q3.pdf");
@@ -138,15 +139,17 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
     "new-disk",
     "alone",
   ];
+  // backup-guide.test.ts runs these, and test/install/install.test.ts the one for the package.
+  const backups = ["first-backup", "next-backup", "new-server", "restore-all", "take-over", "restore-part", "scheduled", "packaged-backup", "check-backup"];
   const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
-  expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks]);
+  expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks, ...backups]);
 });
 
-test.if(LONG)("docs/operations/backup.md keeps a copy, fails over to it, and restores a lost cluster from it", async () => {
+test.if(LONG)("docs/operations/second-site.md keeps a copy, fails over to it, and restores a lost cluster", async () => {
   const key = { QDFS_S3_ACCESS_KEY: "minioadmin", QDFS_S3_SECRET_KEY: "minioadmin" };
   await using stack = new AsyncDisposableStack();
   const openSite = async () => {
-    const guide = stack.use(await TypedDocument.open("docs/operations/backup.md"));
+    const guide = stack.use(await TypedDocument.open("docs/operations/second-site.md"));
     await guide.serve("qdfs up --temp --nodes 1 --no-s3");
     await guide.serve("QDFS_S3_ACCESS_KEY=minioadmin QDFS_S3_SECRET_KEY=minioadmin qdfs s3 --port 0");
     return guide;

@@ -9,7 +9,7 @@ import { bash, eventually, Running } from "./shell.ts";
 
 export const API = { host: "10.0.0.254", port: 6443 };
 const CONTROLLERS = `statefulset deployment replicaset disruption endpointslice serviceaccount root-ca-cert-publisher garbagecollector
-  persistentvolume-binder pvc-protection`;
+  persistentvolume-binder pvc-protection job`;
 
 export class ControlPlane implements AsyncDisposable {
   readonly #directory: string;

@@ -150,6 +150,13 @@ describe.if(LONG)("the Helm chart", () => {
       expect(addresses.at(-1)).toBe(`qdfs-supernode-${count - 1}.qdfs-supernode.default.svc.cluster.local:7000`);
     });
 
+    test("backs up to a bucket with the keys of the given Secret", async () => {
+      const objects = await render("backup.to=s3://far/store,backup.existingSecret=mine,backup.keep=90d");
+      const [{ args, env }] = objects.find((one) => one?.kind === "CronJob").spec.jobTemplate.spec.template.spec.containers;
+      expect(args).toContainValues(["--to=s3://far/store", "--keep=90d"]);
+      expect(env.find(({ name }) => name === "AWS_SECRET_ACCESS_KEY").valueFrom.secretKeyRef.name).toBe("mine");
+    });
+
     test("leaves the ids to a platform that assigns them", async () => {
       const objects = await render(["runAsUser", "runAsGroup", "fsGroup"].map((id) => `podSecurityContext.${id}=null`).join());
       expect(objects.filter((object) => object?.spec?.template)).toHaveLength(3);
@@ -162,6 +169,9 @@ describe.if(LONG)("the Helm chart", () => {
       ["quorum.write=1", "together more"],
       ["quorum.write=4", "at most quorum.copies"],
       ["datanode.replica=4", "replica"],
+      ["backup.to=/backup/store,backup.existingSecret=b", "backup.existingClaim"],
+      ["backup.to=/backup/../tmp,backup.existingSecret=b,backup.existingClaim=b", "a directory in /backup"],
+      ["backup.to=s3://far/store", "backup.existingSecret"],
       ["buckets={Photos}", "buckets"],
       ["s3.accessKey=lonely", "must be set together"],
       ["s3.accessKey=key,s3.secretKey=123456789", "want string"],
@@ -425,6 +435,24 @@ describe.if(LONG)("the Helm chart", () => {
       expect((await status()).supernodes).toHaveLength(1);
       await plane.run(guide("three").replace("RECOVERY_KEY", key));
       await untilThree();
+    });
+
+    step("the CronJob backs up to a claim, and a Job restores from it", async () => {
+      const small = "datanode.replicas=1,quorum.copies=1,gateway.replicas=0,datanode.readyAfterSeconds=0,supernode.replicas=1";
+      await plane.run(`helm status qdfs --namespace storage || ${guide("install").trim()} --set ${small}`);
+      const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+      await plane.call("POST", `${BASE}/persistentvolumeclaims`, { metadata: { name: "backup" }, spec });
+      await plane.run(guide("backup").replaceAll("backup.key", join(directory(), "key")));
+      const job = guide("first-backup").replace("24h", "3m");
+      await plane.run(job);
+      await qdfs("put /etc/passwd /photos/saved");
+      await kubectl("create job nightly --from=cronjob/qdfs-backup");
+      await kubectl("wait --for=condition=complete --timeout 3m job/nightly");
+      expect(await qdfs("doctor || true")).toContain("backup to /backup/store: the last success was");
+      await qdfs("rm /photos/saved");
+      const restore = '["restore-backup", "--from", "/backup/store"]';
+      await plane.run(job.replaceAll("first-backup", "restore").replace(/\["backup", .*?\]/, restore));
+      await qdfs("cat /photos/saved | cmp - /etc/passwd");
     });
   });
 });

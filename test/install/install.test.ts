@@ -234,7 +234,7 @@ describe.if(LONG)("installation", () => {
     const install = (server: Container, host: number) =>
       server.run(`${guide("package")}\nsed -i 's/^#host = .*/host = "10.0.0.${host}"/' /etc/qdfs/qdfs.toml`, "/release");
 
-    test("serves one machine with `qdfs server`", async () => {
+    test("serves one machine with `qdfs server`, and backs it up", async () => {
       using network = new Network(1);
       await using server = await boot(network, 1, await freshRoot());
       await server.run(guide("package"), "/release");
@@ -243,6 +243,14 @@ describe.if(LONG)("installation", () => {
       await server.run("qdfs bucket create photos --wait 1m");
       await eventually(() => network.run(putObjects({ url: "http://10.0.0.1:9000/photos", ...key })));
       expect(await server.run("journalctl")).not.toContain(key.secretKey);
+
+      await server.run(block("docs/operations/backup.md", "packaged-backup"));
+      await eventually(async () => expect(await server.run("qdfs doctor")).toContain("daily at 03:00: the last success"));
+      // The store knows of no backup under another name, so one is due at once.
+      await server.run(`mv /mnt/backup/store /mnt/backup/moved
+        echo QDFS_BACKUP_TO=/mnt/backup/moved >> /etc/default/qdfs
+        systemctl restart qdfs-server`);
+      await eventually(async () => expect(await server.run("journalctl")).toContain("the backup has succeeded"));
     });
 
     test("serves one machine with the unit `qdfs`, through a reboot, an upgrade and a purge", async () => {
@@ -520,6 +528,22 @@ describe.if(LONG)("installation", () => {
       writeFileSync(join(volume, ".gitkeep"), "");
       mkdirSync(join(volume, "lost+found"), { mode: 0o700 });
       await expectServes({ command: ["minio", "server", "/export"], volumes: { "/export": volume } });
+    });
+
+    test("backs itself up to an empty directory of root's", async () => {
+      using network = new Network(1);
+      const volumes = { "/data": await namedVolume(), "/keys": await namedVolume(), "/backup": hostDirectory() };
+      const service = (target: string) => ({ volumes, isReadOnly: true, environment: { ...KEY_VARIABLES, QDFS_BACKUP_TO: target, QDFS_BACKUP_KEY_FILE: "/keys/backup.key" } });
+      {
+        await using container = await start(network, service("/backup/first"));
+        await healthy(container);
+        // The store knows of no backup under the second name, so one is due at the next start.
+        await container.run("qdfs put /bin/bash /uploads/bash; qdfs backup --to /backup/first --init; mv /backup/{first,second}");
+        expect(await container.stop()).toBe(0);
+      }
+      await using container = await start(network, service("/backup/second"));
+      await eventually(async () => expect(container.process.stderr).toContain("the backup has succeeded"));
+      await container.run("qdfs doctor; qdfs backup --verify /backup/second");
     });
 
     test("does not let its user run a program of its own as root, and has no package cache", async () => {

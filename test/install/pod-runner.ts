@@ -151,6 +151,10 @@ export class PodRunner implements AsyncDisposable {
       for (let wasReady: boolean | undefined; ; await tick()) {
         for (const one of running) {
           const { spec, state, prober } = one;
+          if (state.exit !== undefined && pod.spec.restartPolicy === "Never") {
+            await report({ phase: state.exit === 0 ? "Succeeded" : "Failed" });
+            while (state.exit === 0) await tick();
+          }
           // In an upgrade, the SuperNode can go away just when a gateway starts.
           if (state.exit === Exit.UNAVAILABLE && !prober.hasStarted) one.state = await start(spec);
           else if (state.exit !== undefined) throw new Error(`${spec.name} has ended with ${state.exit}`);

@@ -64,6 +64,7 @@ export class MinioTakeover implements StartupHooks {
       const leftOut = copied.leftOut > 0 ? `; ${formatMany(copied.leftOut, "item")} left out` : "";
       output.notice(`copied ${formatContents(copied.survey)}${leftOut}. Later changes do not reach MinIO's files`);
       if (services.canEncrypt) output.notice("only the copy is encrypted. MinIO's files stay readable until --remove-minio");
+      output.notice("to back up the new store with its users and settings, use `qdfs backup --to`, or add --backup-to");
     } catch (error) {
       if (!signal.aborted || codeOf(error) === undefined) throw error;
       output.notice("the copy of MinIO's data is not finished. The next start continues it");

@@ -1,5 +1,5 @@
 /**
- * A disaster drill with real servers and the commands of docs/operations/backup.md. The test keeps its own record of what the
+ * A disaster drill with real servers and the commands of docs/operations/second-site.md. The test keeps a record of what the
  * mirror has confirmed, and compares each site with it. MIRROR_SEED chooses the writes and the attack.
  */
 import { expect, setDefaultTimeout, test } from "bun:test";
