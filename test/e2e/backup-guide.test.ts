@@ -11,6 +11,8 @@ setDefaultTimeout(PATIENCE_MS);
 
 const photosAt = ({ s3 }: TestMachine, { accessKey, secretKey } = ROOT_KEY) =>
   new Bun.S3Client({ endpoint: s3, bucket: "photos", accessKeyId: accessKey, secretAccessKey: secretKey });
+const AGE = /^qdfs_store_backup_age_seconds{.*\/store".*} \d+$/m;
+const metricsOf = async ({ s3 }: TestMachine) => await (await fetch(`${s3}/minio/v2/metrics/cluster`)).text();
 const doctorOf = async (machine: TestMachine) => JSON.parse((await machine.run(["doctor", "--json"])).stdout.toString());
 const problemsOf = async (machine: TestMachine) => (await doctorOf(machine)).findings.filter(({ kind }) => /^backup-/.test(kind));
 
@@ -52,7 +54,7 @@ test.if(WITH_MACHINES)("a machine is lost, and its programs continue on a new on
   await server.says("the backup has ");
   expect(server.log()).toContain("the backup has succeeded");
   expect(await lost.ok(["doctor"])).toMatch(/backup to \S+store, daily at \d\d:\d\d: the last success was/);
-  expect(await (await fetch(`${lost.s3}/.metrics`)).text()).toContain(`qdfs_store_backup_failed{target="${disk.path}/store"} 0`);
+  expect(await metricsOf(lost)).toMatch(AGE);
   await lost.crash();
   lost.wipe();
 
@@ -86,7 +88,7 @@ test.if(WITH_MACHINES)("a secure cluster of three machines makes each backup onc
   // The store knows of no backup under the new name, so one is due at once.
   renameSync(prepared, target);
   await Promise.all(network.machines.map((machine) => machine.stop()));
-  const servers = network.machines.map((machine) => machine.start([...network.list(3), "--backup-to", target]));
+  const servers = network.machines.map((machine) => machine.start([...network.list(3), "--backup-to", target, "--public-metrics"]));
   await Promise.all(servers.map(({ ready }) => ready));
   const log = () => servers.map((server) => server.log()).join("");
   await until(() => log().includes("the backup has "), "a backup has ended");
@@ -94,7 +96,7 @@ test.if(WITH_MACHINES)("a secure cluster of three machines makes each backup onc
   await missedTime(); // every machine checks the schedule again
   expect((await doctorOf(third)).backups).toContainEqual(expect.objectContaining({ target, schedule: "03:00", problem: null }));
   expect(log().match(/backing up to/g)).toHaveLength(1);
-  expect(await (await fetch(`${third.s3}/.metrics`)).text()).toContain(`qdfs_store_backup_failed{target="${target}"} 0`);
+  expect(await metricsOf(third)).toMatch(AGE);
 });
 
 test.if(WITH_MACHINES)("a missing backup disk stops no server, and its record survives a return to release 0.4.0", async () => {

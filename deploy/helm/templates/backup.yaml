@@ -19,7 +19,8 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 3
+      # These retries outlast the 30 minutes for which the lock of a killed pod stays in the target.
+      backoffLimit: 10
       template:
         metadata:
           labels: {{- include "qdfs.labels" $own | nindent 12 }}
