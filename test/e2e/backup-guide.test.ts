@@ -28,17 +28,30 @@ test.if(WITH_MACHINES)("a machine is lost, and its programs continue on a new on
   const [lost, next] = network.machines;
   const keyFile = join(disk.path, "backup.key");
   const typed = (name: string) =>
-    block("docs/operations/backup.md", name).replaceAll("/mnt/backup", disk.path).replace("~/backup.key", keyFile).replace(" /data", ` ${network.mount}/data`);
-  const serverArguments = (name: string) => typed(name).replace(/.*qdfs server /, "").trim().split(" ");
+    block("docs/operations/backup.md", name)
+      .replaceAll("/mnt/backup", disk.path)
+      .replace("~/backup.key", keyFile)
+      .replace(" /data", ` ${network.mount}/data`);
+  const serverArguments = (name: string) =>
+    typed(name)
+      .replace(/.*qdfs server /, "")
+      .trim()
+      .split(" ");
   const type = async (machine: TestMachine, name: string) => {
-    const { exit, stdout: said } = await machine.exec(["sh", "-ec", `exec 2>&1; PATH=${dirname(builtBinary())}:$PATH; ${typed(name)}`]);
+    const { exit, stdout: said } = await machine.exec([
+      "sh",
+      "-ec",
+      `exec 2>&1; PATH=${dirname(builtBinary())}:$PATH; ${typed(name)}`,
+    ]);
     if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed(name)}${said}`);
     expect(exit, said.toString()).toBe(0);
   };
 
   await lost.start(serverArguments("new-server")).ready;
   await lost.ok(["bucket", "create", "photos", "--versions", "on"]);
-  const [, secretKey] = /AWS_SECRET_ACCESS_KEY='?([^\s']+)/.exec(await lost.ok(["user", "add", "viewer", "--policy", "readonly"]));
+  const [, secretKey] = /AWS_SECRET_ACCESS_KEY='?([^\s']+)/.exec(
+    await lost.ok(["user", "add", "viewer", "--policy", "readonly"]),
+  );
   const large = bytesOf(9_000_000);
   await photosAt(lost).write("2025/cat.jpg", large, { type: "image/x-cat" });
   await photosAt(lost).write("notes.txt", "one");
@@ -88,7 +101,9 @@ test.if(WITH_MACHINES)("a secure cluster of three machines makes each backup onc
   // The store knows of no backup under the new name, so one is due at once.
   renameSync(prepared, target);
   await Promise.all(network.machines.map((machine) => machine.stop()));
-  const servers = network.machines.map((machine) => machine.start([...network.list(3), "--backup-to", target, "--public-metrics"]));
+  const servers = network.machines.map((machine) =>
+    machine.start([...network.list(3), "--backup-to", target, "--public-metrics"]),
+  );
   await Promise.all(servers.map(({ ready }) => ready));
   const log = () => servers.map((server) => server.log()).join("");
   await until(() => log().includes("the backup has "), "a backup has ended");

@@ -140,7 +140,17 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
     "alone",
   ];
   // backup-guide.test.ts runs these, and test/install/install.test.ts the one for the package.
-  const backups = ["first-backup", "next-backup", "new-server", "restore-all", "take-over", "restore-part", "scheduled", "packaged-backup", "check-backup"];
+  const backups = [
+    "first-backup",
+    "next-backup",
+    "new-server",
+    "restore-all",
+    "take-over",
+    "restore-part",
+    "scheduled",
+    "packaged-backup",
+    "check-backup",
+  ];
   const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
   expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks, ...backups]);
 });

@@ -533,7 +533,11 @@ describe.if(LONG)("installation", () => {
     test("backs itself up to an empty directory of root's", async () => {
       using network = new Network(1);
       const volumes = { "/data": await namedVolume(), "/keys": await namedVolume(), "/backup": hostDirectory() };
-      const service = (target: string) => ({ volumes, isReadOnly: true, environment: { ...KEY_VARIABLES, QDFS_BACKUP_TO: target, QDFS_BACKUP_KEY_FILE: "/keys/backup.key" } });
+      const service = (target: string) => ({
+        volumes,
+        isReadOnly: true,
+        environment: { ...KEY_VARIABLES, QDFS_BACKUP_TO: target, QDFS_BACKUP_KEY_FILE: "/keys/backup.key" },
+      });
       {
         await using container = await start(network, service("/backup/first"));
         await healthy(container);

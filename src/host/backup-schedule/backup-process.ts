@@ -37,5 +37,5 @@ export async function runBackupProcess({ flags, address, signal, say }: BackupPr
   const cause = await Promise.race([child.exited, abandoned.promise]);
   signal.removeEventListener("abort", stop);
   child.kill("SIGKILL");
-  return child.exitCode === 0 ? undefined : (failure ?? `qdfs backup ended with ${cause}`);
+  return child.exitCode === 0 ? undefined : (failure ?? `the backup process ended with ${cause}`);
 }

@@ -279,7 +279,7 @@ export const MIRROR_COMMANDS: CommandGroup = {
     A mirror keeps a copy of a bucket at a second site, for backup and disaster recovery. It runs at the copy, and pulls through
     S3 with a read-only key, so whoever breaks into the source has no key for the copy. The source can be another qdfs cluster,
     MinIO, or any other S3 service. \`qdfs mirror URL\` is short for \`qdfs mirror run URL\`, and \`qdfs server --mirror URL\`
-    runs the mirror inside a server. See docs/operations/backup.md.
+    runs the mirror inside a server. See docs/operations/second-site.md.
   `,
   examples: [
     ["Keep a copy of a bucket", "$0 mirror run https://home.example:9000/photos"],
