@@ -36,7 +36,7 @@ const SETTINGS = {
   encryption: { label: "encryption", ...NOT_COPIED, saved: true },
   tags: { label: "tags", imported: "tagging", mirrored: true, saved: true },
   copyOf: { label: "mirror", ...NOT_COPIED, saved: false },
-  keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED, saved: false },
+  keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED, saved: true },
   pausedNotifications: { label: "notifications", ...NOT_COPIED, saved: true },
   createdAtMs: { ...BOOKKEEPING, saved: true },
   hasDeny: { ...BOOKKEEPING, saved: true },
@@ -73,8 +73,10 @@ export function chosenSettings(
 /** The settings that a backup saves. Those of a newer release are among them, so that a restore cannot miss a protection. */
 export function savedPart(settings: Partial<BucketSettings>): Record<string, unknown> {
   const traits = new Map(Object.entries<Traits>(SETTINGS));
+  // A backup lacks the versions that `keep` has kept, so it saves only the length of the window.
+  const keep = settings.keep?.isOwn && settings.keep.forMs > 0 ? { forMs: settings.keep.forMs, isOwn: true } : undefined;
   return Object.fromEntries(
-    Object.entries(settings).filter(([name, value]) => value !== undefined && traits.get(name)?.saved !== false),
+    Object.entries({ ...settings, keep }).filter(([name, value]) => value !== undefined && traits.get(name)?.saved !== false),
   );
 }
 

@@ -6,7 +6,7 @@ import { isMarker } from "../../../core/base/register-name.ts";
 import { type BucketSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import { expiresAtMs, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../../core/cluster/retention/lifecycle.ts";
 import { unlocked } from "../../../core/cluster/retention/locks.ts";
-import { isKept, type Periods } from "../../../core/cluster/retention/versioning.ts";
+import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { NULL, ownId, statusOf, storedId } from "../../../frontends/buckets/versions.ts";
 import { etagOf, originIn, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
 import type { Line, SavedVersion } from "../format/records.ts";
@@ -26,11 +26,11 @@ export interface FilePlan {
   readonly skippedVersions: number;
 }
 
-/** `stored` are all versions in the store, newest first, and `periods` those in which their bucket had versioning. */
+/** `stored` are all versions in the store, newest first, and `settings` are those of their bucket. */
 export function planFile(
   { path, versions }: Line,
   stored: readonly FileVersion[],
-  periods: Periods,
+  settings: BucketSettings,
   overwrite: boolean,
 ): FilePlan {
   const known = new Set(
@@ -41,7 +41,7 @@ export function planFile(
     const skipped = versions.slice(0, -1).filter((one) => one.kind !== "deleted" && !written.has(one) && !known.has(ownId(one)));
     return { steps, differs, skippedVersions: skipped.length };
   };
-  const history = historySteps(versions, periods);
+  const history = historySteps(versions, settings);
   const [top] = stored;
   if (top === undefined) return plan(history);
   const remaining = remainingSteps(history, stored);
@@ -53,15 +53,19 @@ export function planFile(
   return plan([], !isMarker(path) || current.sizeBytes > 0);
 }
 
-/** A version has an S3 ID only if its time is in a period of versioning, so in a bucket with other periods it may need a new time. */
-function historySteps(versions: readonly SavedVersion[], periods: Periods): readonly Step[] {
-  const firstUnkept = versions.findIndex(({ versionId, writtenAtMs }) => versionId !== NULL && !isKept(periods, writtenAtMs));
-  if (firstUnkept === -1 && periods.length > 0) return versions.map((version) => ({ version, keepsTime: true }));
-  if (statusOf(periods) === "Enabled") return versions.map((version, index) => ({ version, keepsTime: index < firstUnkept }));
-  return versions.slice(-1).flatMap((version) => (version.kind === "deleted" ? [] : { version, keepsTime: true }));
+/**
+ * Versions keep their times, with two exceptions. A version has an S3 ID only if its time is in one of the bucket's periods of
+ * versioning. And an old time would falsify the past of a bucket whose window (`--keep`) is open.
+ */
+function historySteps(versions: readonly SavedVersion[], { versioned, keep }: BucketSettings): readonly Step[] {
+  const keepsTime = keep?.sinceMs === undefined;
+  const firstMoved = versions.findIndex((one) => !keepsTime || (one.versionId !== NULL && !isKept(versioned, one.writtenAtMs)));
+  if (firstMoved === -1 && versioned.length > 0) return versions.map((version) => ({ version, keepsTime }));
+  if (statusOf(versioned) === "Enabled") return versions.map((version, index) => ({ version, keepsTime: index < firstMoved }));
+  return versions.slice(-1).flatMap((version) => (version.kind === "deleted" ? [] : { version, keepsTime }));
 }
 
-/** The steps that an interrupted restore has left, if nobody has written the file since. Delete markers have no origin, so they are counted. */
+/** What an interrupted restore has left, if nobody has written the file since. Delete markers have no origin, and are counted. */
 function remainingSteps(history: readonly Step[], stored: readonly FileVersion[]): readonly Step[] {
   const content = stored.find(({ tombstone }) => !tombstone);
   const markers = (content === undefined ? stored : stored.slice(0, stored.indexOf(content))).toReversed();

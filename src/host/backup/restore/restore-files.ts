@@ -1,4 +1,4 @@
-/** Writes saved files into a store, many at a time. Every write depends on the version before it, so no other writer loses anything. */
+/** Writes saved files into a store, many at a time. Every write is conditional, so no other writer loses anything. */
 import type { Client } from "../../../client/client.ts";
 import type { VersionId } from "../../../client/objects.ts";
 import type { FileVersion } from "../../../client/types.ts";
@@ -136,7 +136,7 @@ export class FileRestore {
   }
 
   #plan(line: Line, path: Path, stored: readonly FileVersion[]): FilePlan {
-    return planFile(line, stored, this.#settings(path).versioned, this.#job.overwrite);
+    return planFile(line, stored, this.#settings(path), this.#job.overwrite);
   }
 
   async #restore(line: Line, path: Path, stored: readonly FileVersion[]): Promise<void> {

@@ -15,7 +15,7 @@ import { hasPausedRules } from "../settings/paused-rules.ts";
 import { bucketIn, type Placement } from "../settings/placement.ts";
 import { type BucketPlan, planBucket, type Stores } from "../settings/plan-buckets.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
-import { restoreBuckets } from "../settings/restore-buckets.ts";
+import { openWindows, restoreBuckets } from "../settings/restore-buckets.ts";
 import { parseSavedSettings } from "../settings/saved-settings.ts";
 import { bucketWarnings, identityWarnings, lostProtection, reportGaps } from "./findings.ts";
 import { type FileCounts, type FileEvents, FileRestore } from "./restore-files.ts";
@@ -98,6 +98,7 @@ export async function restoreStore(
   if (withUsers) failIdentities(identities.leftOut, events);
   if (!dryRun) await writeSettings(admin, stores, plans, withUsers ? identities : undefined, events);
   const counts = await files.run();
+  if (!dryRun) await openWindows(admin, plans);
   // Without its directory, which was not among the selected files, a bucket would vanish from listings with its last object.
   if (!dryRun && bucketIn(placement.to) !== "")
     await new Buckets(client, runtime).makeDirectory(bucketIn(placement.to), admin.by);

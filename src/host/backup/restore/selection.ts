@@ -81,7 +81,7 @@ export async function hasLines(source: Source, selected: Path): Promise<"yes" | 
   return damaged.length > 0 ? "unknown" : "no";
 }
 
-/** A path without "/" at its end means the file of that name if there is one. `into` receives the file, or the directory's entries. */
+/** A path that does not end with "/" means a file if there is one. `into` receives the file, or the directory's entries. */
 export async function placementOf(source: Source, path: Path, into: Path | undefined): Promise<Placement> {
   if (into === ROOT) throw new QdfsError("BAD_USAGE", "--into needs a bucket, or a directory in one, such as /restored");
   if (!isMarker(path) && (await hasLines(source, path)) === "yes")

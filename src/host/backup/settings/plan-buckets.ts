@@ -60,8 +60,9 @@ export async function planBucket(
   const settings = { ...paused(settingsOf(wanted)), ...(!present.isEncrypted && { encryption: undefined }) };
   const policy = await new Policies(client, runtime, buckets).of(name);
   const existing = { ...bucketNamed(present, name), settings: savedPart(before ?? {}) };
-  // A server creates the buckets of its --bucket flag at its first start. Such a bucket must not stand in the way of the saved one.
+  // A server creates the buckets of its --bucket flag at its first start. They must not block the saved settings.
   const isBlank =
+    before?.createdAtMs !== settings.createdAtMs &&
     labelsOf({ ...before, publicRead: before?.publicRead && !settings.publicRead }).length === 0 &&
     (policy === undefined || policy.text === wanted.policy?.text);
   const hasSettings = origins.some((origin) => saved.buckets.includes(origin));
@@ -71,7 +72,7 @@ export async function planBucket(
     name,
     isNew,
     before,
-    settings: isNew ? settings : settingsOf(existing),
+    settings: isNew ? settings : (before ?? defaultSettings(0)),
     policy: wanted.policy,
     hasVersionIds: origins.some((origin) => settingsOf(origin).versioned.length > 0),
     losses: [...losses].map((loss) => `${subject} ${loss}`),

@@ -13,6 +13,7 @@ import { OPEN_USERS_AUTHOR, userAuthor } from "../../../core/cluster/user-author
 import { SETTINGS_KNOWN_MS } from "../../../core/limits.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { unchanged } from "../../../frontends/buckets/unchanged.ts";
+import { Windows } from "../../../frontends/buckets/windows.ts";
 import type { Caller } from "../../../frontends/iam/policy/decide.ts";
 import { Policies } from "../../../frontends/iam/policy/policies.ts";
 import { requireUsersAccount } from "../../../frontends/iam/users/account.ts";
@@ -35,6 +36,7 @@ export async function restoreBuckets(
   const { client, runtime, by } = admin;
   const created = plans.filter(({ isNew }) => isNew);
   if (created.some(({ settings }) => settings.encryption)) await client.requireEncryption();
+  if (created.some(({ settings }) => settings.keep)) await client.requireFeature("mirrorKeep", "a bucket can keep its past");
   const warnings = await restorePolicies(admin, plans, present);
   const buckets = new Buckets(client, runtime);
   await forEachConcurrently(plans, BUCKETS_IN_FLIGHT, async ({ name, isNew, before, settings, hasVersionIds }) => {
@@ -43,12 +45,20 @@ export async function restoreBuckets(
     const register = buckets.stored(name);
     const found = await register.read();
     if (!isDeepStrictEqual(found?.value, before)) throw changedMeanwhile(name);
-    await register.replace(found, { ...settings, ...ids }, { by });
+    const keep = settings.keep && { ...settings.keep, beganAtMs: client.timeMs() };
+    await register.replace(found, { ...settings, ...ids, keep }, { by });
   });
   // No object may arrive before all servers know its bucket's Deny statements and versioning.
-  if (created.some(({ policy, settings }) => policy || settings.versioned.length > 0))
+  if (created.some(({ policy, settings }) => policy || settings.keep || settings.versioned.length > 0))
     await sleep(runtime.timers, SETTINGS_KNOWN_MS);
   return warnings;
+}
+
+/** Call this after the files are restored. A new bucket with `--keep` has no exact past before then. */
+export async function openWindows({ client, runtime, by }: Administrator, plans: readonly BucketPlan[]): Promise<void> {
+  const windows = new Windows(client, runtime);
+  const keeping = plans.filter(({ settings }) => settings.keep?.isOwn);
+  await forEachConcurrently(keeping, BUCKETS_IN_FLIGHT, ({ name }) => windows.open(name, by));
 }
 
 async function restorePolicies(
