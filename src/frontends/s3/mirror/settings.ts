@@ -52,8 +52,8 @@ export async function unreadableOfObjects(source: MirrorSource, hasVersions: boo
 }
 
 /**
- * Returns what the key may not read, and what is withheld until the mirror ends. `onSkipped` is called with everything that cannot
- * be copied, and why.
+ * Returns what the key may not read, and what is withheld until the mirror ends. `onSkipped` is called with everything that
+ * cannot be copied, and why.
  */
 export async function copySettings(
   parts: MirrorParts,
