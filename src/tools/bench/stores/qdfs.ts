@@ -36,9 +36,9 @@ async function withGateway(setup: Setup, servers: LocalCluster): Promise<Cluster
 }
 
 /** `qdfs server` with one directory. */
-export async function startOneServer(setup: Setup, flags: readonly string[]): Promise<Cluster<S3Client>> {
+export async function startOneServer(setup: Setup, flags: readonly string[], port = 0): Promise<Cluster<S3Client>> {
   const [address, page] = [await freeAddress(), await freeAddress()];
-  const args = ["server", "data", "--address", address, "--console-address", page, "--port", "0", ...flags];
+  const args = ["server", "data", "--address", address, "--console-address", page, "--port", String(port), ...flags];
   const server = new Daemon(setup, "server", args, { MINIO_ROOT_USER: ACCESS.accessKey, MINIO_ROOT_PASSWORD: ACCESS.secretKey });
   return { client: await openS3(address), pids: () => withDescendants(server.pid) };
 }
