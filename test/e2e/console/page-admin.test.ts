@@ -1,6 +1,7 @@
 /** The web console's views for buckets, users and connecting, in a real browser. QDFS_SCREENSHOTS names a folder for pictures. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { Page } from "playwright-core";
+import { recordBackupRun } from "../../../src/frontends/buckets/backup-runs.ts";
 import { mirrorRegister } from "../../../src/frontends/buckets/mirrors.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
@@ -330,12 +331,14 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await told("backup-job is revoked.");
   });
 
-  test("one machine is described by its capacity and its mirrors, without partitions and quorums", async () => {
+  test("one machine is described by its capacity, mirrors and backup, without partitions and quorums", async () => {
     const source = "https://s3.example.com/photos";
     await served.s3.client.requireFeature("mirrors", "a bucket can be mirrored");
     const state = { source, beganAtMs: 1, owner: "", beatAtMs: 1, reachedAtMs: Date.now(), comparedAtMs: 0, failed: [] };
     await mirrorRegister(served.s3.client, LONG_NAME).replace(undefined, state);
     await served.buckets.change(LONG_NAME, () => ({ copyOf: source }), "test");
+    const backup = { target: `/mnt/${LONG_NAME}`, startedAtMs: Date.now() - 3 * 3_600_000 };
+    await recordBackupRun(served.s3.client, { clock: { wallMs: Date.now } }, backup);
     await using one = await visit("", DESKTOP);
     const { page, expectUsable } = one;
     await page
@@ -343,6 +346,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
       .filter({ hasText: `A copy of ${source}` })
       .getByText("not running")
       .waitFor();
+    await page.locator(".facts dd", { hasText: /^3 h.* agoto \/mnt\// }).waitFor();
     const places = {
       "": /room for about .* of files/,
       nodes: "Add a node",
