@@ -1,6 +1,7 @@
-/** `--bucket` of `qdfs up`: buckets that exist before the first client comes. */
+/** Buckets on the command line: the NAME of `qdfs bucket`, and `--bucket`, which creates one before the first client comes. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
+import { parseDirectoryPath } from "../../core/base/path.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { WantedBucket } from "../../frontends/s3/provision.ts";
 
@@ -9,6 +10,13 @@ const ACCESS: ReadonlyMap<string, boolean | undefined> = new Map([
   [":public", true],
   [":private", false],
 ]);
+
+/** @throws QdfsError BAD_USAGE, BAD_PATH */
+export function parseBucketName(typed: string): string {
+  const name = parseDirectoryPath(typed).slice(1);
+  if (name !== "" && !name.includes("/")) return name;
+  throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top-level directories are, such as /photos`);
+}
 
 export function bucketOption() {
   return Option.Array("--bucket", [], {

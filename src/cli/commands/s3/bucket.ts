@@ -2,7 +2,6 @@ import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { several } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
-import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { formatDuration, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
@@ -22,11 +21,13 @@ import { type SizesByKind, usageInBucket } from "../../../frontends/buckets/usag
 import { author } from "../../../host/local/author.ts";
 import { windowsOf } from "../../administration/windows.ts";
 import { ClientCommand } from "../../base/base-command.ts";
+import { parseBucketName } from "../../flags/bucket-flag.ts";
 import { printAccess } from "../../output/access-rows.ts";
 import { warnOfLapsedPolicies } from "../../output/lapsed-policies.ts";
 import { type Output, table } from "../../output/output.ts";
 import { formatPurged } from "../../output/purged.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
+import { BucketAtCommand } from "./bucket-at.ts";
 
 const SETTINGS_HELP = `
   With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still needs one.
@@ -253,17 +254,11 @@ export const BUCKET_COMMANDS: CommandGroup = {
     { name: "bucket ls", summary: "list the buckets and their settings", command: BucketLsCommand },
     { name: "bucket create", summary: "create a bucket", command: BucketCreateCommand },
     { name: "bucket set", summary: "change the settings of a bucket", command: BucketSetCommand },
+    { name: "bucket at", summary: "name a read-only view of a bucket as it was", command: BucketAtCommand },
     { name: "bucket access", summary: "list who can reach a bucket", command: BucketAccessCommand },
     { name: "bucket rm", summary: "delete an empty bucket", command: BucketRmCommand },
   ],
 };
-
-/** @throws QdfsError BAD_USAGE, BAD_PATH */
-function parseBucketName(typed: string): string {
-  const name = parseDirectoryPath(typed).slice(1);
-  if (name !== "" && !name.includes("/")) return name;
-  throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top-level directories are, such as /photos`);
-}
 
 async function setKeep(client: Client, output: Output, name: string, keepMs: number | undefined): Promise<void> {
   if (keepMs === undefined) return;
