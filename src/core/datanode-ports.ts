@@ -286,6 +286,8 @@ export interface NodeStore {
    * The result is true if another call may return more.
    */
   shrink(freeBytes: number, isLow: boolean): boolean;
+  /** Why a copy that another program has made of the database file may be inconsistent, or "". A store in memory has no file. */
+  fileCopyLapse?(): string;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
   close(): void;

@@ -39,6 +39,8 @@ export interface MapStore {
    * False after `save`.
    */
   readonly isBackup: boolean;
+  /** Makes a checkpoint if one is due. A store in memory needs none. @throws QdfsError DATA_DIR_UNUSABLE */
+  maintain?(): void;
   close(): void;
 }
 

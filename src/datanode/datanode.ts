@@ -33,6 +33,7 @@ import type {
 import { type Assembled, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
+import { reportMissingContent } from "./chunks/missing-content.ts";
 import { knownSuperNodes } from "./membership/supernodes.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Reply } from "./replica/commit-batch.ts";
@@ -81,6 +82,11 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
    */
   enter(): Promise<void> {
     return this.#parts.startup.enter();
+  }
+
+  /** Names the files whose content a restored directory lacks. */
+  reportMissingContent(): Promise<void> {
+    return reportMissingContent(this.#parts);
   }
 
   /** Starts heartbeats, housekeeping and catching up. */

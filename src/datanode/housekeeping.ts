@@ -116,6 +116,8 @@ export class Housekeeping {
       repairs.missedChunks.roomIsBack();
     }
     alarms.set("audit", audit?.trouble ?? "");
+    const lapse = store.fileCopyLapse?.() ?? "";
+    alarms.set("file-copy", this.#parts.maps.map.nodes.length === 1 ? lapse : ""); // only a single server can be copied that way
     repairs.scrub.checkDeadline();
     replica.full = false; // the next commit shows whether there is room again
     try {

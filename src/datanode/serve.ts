@@ -105,7 +105,11 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
     if (options.existing) requireIdentity(options.dataDir);
     const dataDir = openDataDir(options.dataDir, "datanode", runtime.random, options.keyFiles);
     undo.push(() => dataDir.close());
-    const { key } = dataDir;
+    const { key, setAsideLog } = dataDir;
+    if (setAsideLog !== undefined)
+      runtime.log.warn(
+        `node.db and its write-ahead log were copied at different times, so changes from the last minute before the copy may be missing. The log is not used, and was moved to ${setAsideLog}`,
+      );
     const store = SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { key });
     undo.push(() => store.close());
     const incarnations = beginIncarnation(store, runtime.random.hex(INCARNATION_DIGITS));
@@ -187,9 +191,11 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
       },
     });
     trust.knowIfSigned(admission);
+    const isRestored = dataDir.isCopy || (admission.restored ?? 0) > (store.diskState.map?.restored ?? 0);
     await node.open();
     await node.adopt(admission);
     await node.enter();
+    if (isRestored && admission.nodes.length === 1) await node.reportMissingContent();
     dataDir.saveFingerprint();
     const stopReserve = keepReserve(runtime.timers, dataDir.path, DATANODE_RESERVE_BYTES);
     timeMs = () => node.timeMs();

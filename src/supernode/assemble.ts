@@ -104,7 +104,10 @@ export function assemble(parts: SuperNodeParts, time: ReportedTime, leader: () =
     ...{ runtime, workers, store, nodes, control, generationGuard, learn },
     others: () => peers.others().map(({ address }) => address),
     heartbeat: (node) => leader()?.lastHeartbeat(node),
-    onMaintenance: () => leader()?.lookAtChanges(),
+    onMaintenance: () => {
+      leader()?.lookAtChanges();
+      parts.maps.maintain?.();
+    },
   });
 
   known.onChange(() => {

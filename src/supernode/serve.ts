@@ -8,7 +8,7 @@ import type { KeyFiles } from "../adapters/storage/files/key-file.ts";
 import { lastSeenFile } from "../adapters/storage/files/last-seen-file.ts";
 import { keepReserve } from "../adapters/storage/files/reserve.ts";
 import { removeFormerKeys, writeAdminToken, writeServerKeys } from "../adapters/storage/files/server-keys.ts";
-import { deleteDatabase } from "../adapters/storage/sqlite/replaceable.ts";
+import { deleteDatabase, deleteIfDamaged } from "../adapters/storage/sqlite/replaceable.ts";
 import { SqliteCatalogueStore } from "../adapters/storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../adapters/storage/supernode/event-store.ts";
 import { SqliteMapStore } from "../adapters/storage/supernode/map-store.ts";
@@ -308,6 +308,7 @@ function assemble(options: SuperNodeOptions, joined: Joined, undo: Undo): Assemb
   const { audit, anchor, gate, credentials, lastSeen, know, access } = joined;
   const { keys, kept, former } = joined.keysNow;
   const signing = keys ?? (access.security ? kept : undefined); // DataNodes that still use their keys trust no other signer
+  if (dataDir.isCopy) for (const name of ["catalogue.db", "events.db"]) deleteIfDamaged(dataDir.file(name), dataDir.key);
   const catalogue = SqliteCatalogueStore.open(dataDir.file("catalogue.db"), dataDir.key);
   undo.push(() => catalogue.close());
   const events = SqliteEventStore.open(dataDir.file("events.db"), dataDir.key);

@@ -12,6 +12,7 @@ import type { StatusReply, WorkerReport } from "../core/wire/messages.ts";
 const NAMELESS: readonly string[] = [
   "disk-full",
   "scrub-late",
+  "file-copy",
   "suspect",
   "down",
   "flapping",

@@ -21,15 +21,15 @@ import type { Random } from "../../core/ports.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { fileFailure, systemCode } from "./files/file-failure.ts";
-import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint } from "./files/fingerprint.ts";
+import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint, wasCopied } from "./files/fingerprint.ts";
 import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
 import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
-import { inspectDatabase, lockFile, lostItsLog, refuseNewerFormat } from "./sqlite/sqlite.ts";
+import { inspectDatabase, isDamage, lockFile, lostItsLog, refuseNewerFormat, setAsideMismatchedLog } from "./sqlite/sqlite.ts";
 import { MAP_MIGRATIONS } from "./supernode/map-store.ts";
 
-/** Up to this size a database is checked completely when it is opened (about a second); above it, only header and schema. */
+/** Up to this size, every start checks the whole database (about a second). A larger one is checked only after it was copied. */
 const QUICK_CHECK_BYTES_MAX = 256 * MIB;
 
 export interface DataDir {
@@ -38,6 +38,10 @@ export interface DataDir {
   readonly identity: Identity;
   /** True if the last server on this directory has certainly ended (fingerprint.ts). */
   readonly isAlone: boolean;
+  /** True if the directory was copied or unpacked since its last server was admitted. */
+  readonly isCopy: boolean;
+  /** The new path of a write-ahead log that this start has set aside, because it did not continue its database. */
+  readonly setAsideLog: string | undefined;
   /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key: SealingKey | undefined;
   /** Records that this server uses the directory from now on (fingerprint.ts). */
@@ -62,6 +66,12 @@ const LOST: Readonly<Record<ServerRole, string>> = {
     "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node",
   supernode:
     "this SuperNode has lost its map. Put the file back if you have it. Otherwise use an empty directory elsewhere, and `qdfs supernode --recover-from HOST:PORT,… --data DIR` with the addresses of its DataNodes",
+};
+const IF_TORN =
+  "Keep this directory. If it is a file copy of a running server, the database may have changed while it was read: copy it again, or restore another backup into an empty directory. Backups by `qdfs backup --to` do not have this risk";
+const IF_DAMAGED: Readonly<Record<ServerRole, string>> = {
+  datanode: "Only if other DataNodes have its data, use an empty directory to join as a new node",
+  supernode: "The map can also be recovered from the DataNodes: see `qdfs help recovery`",
 };
 /** Advice on how to get an encrypted directory, because one that already has data cannot be encrypted in place. */
 const HOW_TO_ENCRYPT: Readonly<Record<ServerRole, string>> = {
@@ -96,9 +106,9 @@ export function openDataDir(path: string, role: ServerRole, random: Random, keyF
       // Read it again under the lock: another process may have just created it.
       const stored = identityFor(path, role);
       const { identity, key } = withKey(path, stored ?? newIdentity(role, random, keyFiles), keyFiles);
-      if (identity.clusterId !== "") withReserve(path, () => checkDatabase(path, identity, key));
+      const setAsideLog = identity.clusterId === "" ? undefined : withReserve(path, () => checkDatabase(path, identity, key));
       if (identity !== stored) writeIdentity(path, identity);
-      return new OpenDataDir(path, identity, key, unlock.release);
+      return new OpenDataDir(path, identity, key, unlock.release, setAsideLog);
     } catch (error) {
       unlock.undo();
       throw error;
@@ -126,13 +136,23 @@ class OpenDataDir implements DataDir {
   readonly path: string;
   readonly isAlone: boolean;
   readonly key: SealingKey | undefined;
+  readonly isCopy: boolean;
+  readonly setAsideLog: string | undefined;
   readonly #release: () => void;
   #identity: Identity;
 
-  constructor(path: string, identity: Identity, key: SealingKey | undefined, release: () => void) {
+  constructor(
+    path: string,
+    identity: Identity,
+    key: SealingKey | undefined,
+    release: () => void,
+    setAsideLog: string | undefined,
+  ) {
     this.path = path;
     this.key = key;
     this.isAlone = hasSameFingerprint(path, LOCK);
+    this.isCopy = setAsideLog !== undefined || wasCopied(path, LOCK);
+    this.setAsideLog = setAsideLog;
     this.#identity = identity;
     this.#release = release;
   }
@@ -296,8 +316,8 @@ function lock(path: string): { release: () => void; undo: () => void } {
   return { release, undo };
 }
 
-/** Looks for damage before the database is opened for writing, which would change it. */
-function checkDatabase(path: string, { role }: Identity, key: SealingKey | undefined): void {
+/** Looks for damage before the database is opened for writing, which would change it. Returns `setAsideLog`. */
+function checkDatabase(path: string, { role }: Identity, key: SealingKey | undefined): string | undefined {
   const file = join(path, DATABASE[role]);
   const size = statSync(file, { throwIfNoEntry: false })?.size;
   const lost = LOST[role];
@@ -306,9 +326,15 @@ function checkDatabase(path: string, { role }: Identity, key: SealingKey | undef
     throw unusable(path, `${DATABASE[role]}-wal is missing, and with it data that was not in ${DATABASE[role]} yet: ${lost}`);
   const strays = [`${file}-wal`, `${file}-shm`].filter((stray) => !existsSync(stray));
   try {
-    const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX, key);
+    const setAsideLog = setAsideMismatchedLog(file, key, FORMAT[role]);
+    if (setAsideLog !== undefined) return setAsideLog; // the whole database was checked for that
+    const format = inspectDatabase(file, size <= QUICK_CHECK_BYTES_MAX || wasCopied(path, LOCK), key);
     refuseNewerFormat(file, format, FORMAT[role]);
     if (format === 0) throw unusable(path, `${DATABASE[role]} is empty: ${lost}`);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof QdfsError) || !isDamage(error)) throw error;
+    throw new QdfsError(error.code, `${error.message}. ${IF_TORN}. ${IF_DAMAGED[role]}`, error.details);
   } finally {
     for (const stray of strays) rmSync(stray, { force: true });
   }

@@ -111,6 +111,12 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
     severity: "warning",
     fix: () => ["qdfs confirm-restore   # if this is the right backup. What has expired in the meantime is then deleted"],
   },
+  "file-copy": {
+    severity: "warning",
+    fix: () => [
+      "qdfs help backup   # the store itself is intact. Repeat the copy, or use `qdfs backup`, which has no such limits",
+    ],
+  },
   divergent: {
     severity: "warning",
     fix: (node) => [shellCommand`qdfs repair --node ${node}`, shellCommand`qdfs scrub --node ${node}`],

@@ -150,3 +150,25 @@ test.if(LONG)("with three DataNodes, rolled-back directories stay refused until 
   await cluster.start("--restored");
   expect(await cluster.run(["cat", "/old"])).toBe("kept");
 });
+
+test.if(LONG)("a file copy whose parts are from different times starts, and names the file that lacks content", async () => {
+  using files = scratch();
+  await using cluster = clusterIn(files.path, PORT);
+  const saved = join(files.path, "saved");
+  const save = (name: string): void => cpSync(join(cluster.data, name), join(saved, name), { recursive: true });
+  await cluster.start("--nodes", "1");
+  await cluster.run(["put", "-", "/old"], undefined, "o".repeat(100_000));
+  save(".");
+  await cluster.run(["put", "-", "/late"], undefined, "l".repeat(100_000));
+  await cluster.start();
+  for (const name of ["dn1/node.db", "super"]) save(name);
+  await cluster.stop();
+  rmSync(cluster.data, { recursive: true });
+  renameSync(saved, cluster.data);
+  await cluster.start();
+  expect(await cluster.run(["cat", "/old"])).toBe("o".repeat(100_000));
+  const said = readFileSync(join(files.path, "up.err"), "utf8");
+  expect(said).toContain("were copied at different times");
+  expect(said).toMatch(/lacks content of .*\/late/);
+  expect(said).not.toContain("/old");
+});

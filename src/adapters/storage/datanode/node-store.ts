@@ -24,6 +24,7 @@ import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { LOW_DISK } from "../sqlite/copy-guard.ts";
 import { type Rewritten, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
 import { Database, type DatabaseOptions, damaged, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";
@@ -55,6 +56,7 @@ export interface NodeStoreOptions {
   readonly youngMax?: number | undefined;
   /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key?: SealingKey | undefined;
+  readonly nowMs?: DatabaseOptions["nowMs"];
 }
 
 /** Up to this many accepts, a commit is flushed on this thread. Using another thread would cost more than the flush. */
@@ -103,9 +105,9 @@ export class SqliteNodeStore implements NodeStore {
    * Opens or creates the database of the disk `diskId`.
    * @throws QdfsError DATA_DIR_UNUSABLE (also if it belongs to another disk), DATA_DIR_LOCKED, STORAGE_FULL
    */
-  static open(path: string, diskId: string, { youngMax = YOUNG_ROWS_MAX, key }: NodeStoreOptions = {}): SqliteNodeStore {
+  static open(path: string, diskId: string, { youngMax = YOUNG_ROWS_MAX, key, nowMs }: NodeStoreOptions = {}): SqliteNodeStore {
     removeUnfinishedRewrite(path);
-    const database = Database.open(path, { ...DATABASE_OPTIONS, key });
+    const database = Database.open(path, { ...DATABASE_OPTIONS, key, nowMs });
     try {
       const store = database.reading(() => new SqliteNodeStore(database, diskId, youngMax));
       database.settleLog(); // before anyone relies on what is read
@@ -225,14 +227,13 @@ export class SqliteNodeStore implements NodeStore {
     const commit = this.#committing;
     assert(commit !== undefined, "a commit is in progress");
     const saving = this.#marks.worthSaving;
+    const logBytes = logBytesOf(writes, this.#database.pageBytes);
+    if (this.#database.isCheckpointDue(this.#checkpointBytes - logBytes)) this.#database.expectCheckpoint();
     try {
-      this.#index.transaction(
-        () => {
-          if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
-          commit.write();
-        },
-        logBytesOf(writes, this.#database.pageBytes),
-      );
+      this.#index.transaction(() => {
+        if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
+        commit.write();
+      }, logBytes);
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
       this.#committing = this.#newCommit(writes);
@@ -264,7 +265,7 @@ export class SqliteNodeStore implements NodeStore {
 
   /** Called when every transaction is durable. No other transaction may run until the checkpoint has ended. */
   #checkpointIfDue(): void {
-    if (!this.#database.logIsLonger(this.#checkpointBytes)) return;
+    if (!this.#database.isCheckpointDue(this.#checkpointBytes)) return;
     const scatter = xxHash32(`${this.#diskId} ${this.#totals.sequence}`);
     this.#checkpointBytes = CHECKPOINT_BYTES_MIN + (scatter % (CHECKPOINT_BYTES_MAX - CHECKPOINT_BYTES_MIN));
     try {
@@ -459,11 +460,16 @@ export class SqliteNodeStore implements NodeStore {
     if (this.needsRewrite()) {
       const usedBytes = this.#database.usedBytes();
       const isWorthIt = isLow && reusableBytes >= Math.max(usedBytes, VACUUM_GAIN_BYTES_MIN);
-      if (isWorthIt && usedBytes <= Math.min(freeBytes / 2, VACUUM_USED_BYTES_MAX)) this.#database.vacuum();
+      if (!isWorthIt || usedBytes > Math.min(freeBytes / 2, VACUUM_USED_BYTES_MAX)) return false;
+      this.#database.copyGuard.giveUp(LOW_DISK);
+      this.#database.vacuum();
       return false;
     }
     // If the disk would stay full, the last pages are of more use here, where small files can still be stored in them.
     if (freeBytes + reusableBytes < FREE_BYTES_MIN && reusableBytes <= SLACK_BYTES / 2) return false;
+    if (isLow) this.#database.copyGuard.giveUp(LOW_DISK);
+    if (this.#database.copyGuard.postpones()) return false;
+    this.#database.expectCheckpoint();
     try {
       this.#database.withReserve(() => this.#database.shrinkStep());
     } catch (error) {
@@ -476,13 +482,17 @@ export class SqliteNodeStore implements NodeStore {
     return true;
   }
 
+  fileCopyLapse(): string {
+    return this.#database.copyGuard.lapse;
+  }
+
   maintain(): void {
     const isIdle = this.sequence - this.#maintainedSequence <= IDLE_ACCEPTS_MAX;
     this.#maintainedSequence = this.sequence;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
     if (this.#marks.unsaved) this.#saveMarks();
     if (isIdle) this.#index.foldWhileIdle(this.#totals);
-    if (!this.#database.logIsLonger(this.#checkpointBytes)) return;
+    if (!this.#database.isCheckpointDue(this.#checkpointBytes)) return;
     this.#database.syncNow();
     this.#checkpointIfDue();
   }

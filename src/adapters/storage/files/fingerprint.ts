@@ -15,6 +15,14 @@ export function hasSameFingerprint(directory: string, lock: string): boolean {
   return fingerprint !== undefined && readText(join(directory, FINGERPRINT_FILE)) === fingerprint;
 }
 
+/** Whether the lock file is another one than the last server used. A reboot may change the device, so that is not compared. */
+export function wasCopied(directory: string, lock: string): boolean {
+  const [stored, current] = [readText(join(directory, FINGERPRINT_FILE)), fingerprintOf(join(directory, lock))].map(
+    (fingerprint) => fingerprint?.match(/ \d+ \d+$/)?.[0],
+  );
+  return stored !== undefined && current !== undefined && stored !== current;
+}
+
 /** Stores the directory's fingerprint. Call this only after admission: until then, another process may act for the disk. */
 export function saveFingerprint(directory: string, lock: string): void {
   writeFileSync(join(directory, FINGERPRINT_FILE), fingerprintOf(join(directory, lock)) ?? "");

@@ -6,10 +6,10 @@
  * needs no lock system calls per statement and no shared-memory file.
  */
 
-import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, rmSync } from "node:fs";
+import { closeSync, existsSync, fdatasync, fdatasyncSync, openSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import type { DetailsOf } from "../../../core/base/error-details.ts";
-import { assert, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
+import { assert, codeOf, type ErrorCode, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { budgeted } from "../../../core/base/memory/memory-budget.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
@@ -19,12 +19,18 @@ import { refusesBytes } from "../files/disk-space.ts";
 import { isOutOfSpace } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { CopyGuard, LOW_DISK, logFileBytes } from "./copy-guard.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
+import { hasMismatchedLog, type LogStamp, readStamp, writeStamp } from "./log-stamp.ts";
 
 /** A longer write-ahead log is checkpointed while no request waits. This takes 50-100 ms. */
 export const WAL_CHECKPOINT_BYTES = 32 * MIB;
 /** If the server was never idle and the log is longer than this, a commit makes a checkpoint itself. This bounds the log. */
 export const WAL_BYTES_MAX = 128 * MIB;
+/** A checkpoint is also due when a transaction is this old. That bounds what a file copy loses if its log is of no use. */
+export const WAL_AGE_MS_MAX = 30_000;
+/** The file of a log that has grown because checkpoints were postponed is truncated to this size. */
+const WAL_KEPT_BYTES = 8 * MIB;
 /** SQLite's page cache. It must be small, because each commit walks its table. The operating system caches the rest. */
 const PAGE_CACHE_BYTES = 16 * MIB;
 /** The page size for small rows inserted in random order, where a commit writes nearly one page per row. */
@@ -58,6 +64,8 @@ export interface DatabaseOptions {
   readonly additions?: string;
   /** The encryption key; undefined if the database is unencrypted. */
   readonly key?: SealingKey | undefined;
+  /** A monotonic clock. The default is that of the process. */
+  readonly nowMs?: (() => number) | undefined;
 }
 
 /** The value of `PRAGMA auto_vacuum` with which free pages are returned on request. It is fixed when a database is written. */
@@ -106,6 +114,11 @@ export function damaged(path: string, why: string): QdfsError {
   } satisfies DetailsOf<"DATA_DIR_UNUSABLE">);
 }
 
+export function isDamage(error: unknown): boolean {
+  const { sqlite = "", damaged = false } = detailsOf(error, "DATA_DIR_UNUSABLE");
+  return damaged || sqlite.startsWith("SQLITE_CORRUPT") || sqlite === "SQLITE_NOTADB";
+}
+
 /**
  * Our statements are fixed, and all of them run or are prepared whenever a database is opened. If SQLite does not understand one,
  * the database is damaged.
@@ -139,8 +152,18 @@ export class Database {
   #file: number | undefined;
   /** True while the pages copied by a checkpoint may not be on stable storage yet. */
   #unflushed = false;
+  readonly copyGuard: CopyGuard;
+  readonly #nowMs: () => number;
+  #stamp: LogStamp;
+  #stampsNext = false;
+  #endsWithStamp = true;
+  /** The time of the oldest transaction that is only in the log. */
+  #loggedAtMs: number | undefined;
+  /** The approximate growth of the log since the size of its file was checked. */
+  #unmeasuredBytes = 0;
+  #wasPostponed = false;
 
-  private constructor(path: string, driver: Connection) {
+  private constructor(path: string, driver: Connection, nowMs: () => number = () => performance.now()) {
     this.path = path;
     this.#directory = dirname(path);
     this.pageBytes = pageBytesOf(driver);
@@ -148,6 +171,10 @@ export class Database {
     this.#begin = this.prepare("BEGIN IMMEDIATE");
     this.#commit = this.prepare("COMMIT");
     this.#rollback = this.prepare("ROLLBACK");
+    this.#nowMs = nowMs;
+    const { base, serial } = readStamp(driver) ?? { base: 0, serial: 0 };
+    this.#stamp = { base: logFileBytes(path) === 0 ? serial : base, serial };
+    this.copyGuard = new CopyGuard(path, nowMs);
   }
 
   /**
@@ -161,7 +188,9 @@ export class Database {
 
   static #open(path: string, options: DatabaseOptions): Database {
     let driver: Connection | undefined;
+    let database: Database | undefined;
     try {
+      setAsideMismatchedLog(path, options.key, options.migrations.length);
       driver = openConnection(path, { timeout: 1000 }, options.key);
       driver.pragma("locking_mode = EXCLUSIVE");
       driver.pragma(`page_size = ${options.pageBytes}`);
@@ -169,12 +198,16 @@ export class Database {
       refuseNewerFormat(path, version, options.migrations.length);
       if (version === 0 && options.shrinks) driver.pragma(`auto_vacuum = ${INCREMENTAL}`);
       setModes(driver, path, options.synchronous);
-      const database = new Database(path, driver);
+      database = new Database(path, driver, options.nowMs);
       database.#migrate(version % FORMATS_PER_LEVEL, options.migrations);
       const { additions } = options;
-      if (additions !== undefined) database.transaction(() => database.#driver.exec(additions), 0);
+      if (additions !== undefined) database.transaction(() => driver?.exec(additions), 0);
+      // Stamps begin with the caller's first transaction, so that merely opening a database writes nothing.
+      database.#stampsNext = true;
+      database.#endsWithStamp = true;
       return database;
     } catch (error) {
+      database?.copyGuard.close();
       if (driver !== undefined) closeDriver(driver, path);
       throw schemaFailure(error, path);
     }
@@ -195,16 +228,75 @@ export class Database {
    * @throws QdfsError as storageFailure maps them, or what `work` threw
    */
   transaction(work: () => void, logBytes: number): void {
+    this.#transaction(work);
+    this.#logBytes += logBytes;
+    this.#unmeasuredBytes += logBytes + this.pageBytes;
+    if (this.#unmeasuredBytes < MIB) return;
+    this.#unmeasuredBytes = 0;
+    try {
+      if (logFileBytes(this.path) > WAL_BYTES_MAX && this.isCheckpointDue(0)) this.#checkpointNow("PASSIVE");
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error; // the transaction is committed, and stays in the log
+    }
+  }
+
+  #transaction(work: () => void): void {
+    const stamp = this.#stampsNext ? { ...this.#stamp, serial: this.#stamp.serial + 1 } : undefined;
     try {
       this.#begin.run();
       work();
+      if (stamp !== undefined) writeStamp(this.#driver, stamp);
       this.#commit.run();
     } catch (error) {
       // After some disk errors, SQLite has already rolled back.
       if (this.#driver.inTransaction) this.#rollback.run();
-      throw storageFailure(error, this.path);
+      const failure = storageFailure(error, this.path);
+      if (codeOf(failure) === "STORAGE_FULL") this.copyGuard.giveUp(LOW_DISK);
+      throw failure;
     }
-    this.#logBytes += logBytes;
+    this.#stamp = stamp ?? this.#stamp;
+    this.#endsWithStamp = stamp !== undefined;
+    this.#stampsNext = false;
+    this.#loggedAtMs ??= this.#nowMs();
+  }
+
+  /** Announces that a checkpoint follows the next transaction. That saves the checkpoint a transaction and a flush of its own. */
+  expectCheckpoint(): void {
+    this.#stampsNext = true;
+  }
+
+  /** Ends the log with a stamp (log-stamp.ts), unless the disk is full. Returns whether that took a transaction. */
+  #stampEnd(): boolean {
+    if (this.#endsWithStamp) return false;
+    this.#stampsNext = true;
+    try {
+      this.#transaction(() => undefined);
+      return true;
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      return false;
+    }
+  }
+
+  /** Copies the whole log into the database. */
+  #copyLog(mode: "PASSIVE" | "TRUNCATE"): void {
+    this.copyGuard.during(() => {
+      const [result] = this.#driver.pragma(`wal_checkpoint(${mode})`) as Record<"busy" | "log" | "checkpointed", number>[];
+      assert(result?.busy === 0 && result.log === result.checkpointed, "no other connection uses the database");
+    });
+    this.#driver.pragma(`journal_size_limit = ${this.#wasPostponed ? WAL_KEPT_BYTES : WAL_BYTES_MAX}`);
+    this.#wasPostponed = false;
+    this.#logBytes = 0;
+    this.#loggedAtMs = undefined;
+    this.#stampsNext = true;
+    this.#endsWithStamp = true;
+  }
+
+  /** Makes a checkpoint in which SQLite flushes both files. */
+  #checkpointNow(mode: "PASSIVE" | "TRUNCATE"): void {
+    this.#stampEnd();
+    this.reading(() => this.#copyLog(mode));
+    this.#stamp = { ...this.#stamp, base: this.#stamp.serial };
   }
 
   /** Runs a write that can be repeated. On a full disk, it gets space from the reserve of the data directory. */
@@ -254,9 +346,8 @@ export class Database {
    */
   settleLog(): void {
     try {
-      const [result] = this.reading(() => this.#driver.pragma("wal_checkpoint(TRUNCATE)") as { readonly busy: number }[]);
-      assert(result?.busy === 0, "no other connection uses the database");
-      this.#logBytes = 0;
+      if (this.#stamp.serial === 0) this.#endsWithStamp = false; // a database of an earlier release gets its first stamp
+      this.#checkpointNow("TRUNCATE");
     } catch (error) {
       if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
     }
@@ -270,7 +361,7 @@ export class Database {
    */
   #openLog(): number {
     if (this.#log === undefined) {
-      this.#log = openSync(`${this.path}-wal`, "r");
+      this.#log = this.copyGuard.openOwn("-wal");
       syncDirectoryNow(dirname(this.path));
     }
     return this.#log;
@@ -278,7 +369,7 @@ export class Database {
 
   /** A file descriptor of the database. It stays open as long as SQLite's, because closing it would release SQLite's locks. */
   #openFile(): number {
-    this.#file ??= openSync(this.path, "r");
+    this.#file ??= this.copyGuard.openOwn("");
     return this.#file;
   }
 
@@ -291,21 +382,27 @@ export class Database {
     }
   }
 
-  /** True if at least this many bytes were written to the write-ahead log since it was last copied into the database. */
-  logIsLonger(bytes: number): boolean {
-    return this.#logBytes >= bytes;
+  /** True if the write-ahead log has at least this many bytes or is old, and no other program is copying the database. */
+  isCheckpointDue(bytes: number): boolean {
+    const isOld = this.#loggedAtMs !== undefined && this.#nowMs() - this.#loggedAtMs >= WAL_AGE_MS_MAX;
+    if (this.#logBytes < bytes && !isOld) return false;
+    if (!this.copyGuard.postpones()) return true;
+    this.#wasPostponed = true;
+    return false;
   }
 
   /**
-   * Copies the write-ahead log into the database if it has grown. The next commit then overwrites the log from its start. A large
+   * Copies the write-ahead log into the database if that is due. The next commit then overwrites the log from its start. A large
    * database gets a longer log, because a page that has changed several times is copied only once.
    */
   maintain(): void {
-    if (!this.logIsLonger(WAL_CHECKPOINT_BYTES)) return;
+    if (!this.isCheckpointDue(WAL_CHECKPOINT_BYTES)) return;
     const usedBytes = this.reading(() => this.usedBytes());
-    if (!this.logIsLonger(Math.min(usedBytes, WAL_BYTES_MAX / 2))) return;
-    this.reading(() => this.#driver.pragma("wal_checkpoint(PASSIVE)"));
-    this.#logBytes = 0;
+    try {
+      if (this.isCheckpointDue(Math.min(usedBytes, WAL_BYTES_MAX / 2))) this.#checkpointNow("PASSIVE");
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error; // the log has everything
+    }
   }
 
   /** All committed data, as the content of a file that is not encrypted. */
@@ -342,18 +439,20 @@ export class Database {
    */
   checkpoint(): Promise<void> {
     const file = this.#openFile();
+    if (this.#stampEnd()) this.syncNow();
+    const { serial } = this.#stamp;
     this.reading(() => {
       this.#driver.pragma("synchronous = OFF");
       try {
-        this.#driver.pragma("wal_checkpoint(PASSIVE)");
+        this.#copyLog("PASSIVE");
       } finally {
         this.#driver.pragma("synchronous = NORMAL");
       }
     });
-    this.#logBytes = 0;
     this.#unflushed = true;
     return this.#flush(file).then(() => {
       this.#unflushed = false;
+      this.#stamp = { ...this.#stamp, base: serial };
     });
   }
 
@@ -396,6 +495,7 @@ export class Database {
   vacuum(): void {
     try {
       this.reading(() => this.#driver.exec(`PRAGMA auto_vacuum = ${INCREMENTAL}; VACUUM`));
+      this.#endsWithStamp = false;
     } catch (error) {
       if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
     }
@@ -406,6 +506,12 @@ export class Database {
   close(): void {
     if (this.#unflushed && this.#file !== undefined) fdatasyncSync(this.#file); // because SQLite removes the log
     this.#unflushed = false;
+    try {
+      if (this.#driver.open) this.#stampEnd();
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error; // a database on a failing disk must be closed, too
+    }
+    this.copyGuard.close();
     if (this.#driver.open) closeDriver(this.#driver, this.path);
     for (const file of [this.#log, this.#file]) if (file !== undefined) closeSync(file);
     this.#log = undefined;
@@ -445,11 +551,28 @@ function markOpen(path: string): void {
 
 /** SQLite copies the log into the database and removes it. The mark that the log must exist has to be gone by then. */
 function closeDriver(driver: Connection, path: string): void {
-  if (existsSync(openMark(path))) {
-    rmSync(openMark(path));
-    syncDirectoryNow(dirname(path));
-  }
+  unmarkOpen(path);
   driver.close();
+}
+
+function unmarkOpen(path: string): void {
+  if (!existsSync(openMark(path))) return;
+  rmSync(openMark(path));
+  syncDirectoryNow(dirname(path));
+}
+
+/**
+ * Renames a log that does not continue its database, and returns its new path. `newest` is the newest format of the tables.
+ * @throws QdfsError DATA_DIR_UNUSABLE if the database is not usable without that log either. Nothing is changed then.
+ */
+export function setAsideMismatchedLog(path: string, key: SealingKey | undefined, newest: number): string | undefined {
+  const verify = (alone: string): void => refuseNewerFormat(path, inspectDatabase(path, true, key, alone), newest);
+  if (!hasMismatchedLog(path, key, verify)) return undefined;
+  const aside = `${path}-wal-set-aside`;
+  unmarkOpen(path);
+  renameSync(`${path}-wal`, aside);
+  syncDirectoryNow(dirname(path));
+  return aside;
 }
 
 function userVersionOf(driver: Connection): number {
@@ -483,26 +606,26 @@ function setModes(driver: Connection, path: string, synchronous: "FULL" | "NORMA
       path,
     });
   }
-  driver.pragma(`wal_autocheckpoint = ${Math.floor(WAL_BYTES_MAX / pageBytesOf(driver))}`);
+  driver.pragma("wal_autocheckpoint = 0"); // `transaction` does this, because SQLite would not wait for a file copy
   driver.pragma(`cache_size = -${Math.floor(budgeted("databaseCache", PAGE_CACHE_BYTES) / 1024)}`);
   driver.pragma("temp_store = MEMORY");
 }
 
 /**
  * Checks without writing whether a database is readable and intact, and which format it has. May leave `-wal` and `-shm` files,
- * which the caller removes.
+ * which the caller removes. `link` is another name of the file, under which it is opened.
  * @returns its format, 0 for an empty one
  * @throws QdfsError DATA_DIR_UNUSABLE, DATA_DIR_LOCKED
  */
-export function inspectDatabase(path: string, thorough: boolean, key?: SealingKey): number {
+export function inspectDatabase(path: string, thorough: boolean, key?: SealingKey, link: string = path): number {
   let driver: Connection | undefined;
   try {
-    driver = openConnection(path, { timeout: 0, readonly: true, fileMustExist: true }, key);
+    driver = openConnection(link, { timeout: 0, readonly: true, fileMustExist: true }, key);
     const format = userVersionOf(driver);
     driver.prepare("SELECT count(*) FROM sqlite_schema").get();
     if (thorough) {
       const verdict = driver.pragma("quick_check(1)", { simple: true });
-      if (verdict !== "ok") throw new QdfsError("DATA_DIR_UNUSABLE", `the database is damaged: ${path} (${verdict})`, { path });
+      if (verdict !== "ok") throw damaged(path, String(verdict));
     }
     return format;
   } catch (error) {

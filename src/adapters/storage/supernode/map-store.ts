@@ -175,6 +175,10 @@ export class SqliteMapStore implements MapStore, BackupSource {
     this.#backedUpAtMs = wallMs;
   }
 
+  maintain(): void {
+    this.#database.maintain();
+  }
+
   close(): void {
     this.#database.close();
   }

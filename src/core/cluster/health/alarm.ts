@@ -16,6 +16,7 @@ export const ALARM_KINDS = {
   audit: "the audit log cannot be written",
   refused: "its disk is refused, because it is a copy or lacks changes",
   restored: "its directory was restored from a backup, and nobody has confirmed that yet",
+  "file-copy": "a file copy of its directory, as by tar or rsync, may not start",
   forged: "another DataNode invents cluster maps, so it is probably compromised",
   clock: "the clock of its machine is wrong",
   "cluster-time": "the time is in doubt, so expiry and the end of object locks may be delayed",
