@@ -1,4 +1,8 @@
-/** Runs `qdfs backup --list` and `--verify`, which need no cluster. */
+/** Runs `qdfs backup --list`, `--verify` and `--expire`, which need no cluster. */
+import { realRuntime } from "../../adapters/runtime/runtime.ts";
+import { type Expired, expireOnly } from "../../host/backup/save/expire.ts";
+import { BackupLock } from "../../host/backup/save/lock.ts";
+import { cleanUpIfInterrupted } from "../process/signals.ts";
 import { codeOf, Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatFiles, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
@@ -79,6 +83,18 @@ export async function verifyGenerations(output: Output, backup: Backup, percent:
   throw new QdfsError("CORRUPT", `the backup is damaged in generation${damaged.length > 1 ? "s" : ""} ${damaged.join(", ")}`, {
     hint: "the next `qdfs backup --to` writes an intact generation, and a restore returns everything that is not damaged",
   });
+}
+
+export async function expireGenerations(output: Output, backup: Backup, keepMs: number): Promise<Exit> {
+  const lock = new BackupLock(backup.target, realRuntime("quiet").timers);
+  cleanUpIfInterrupted(() => lock.release());
+  const expired = await expireOnly(backup, lock, keepMs);
+  output.row({ event: "done", ...expired }, formatExpired(expired));
+  return Exit.DONE;
+}
+
+export function formatExpired({ expiredGenerations, freedBytes }: Expired): string {
+  return `${formatMany(expiredGenerations, "generation")} expired, ${formatSize(freedBytes)} freed`;
 }
 
 function noGeneration({ target }: Backup): string {

@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import type { Client } from "../../client/connect.ts";
-import { codeOf, Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, Exit, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
-import { formatCount, formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
+import { formatCount, formatDuration, formatFiles, formatSize } from "../../core/base/units.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type BackupRun, recordBackupRun } from "../../frontends/buckets/backup-runs.ts";
 import { Backup } from "../../host/backup/format/backup.ts";
@@ -13,10 +13,11 @@ import { initBackup } from "../../host/backup/save/init.ts";
 import { BackupInUse, BackupLock } from "../../host/backup/save/lock.ts";
 import { type Saved, saveStore, UNCONFIRMED_RESTORE } from "../../host/backup/save/save.ts";
 import type { Target } from "../../host/backup/target/target.ts";
+import { concernsAllFiles } from "../../host/local/local-failure.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 import { adviseIfInterrupted, cleanUpIfInterrupted } from "../process/signals.ts";
-import { generationRow, warn } from "./backup-inspect.ts";
+import { formatExpired, generationRow, warn } from "./backup-inspect.ts";
 
 export interface BackupRequest {
   /** The target as it was typed. */
@@ -82,7 +83,9 @@ async function save(client: Client, runtime: Runtime, output: Output, request: B
   try {
     return await saveStore({ ...request, ...reports, client, runtime, backup, lock });
   } catch (error) {
-    throw isInterrupted ? new QdfsError("INTERRUPTED", "the backup was interrupted") : error;
+    if (isInterrupted) throw new QdfsError("INTERRUPTED", "the backup was interrupted");
+    const hint = "earlier generations are intact. If the target is full, `qdfs backup --expire TARGET --keep DURATION` makes room";
+    throw error instanceof QdfsError && concernsAllFiles(error) ? withDetails(error, { hint }) : error;
   } finally {
     progress.stop();
   }
@@ -103,7 +106,7 @@ function printResult(output: Output, { generation, ...counts }: Saved): void {
     `${formatCount(counts.changedFiles)} new or changed, ${formatSize(counts.addedBytes)} added in ${formatDuration(finishedAtMs - startedAtMs)}`,
   ];
   if (counts.expiredGenerations > 0)
-    parts.push(`${formatMany(counts.expiredGenerations, "generation")} expired, ${formatSize(counts.freedBytes)} freed`);
+    parts.push(formatExpired(counts));
   const pins = generation.pins.map((pin) => ({ ...pin, generation: numberOf(pin.generation) }));
   output.row({ event: "done", ...generationRow(generation), ...counts, pins }, parts.join("; "));
 }

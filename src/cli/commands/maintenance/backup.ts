@@ -34,9 +34,11 @@ export class BackupCommand extends ClientCommand {
       read, the run names it, saves the rest, and exits with 11.
 
       A complete run deletes the generations that are older than --keep, but always keeps seven complete ones. If half of a
-      bucket was deleted or replaced, the generation before that is pinned until you back up with --accept.
+      bucket was deleted or replaced, the generation before that is pinned until you back up with --accept. --expire does the
+      same deletion without a backup, to make room on a full target.
 
-      --list and --verify need no cluster. If --verify finds damage, it exits with 9, and the next run saves that content again.
+      --list, --verify and --expire need no cluster. If --verify finds damage, it exits with 9, and the next run saves that
+      content again.
 
       With FILE instead of these flags, the command saves only the cluster map, which helps if all SuperNodes are lost
       (\`qdfs help recovery\`). An existing file is replaced atomically. A symbolic link is followed, and a pipe or a device, such
@@ -55,6 +57,7 @@ export class BackupCommand extends ClientCommand {
   readonly to = Option.String("--to", { description: "TARGET back up the whole store to this directory or bucket" });
   readonly list = Option.String("--list", { description: "TARGET show the generations of this backup" });
   readonly verify = Option.String("--verify", { description: "TARGET read this backup and check it for damage" });
+  readonly expire = Option.String("--expire", { description: "TARGET only delete the old generations of this backup" });
   readonly backupKey = backupKeyFlag();
   readonly init = Option.Boolean("--init", false, { description: "create the backup in an empty TARGET, and then run it" });
   readonly plain = Option.Boolean("--plain", false, { description: "use no key; the backup then exposes all files and secrets" });
@@ -73,9 +76,9 @@ export class BackupCommand extends ClientCommand {
   readonly file = Option.String({ name: "FILE", required: false });
 
   override async run(output: Output): Promise<Exit> {
-    const [typed, ...others] = [this.to, this.list, this.verify, this.file].filter((value) => value !== undefined);
+    const [typed, ...others] = [this.to, this.list, this.verify, this.expire, this.file].filter((value) => value !== undefined);
     if (typed === undefined || others.length > 0)
-      throw new QdfsError("BAD_USAGE", "backup needs exactly one of --to TARGET, --list TARGET, --verify TARGET and FILE");
+      throw new QdfsError("BAD_USAGE", "backup needs exactly one of --to, --list, --verify and --expire with a TARGET, or a FILE");
     this.#refuseStrayFlags();
     if (this.file !== undefined) return await this.#saveMap(output, typed);
     const { locateTarget } = await import("../../transfers/backup-target.ts");
@@ -94,18 +97,21 @@ export class BackupCommand extends ClientCommand {
     };
     const { init, plain, keep, adopt, accept, sample, profile } = this;
     const hasKeyFlag = this.backupKey !== undefined && this.backupKey !== process.env.QDFS_BACKUP_KEY_FILE;
-    if (this.to === undefined) refuse("--to", { init, keep, adopt, accept });
+    if (this.to === undefined) refuse("--to", { init, adopt, accept, keep: this.expire === undefined && keep });
     if (this.verify === undefined) refuse("--verify", { sample });
     if (this.file !== undefined) refuse("--to", { plain, profile, "endpoint-url": this.endpointUrl, "backup-key": hasKeyFlag });
     if (plain && this.backupKey) throw new QdfsError("BAD_USAGE", "--plain takes no --backup-key or QDFS_BACKUP_KEY_FILE");
+  }
+
+  #keepMs(): number {
+    return parseDuration(this.keep ?? BACKUP_KEEP_DEFAULT);
   }
 
   async #saveStore(output: Output, typed: string, locate: () => Promise<Target>): Promise<Exit> {
     const keyFile = this.backupKey || undefined;
     if (this.init && !this.plain && keyFile === undefined)
       throw new QdfsError("BAD_USAGE", "--init needs --backup-key FILE, which it creates, or --plain for an unencrypted backup");
-    const keepMs = parseDuration(this.keep ?? BACKUP_KEEP_DEFAULT);
-    const request = { typed, locate, keyFile, keepMs, inits: this.init, adopts: this.adopt, accepts: this.accept };
+    const request = { typed, locate, keyFile, keepMs: this.#keepMs(), inits: this.init, adopts: this.adopt, accepts: this.accept };
     const { backUpStore } = await import("../../transfers/backup-store.ts");
     return await this.withClient((client) => backUpStore(client, output, request));
   }
@@ -115,8 +121,9 @@ export class BackupCommand extends ClientCommand {
     if (!(percent > 0 && percent <= 100))
       throw new QdfsError("BAD_USAGE", "--sample takes a share above 0% and up to 100%, as in 5%");
     const { Backup } = await import("../../../host/backup/format/backup.ts");
-    const { listGenerations, verifyGenerations } = await import("../../transfers/backup-inspect.ts");
+    const { expireGenerations, listGenerations, verifyGenerations } = await import("../../transfers/backup-inspect.ts");
     const backup = await Backup.open(await locate(), this.backupKey || undefined);
+    if (this.expire !== undefined) return await expireGenerations(output, backup, this.#keepMs());
     return await (this.list === undefined ? verifyGenerations(output, backup, percent) : listGenerations(output, backup));
   }
 

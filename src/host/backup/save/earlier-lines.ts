@@ -78,8 +78,8 @@ export class EarlierLines {
 }
 
 /**
- * The lists of interrupted attempts at a generation: of the latest one, and of the one that got furthest. Attempts at earlier
- * generations are never used, because an expiry may be deleting their packs.
+ * The lists of interrupted attempts at a generation: of the latest one, and of the one that got furthest. A list may name
+ * packs that were never written, so the caller has to check them.
  */
 export async function interruptedLists({ target }: Backup, number: number): Promise<readonly (readonly StoredList[])[]> {
   const runs = new Map<string, { readonly lists: TargetFile[]; sizeBytes: number; modifiedAtMs: number }>();

@@ -15,9 +15,18 @@ export interface Expired {
   readonly freedBytes: number;
 }
 
+/** Expires without a new generation, which a full target has no room for. It also deletes what interrupted runs have left. */
+export async function expireOnly(backup: Backup, lock: BackupLock, keepMs: number): Promise<Expired> {
+  return await lock.holding(async () => {
+    const newest = (await backup.generationNames()).at(-1);
+    if (newest === undefined) throw new QdfsError("NOT_FOUND", `the backup in ${backup.target.address} has no generation`);
+    return await expire(backup, lock, await backup.readGeneration(newest), keepMs);
+  });
+}
+
 /**
- * Everything is chosen before the lock is confirmed. A later run builds only on `newest`, so the deletions stay safe even if this
- * process then freezes and loses the lock.
+ * Packs are deleted only when nothing leads to them any more, and the lock was still held after that. So no later run can use
+ * them, even if this process freezes and loses the lock. Ages count from `newest`, so they do not grow while backups fail.
  * @throws QdfsError CORRUPT if a generation is unreadable. Nothing is deleted then, because its packs are unknown
  */
 export async function expire(backup: Backup, lock: BackupLock, newest: Generation, keepMs: number): Promise<Expired> {
@@ -52,6 +61,10 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
   }
   await lock.confirm();
   for (const name of names) if (!kept.has(name)) await target.delete(GENERATIONS + name);
-  await forEachConcurrently(unused, DELETES_IN_FLIGHT, (name) => target.delete(name));
+  const deleteIn = (folder: string): Promise<void> =>
+    forEachConcurrently(unused.filter((name) => name.startsWith(folder)), DELETES_IN_FLIGHT, (name) => target.delete(name));
+  for (const folder of [GENERATIONS, LISTS]) await deleteIn(folder);
+  await lock.confirm();
+  for (const folder of [PACKS, DAMAGED]) await deleteIn(folder);
   return { expiredGenerations: names.length - kept.size, freedBytes };
 }

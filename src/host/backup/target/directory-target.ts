@@ -69,15 +69,13 @@ export class DirectoryTarget implements Target {
   }
 
   async *list(folder: string): AsyncGenerator<TargetFile> {
-    const entries = await this.#at(folder, (path) => readdir(path, { withFileTypes: true }).catch(ignoring("ENOENT")));
+    const entries = await this.#at(folder, (path) => readdir(path).catch(ignoring("ENOENT")));
     for (const entry of entries ?? []) {
-      const name = folder + entry.name;
+      const name = folder + entry;
       if (name === LOST_AND_FOUND) continue;
-      if (entry.isDirectory()) yield* this.list(`${name}/`);
-      else {
-        const found = await this.#at(name, (path) => stat(path).catch(ignoring("ENOENT")));
-        if (found !== undefined) yield { name, sizeBytes: found.size, modifiedAtMs: found.mtimeMs };
-      }
+      const found = await this.#at(name, (path) => stat(path).catch(ignoring("ENOENT")));
+      if (found?.isDirectory()) yield* this.list(`${name}/`);
+      else if (found !== undefined) yield { name, sizeBytes: found.size, modifiedAtMs: found.mtimeMs };
     }
   }
 
