@@ -1,16 +1,16 @@
 /** Runs `qdfs backup --list`, `--verify` and `--expire`, which need no cluster. */
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
-import { type Expired, expireOnly } from "../../host/backup/save/expire.ts";
-import { BackupLock } from "../../host/backup/save/lock.ts";
-import { cleanUpIfInterrupted } from "../process/signals.ts";
 import { codeOf, Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatFiles, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
 import type { Backup } from "../../host/backup/format/backup.ts";
 import { type Generation, numberOf, type Pin } from "../../host/backup/format/records.ts";
+import { type Expired, expireOnly } from "../../host/backup/save/expire.ts";
+import { BackupLock } from "../../host/backup/save/lock.ts";
 import { type Damage, verifyBackup } from "../../host/backup/save/verify.ts";
 import { type Output, table } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
+import { cleanUpIfInterrupted } from "../process/signals.ts";
 
 interface GenerationRow extends Omit<Generation, "problems" | "pins" | "lists" | "packs" | "settings" | "writtenBy"> {
   readonly generation: number;

@@ -84,7 +84,8 @@ async function save(client: Client, runtime: Runtime, output: Output, request: B
     return await saveStore({ ...request, ...reports, client, runtime, backup, lock });
   } catch (error) {
     if (isInterrupted) throw new QdfsError("INTERRUPTED", "the backup was interrupted");
-    const hint = "earlier generations are intact. If the target is full, `qdfs backup --expire TARGET --keep DURATION` makes room";
+    const hint =
+      "earlier generations are intact. If the target is full, `qdfs backup --expire TARGET --keep DURATION` makes room";
     throw error instanceof QdfsError && concernsAllFiles(error) ? withDetails(error, { hint }) : error;
   } finally {
     progress.stop();
@@ -105,8 +106,7 @@ function printResult(output: Output, { generation, ...counts }: Saved): void {
     `generation ${numberOf(name)}: ${formatFiles(files)}, ${formatSize(sizeBytes)}`,
     `${formatCount(counts.changedFiles)} new or changed, ${formatSize(counts.addedBytes)} added in ${formatDuration(finishedAtMs - startedAtMs)}`,
   ];
-  if (counts.expiredGenerations > 0)
-    parts.push(formatExpired(counts));
+  if (counts.expiredGenerations > 0) parts.push(formatExpired(counts));
   const pins = generation.pins.map((pin) => ({ ...pin, generation: numberOf(pin.generation) }));
   output.row({ event: "done", ...generationRow(generation), ...counts, pins }, parts.join("; "));
 }

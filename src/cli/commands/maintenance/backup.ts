@@ -78,7 +78,10 @@ export class BackupCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const [typed, ...others] = [this.to, this.list, this.verify, this.expire, this.file].filter((value) => value !== undefined);
     if (typed === undefined || others.length > 0)
-      throw new QdfsError("BAD_USAGE", "backup needs exactly one of --to, --list, --verify and --expire with a TARGET, or a FILE");
+      throw new QdfsError(
+        "BAD_USAGE",
+        "backup needs exactly one of --to, --list, --verify and --expire with a TARGET, or a FILE",
+      );
     this.#refuseStrayFlags();
     if (this.file !== undefined) return await this.#saveMap(output, typed);
     const { locateTarget } = await import("../../transfers/backup-target.ts");
@@ -111,7 +114,15 @@ export class BackupCommand extends ClientCommand {
     const keyFile = this.backupKey || undefined;
     if (this.init && !this.plain && keyFile === undefined)
       throw new QdfsError("BAD_USAGE", "--init needs --backup-key FILE, which it creates, or --plain for an unencrypted backup");
-    const request = { typed, locate, keyFile, keepMs: this.#keepMs(), inits: this.init, adopts: this.adopt, accepts: this.accept };
+    const request = {
+      typed,
+      locate,
+      keyFile,
+      keepMs: this.#keepMs(),
+      inits: this.init,
+      adopts: this.adopt,
+      accepts: this.accept,
+    };
     const { backUpStore } = await import("../../transfers/backup-store.ts");
     return await this.withClient((client) => backUpStore(client, output, request));
   }

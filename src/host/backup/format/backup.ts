@@ -10,6 +10,7 @@ import { newDataKey, openDataKey } from "../../../adapters/storage/files/key-fil
 import { SEAL_BYTES, type SealingKey } from "../../../adapters/storage/files/sealing-key.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
+import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { type ByteRange, FILE_BYTES_MAX, type Target } from "../target/target.ts";
 import {
@@ -31,11 +32,14 @@ import {
 /** All pieces are sealed under one name. The hash in its line ties a piece to its place. */
 const PIECE = "piece";
 const ZLIB_CHUNK_BYTES = 2 ** 18;
+/** The buffers, strings and objects that are made for a list take about this many times its size. */
+const GARBAGE_FACTOR = 4;
 
 export class Backup {
   readonly target: Target;
   readonly id: string;
   readonly #key: SealingKey | undefined;
+  readonly #collector = new HeapCollector({ monotonicMs: () => performance.now() }, () => Bun.gc(true));
 
   private constructor(target: Target, id: string, key: SealingKey | undefined) {
     this.target = target;
@@ -108,7 +112,9 @@ export class Backup {
 
   /** The lines of one list, in the byte order of their paths. */
   async readList({ name, sha256 }: ListReference): Promise<readonly Line[]> {
-    const texts = (await this.readText(name, sha256)).toString().split("\n").slice(0, -1);
+    const bytes = await this.readText(name, sha256);
+    this.#collector.moved(GARBAGE_FACTOR * bytes.length);
+    const texts = bytes.toString().split("\n").slice(0, -1);
     return texts.map((text) => this.#parse(Line, name, text));
   }
 
@@ -164,6 +170,7 @@ export class Backup {
     if (text.length > TEXT_BYTES_MAX || stored.length > FILE_BYTES_MAX)
       throw new QdfsError("BAD_REQUEST", `${name} would be too large for a file of a backup`);
     await this.target.put(name, stored);
+    this.#collector.moved(GARBAGE_FACTOR * text.length);
     return { sizeBytes: stored.length, sha256: sha256Of(stored) };
   }
 

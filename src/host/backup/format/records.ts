@@ -99,7 +99,7 @@ export const Generation = v.strictObject({
   clusterId: v.string(),
   /** The release of qdfs. */
   writtenBy: v.string(),
-  /** The number of lines, of their versions, and of the bytes of those versions. */
+  /** The number of lines that are not directories, of their versions, and of the bytes of all versions. */
   files: Count,
   versions: Count,
   sizeBytes: Count,

@@ -50,10 +50,10 @@ export class EarlierLines {
   #parseNext(): EncodedLine | undefined {
     const end = this.#text.indexOf(NEWLINE, this.#offset);
     if (end === -1) return undefined;
-    const text = this.#text.toString("utf8", this.#offset, end);
+    const bytes = this.#text.subarray(this.#offset, end + 1);
     this.#offset = end + 1;
-    const { path, stamp, versions }: Line = JSON.parse(text);
-    return { path, stamp, versions, text };
+    const { path, stamp, versions }: Line = JSON.parse(bytes.toString());
+    return { path, stamp, versions, bytes };
   }
 
   async #openNext(): Promise<boolean> {

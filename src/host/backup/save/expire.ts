@@ -62,7 +62,11 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
   await lock.confirm();
   for (const name of names) if (!kept.has(name)) await target.delete(GENERATIONS + name);
   const deleteIn = (folder: string): Promise<void> =>
-    forEachConcurrently(unused.filter((name) => name.startsWith(folder)), DELETES_IN_FLIGHT, (name) => target.delete(name));
+    forEachConcurrently(
+      unused.filter((name) => name.startsWith(folder)),
+      DELETES_IN_FLIGHT,
+      (name) => target.delete(name),
+    );
   for (const folder of [GENERATIONS, LISTS]) await deleteIn(folder);
   await lock.confirm();
   for (const folder of [PACKS, DAMAGED]) await deleteIn(folder);

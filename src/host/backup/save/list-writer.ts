@@ -1,20 +1,21 @@
 /** Writes the lines of a generation as lists, and adds up what they refer to. */
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
+import { isMarker } from "../../../core/base/register-name.ts";
 import type { Backup } from "../format/backup.ts";
 import { LISTS, type Line, type ListReference, padded } from "../format/records.ts";
 import { WriteQueue } from "./write-queue.ts";
 
-/** A list ends with the line that reaches this many characters. */
-const LIST_LENGTH = 2 ** 20;
+/** A list ends with the line that reaches this size. */
+const LIST_BYTES = 2 ** 20;
 const WRITES_MAX = 4;
 
-/** A line with its JSON, so that an unchanged one is not encoded again. */
+/** A line with its JSON and line break, so that an unchanged one is not encoded again. */
 export interface EncodedLine extends Line {
-  readonly text: string;
+  readonly bytes: Buffer;
 }
 
 export function encoded(line: Line): EncodedLine {
-  return { ...line, text: JSON.stringify(line) };
+  return { ...line, bytes: Buffer.from(`${JSON.stringify(line)}\n`) };
 }
 
 export class ListWriter {
@@ -27,7 +28,7 @@ export class ListWriter {
   readonly #generation: string;
   readonly #writes = new WriteQueue();
   #count = 0;
-  #open: { readonly first: string; last: string; readonly texts: string[]; length: number } | undefined;
+  #open: { readonly first: string; last: string; readonly lines: Buffer[]; length: number } | undefined;
 
   constructor(backup: Backup, generation: string) {
     this.#backup = backup;
@@ -35,17 +36,19 @@ export class ListWriter {
   }
 
   get isFull(): boolean {
-    return (this.#open?.length ?? 0) >= LIST_LENGTH;
+    return (this.#open?.length ?? 0) >= LIST_BYTES;
   }
 
   /** Lines must come in the order of their paths. */
-  add({ path, versions, text }: EncodedLine): void {
-    this.#open ??= { first: path, last: path, texts: [], length: 0 };
+  add({ path, versions, bytes }: EncodedLine): void {
+    this.#open ??= { first: path, last: path, lines: [], length: 0 };
     this.#open.last = path;
-    this.#open.texts.push(text);
-    this.#open.length += text.length;
-    this.totals.files += 1;
-    this.totals.versions += versions.length;
+    this.#open.lines.push(bytes);
+    this.#open.length += bytes.length;
+    if (!isMarker(path)) {
+      this.totals.files += 1;
+      this.totals.versions += versions.length;
+    }
     for (const { sizeBytes, pieces } of versions) {
       this.totals.sizeBytes += sizeBytes;
       for (const { pack, length } of pieces) this.usedBytes.set(pack, (this.usedBytes.get(pack) ?? 0) + length);
@@ -65,12 +68,12 @@ export class ListWriter {
 
   async #writeOpen(): Promise<void> {
     if (this.#open === undefined) return;
-    const { first, last, texts } = this.#open;
+    const { first, last, lines } = this.#open;
     this.#open = undefined;
     const index = this.#count++;
     const name = `${LISTS}${this.#generation}/${padded(index)}`;
-    const bytes = Buffer.from([...texts, ""].join("\n"));
-    this.references[index] = { name, first, last, lines: texts.length, ...(await this.#backup.writeText(name, bytes)) };
+    const bytes = Buffer.concat(lines);
+    this.references[index] = { name, first, last, lines: lines.length, ...(await this.#backup.writeText(name, bytes)) };
     freeBytes(bytes);
   }
 }

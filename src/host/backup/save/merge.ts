@@ -5,6 +5,7 @@
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { isMarker } from "../../../core/base/register-name.ts";
 import { FILES_IN_FLIGHT, MIB } from "../../../core/limits.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Line, Piece, Problem } from "../format/records.ts";
@@ -18,7 +19,7 @@ import type { PackWriter } from "./pack-writer.ts";
 import type { ListedFile } from "./store-listing.ts";
 import type { StoredPacks } from "./stored-packs.ts";
 
-const BATCH_VERSIONS = 2_000;
+const BATCH_VERSIONS = 1_000;
 /** A batch and a list end after this much new content. */
 const CHECKPOINT_BYTES = 256 * MIB;
 /** After this many files in a row were unavailable, the store counts as down. */
@@ -116,7 +117,7 @@ export class Merge {
     for (const { file, previous, line } of batch) {
       this.losses.compare(file.entry.name, previous, line);
       if (line === undefined) continue;
-      if (line.text !== previous?.text) this.changedFiles += 1;
+      if (line !== previous && !isMarker(line.path) && !previous?.bytes.equals(line.bytes)) this.changedFiles += 1;
       lists.add(line);
       if (lists.isFull) await lists.cut();
     }

@@ -8,6 +8,8 @@ import { sha256Of } from "../format/backup.ts";
 import { type SavedBucket, settingsOf } from "../settings/saved-settings.ts";
 import { topDirectoryOf } from "./losses.ts";
 
+const PAGE_NAMES = 2_000;
+
 export interface ListedFile {
   readonly entry: NameEntry;
   readonly periods: Periods;
@@ -34,7 +36,8 @@ export async function* listStore(client: Client, buckets: readonly SavedBucket[]
     const { periods, hash } = (directory !== entry.name && scopes.get(directory)) || unversioned;
     return { entry, periods, stamp: entry.stamp ? `${hash} ${entry.stamp}` : "" };
   };
-  const pageAfter = (after = ""): Promise<NamePage> => client.names("/", { after, deleted: true, stamps: true });
+  const pageAfter = (after = ""): Promise<NamePage> =>
+    client.names("/", { after, limit: PAGE_NAMES, deleted: true, stamps: true });
   for (let next: Promise<NamePage> | undefined = pageAfter(); next !== undefined; ) {
     const { entries, more, incomplete }: NamePage = await next;
     if (incomplete !== "") throw new QdfsError("CLUSTER_WAITING", `the list of files is incomplete: ${incomplete}`);

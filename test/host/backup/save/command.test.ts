@@ -61,7 +61,11 @@ describe.if(LONG)("qdfs backup --to", () => {
   test("a bucket of another store is a target, and one of the same store is not", async () => {
     await using gateway = await S3Gateway.start(store);
     const { accessKey, secretKey, endpoint } = gateway.ready;
-    const env = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey, QDFS_BACKUP_KEY_FILE: join(temporary(), "key") };
+    const env = {
+      AWS_ACCESS_KEY_ID: accessKey,
+      AWS_SECRET_ACCESS_KEY: secretKey,
+      QDFS_BACKUP_KEY_FILE: join(temporary(), "key"),
+    };
     const to = `${endpoint}/backups/a b+ü`;
     expect((await store.run(["backup", "--to", to, "--init"], { env })).stderr).toContain("inside the store");
     await putText(old, "/other/large", "x".repeat(13_000_000));

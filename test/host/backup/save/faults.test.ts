@@ -62,24 +62,27 @@ test.if(LONG).each(["fails", "takes effect but fails", "fails with all later one
   });
 });
 
-test.if(LONG)("a run that freezes before any operation, while another takes its lock, spoils nothing when it continues", async () => {
-  await forEachOperation(async (site, freezing) => {
-    const [frozen, thawed] = [Promise.withResolvers(), Promise.withResolvers()];
-    let count = 0;
-    const around = async (_, operation) => {
-      if (count++ < freezing) return operation();
-      frozen.resolve();
-      return await thawed.promise.then(operation);
-    };
-    const first = codeFrom(site.start({ around }));
-    await site.until(frozen.promise);
-    site.target.nowMs += 2 * LAPSE_MS;
-    await site.put("/changed", "last"); // so that the second run does not use the pack of the first
-    await site.save();
-    thawed.resolve();
-    expect([undefined, "CONFLICT", "WRONG_STATE"]).toContain(await site.until(first));
-  });
-});
+test.if(LONG)(
+  "a run that freezes before any operation, while another takes its lock, spoils nothing when it continues",
+  async () => {
+    await forEachOperation(async (site, freezing) => {
+      const [frozen, thawed] = [Promise.withResolvers(), Promise.withResolvers()];
+      let count = 0;
+      const around = async (_, operation) => {
+        if (count++ < freezing) return operation();
+        frozen.resolve();
+        return await thawed.promise.then(operation);
+      };
+      const first = codeFrom(site.start({ around }));
+      await site.until(frozen.promise);
+      site.target.nowMs += 2 * LAPSE_MS;
+      await site.put("/changed", "last"); // so that the second run does not use the pack of the first
+      await site.save();
+      thawed.resolve();
+      expect([undefined, "CONFLICT", "WRONG_STATE"]).toContain(await site.until(first));
+    });
+  },
+);
 
 test("a lock keeps others out while it is renewed, but not after its process has ended", async () => {
   const [target, runtime] = [new MemoryTarget(), new FakeRuntime(1)];

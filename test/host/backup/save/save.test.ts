@@ -46,21 +46,26 @@ test("a generation has attributes, links, directories and the versions that S3 s
   expect(lines.at(-1).versions.map(({ versionId }) => versionId)).toEqual(shown.reverse());
 });
 
-test.each([true, false])("unchanged content is never read, and a tag of an old version is noticed (stamps: %p)", async (stamps) => {
-  const site = await versionedSite();
-  site.intercept("names", (names, prefix, options) => names(prefix, { ...options, limit: 2, stamps: stamps && options?.stamps }));
-  const first = await site.put("/photos/a", "0");
-  for (const text of "12345") await site.put("/photos/a", text);
-  for (const path of ["/\u{1f600}", "/\uffee"]) await site.put(path, "JavaScript sorts these two differently");
-  await site.save();
-  const [contentReads, headReads] = [site.watch("get"), site.watch("versions")];
-  expect(await site.save()).toMatchObject({ changedFiles: 0, addedBytes: 0 });
-  expect(headReads.length).toBe(stamps ? 0 : 4);
-  await site.until(site.client.amend("/photos/a", first, { "x-amz-tagging": "k=v" }));
-  expect(await site.save()).toMatchObject({ changedFiles: 1, addedBytes: 0 });
-  expect((await site.lines())[1].versions[0].headers).toEqual({ "x-amz-tagging": "k=v" });
-  expect(contentReads).toEqual([]);
-});
+test.each([true, false])(
+  "unchanged content is never read, and a tag of an old version is noticed (stamps: %p)",
+  async (stamps) => {
+    const site = await versionedSite();
+    site.intercept("names", (names, prefix, options) =>
+      names(prefix, { ...options, limit: 2, stamps: stamps && options?.stamps }),
+    );
+    const first = await site.put("/photos/a", "0");
+    for (const text of "12345") await site.put("/photos/a", text);
+    for (const path of ["/\u{1f600}", "/\uffee"]) await site.put(path, "JavaScript sorts these two differently");
+    await site.save();
+    const [contentReads, headReads] = [site.watch("get"), site.watch("versions")];
+    expect(await site.save()).toMatchObject({ changedFiles: 0, addedBytes: 0 });
+    expect(headReads.length).toBe(stamps ? 0 : 4);
+    await site.until(site.client.amend("/photos/a", first, { "x-amz-tagging": "k=v" }));
+    expect(await site.save()).toMatchObject({ changedFiles: 1, addedBytes: 0 });
+    expect((await site.lines())[1].versions[0].headers).toEqual({ "x-amz-tagging": "k=v" });
+    expect(contentReads).toEqual([]);
+  },
+);
 
 test("seven generations stay, and so does the one before a large loss until it is accepted", async () => {
   const site = await openSite();
@@ -150,19 +155,26 @@ test.if(LONG)("a version that is deleted during the run does not take its file o
   expect(await site.contents()).toMatchObject({ "/photos/a": ["2"] });
 });
 
-test.if(LONG)("after a restore of the cluster no stamp counts, and the last generation is pinned until it is confirmed", async () => {
-  const site = await openSite();
-  await site.put("/a", "a");
-  const { name } = (await site.save()).generation;
-  const map = { ...site.client.map, restoredBy: "another" };
-  Object.defineProperty(site.client, "map", { value: map });
-  site.intercept("refreshMap", async () => map);
-  const confirm = site.intercept("status", async (status) => ({ ...(await status()), raised: [{ alarm: { kind: "restored" } }] }));
-  const reads = site.watch("versions");
-  for (const accepts of [false, true]) expect((await site.save({ accepts })).generation.pins).toMatchObject([{ generation: name }]);
-  confirm();
-  expect([reads, (await site.save()).generation.pins]).toEqual([["/a"], []]);
-});
+test.if(LONG)(
+  "after a restore of the cluster no stamp counts, and the last generation is pinned until it is confirmed",
+  async () => {
+    const site = await openSite();
+    await site.put("/a", "a");
+    const { name } = (await site.save()).generation;
+    const map = { ...site.client.map, restoredBy: "another" };
+    Object.defineProperty(site.client, "map", { value: map });
+    site.intercept("refreshMap", async () => map);
+    const confirm = site.intercept("status", async (status) => ({
+      ...(await status()),
+      raised: [{ alarm: { kind: "restored" } }],
+    }));
+    const reads = site.watch("versions");
+    for (const accepts of [false, true])
+      expect((await site.save({ accepts })).generation.pins).toMatchObject([{ generation: name }]);
+    confirm();
+    expect([reads, (await site.save()).generation.pins]).toEqual([["/a"], []]);
+  },
+);
 
 test.if(LONG)("chunks of any size become whole pieces, and only those of a lost pack are saved again", async () => {
   const site = await openSite({ shape: { chunkSizeBytes: 3 * MIB } });
