@@ -144,6 +144,7 @@ export interface NodeWrites {
   /** The scrub's position (datanode/repair/scrub-state.ts). */
   readonly scrub?: string;
   readonly purgedThroughMs?: number;
+  readonly spaceSamples?: string;
   readonly unfinishedPuts?: string;
 }
 
@@ -187,6 +188,8 @@ export interface DiskState {
   readonly scrub: string | undefined;
   /** Automatic purging for this disk has taken versions that were replaced up to this time, Unix epoch (P60). */
   readonly purgedThroughMs?: number | undefined;
+  /** The free space of the last days (core/cluster/capacity/forecast.ts). */
+  readonly spaceSamples?: string | undefined;
   /** The puts that were under way when the last chunk was stored (datanode/garbage/unfinished-puts.ts). */
   readonly unfinishedPuts?: string | undefined;
   /** Above 0 while an automatic restore is not confirmed: when the newest restored file was written, Unix epoch (P39). */

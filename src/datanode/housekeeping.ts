@@ -15,6 +15,7 @@ import type { Alarms } from "./health/alarms.ts";
 import type { LoadMeter } from "./health/load-meter.ts";
 import type { OwnHealth } from "./health/own-health.ts";
 import type { RepairSpace } from "./health/repair-space.ts";
+import { SpaceForecast } from "./health/space-forecast.ts";
 import type { AdoptedMap } from "./membership/adopted-map.ts";
 import type { Peers } from "./membership/peers.ts";
 import type { Repairs } from "./repair/repairs.ts";
@@ -54,6 +55,7 @@ export class Housekeeping {
   readonly #parts: HousekeepingParts;
   readonly #peerStates = new Map<NodeNumber, SessionState>();
   readonly #worker: Worker;
+  readonly #forecast: SpaceForecast;
   #lastMs = 0;
   #lastCatchUpMs = 0;
   #freeBytes: number;
@@ -66,6 +68,7 @@ export class Housekeeping {
       step: () => this.#round(),
       intervalMs: () => HOUSEKEEPING_MS,
     });
+    this.#forecast = new SpaceForecast(parts);
     this.#freeBytes = parts.files.freeBytes();
   }
 
@@ -110,6 +113,7 @@ export class Housekeeping {
     const mayBorrow = isFull && this.#freeBytes > FREE_BYTES_MIN / 4 && this.#parts.garbage.autoPurge.isFreeing;
     const hasRoomInDatabase = isFull && !replica.full && (mayBorrow || store.reusableBytes() >= REUSABLE_BYTES_MIN);
     alarms.setDiskFull(isFull, hasRoomInDatabase, files.inodes().free < FREE_INODES_MIN);
+    this.#forecast.measured(this.#freeBytes);
     if (this.#parts.repairSpace.refresh()) {
       repairs.chunks.retryNow();
       repairs.files.retryNow();

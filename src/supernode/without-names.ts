@@ -17,6 +17,7 @@ const NAMELESS: readonly string[] = [
   "down",
   "flapping",
   "low-space",
+  "full-soon",
   "repair-waits",
   "replacement-waits",
   "not-admitted",

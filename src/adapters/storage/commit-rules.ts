@@ -101,6 +101,7 @@ export function diskStateAfter(state: DiskState, writes: NodeWrites): DiskState 
     followed: writes.followed ?? state.followed,
     scrub: writes.scrub ?? state.scrub,
     purgedThroughMs: writes.purgedThroughMs ?? state.purgedThroughMs,
+    spaceSamples: writes.spaceSamples ?? state.spaceSamples,
     unfinishedPuts: writes.unfinishedPuts ?? state.unfinishedPuts,
     unloggedCommits: state.unloggedCommits + (isRemembered(writes) ? 1 : 0),
     incarnations: writes.moved ? withMoved(state.incarnations) : state.incarnations,

@@ -5,7 +5,7 @@ import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { shortagesOf } from "../cluster/capacity/room.ts";
 import { hasLittleSpace } from "../cluster/capacity/space-warning.ts";
-import { ALARM_KINDS, type AlarmKind, formatAlarm } from "../cluster/health/alarm.ts";
+import { ALARM_KINDS, type AlarmKind, alarmAbout, formatAlarm } from "../cluster/health/alarm.ts";
 import { withStanding } from "../cluster/membership/leave.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { FREE_BYTES_MIN } from "../limits.ts";
@@ -78,9 +78,11 @@ function roomFinding(
   }
   const left = Math.min(freeBytes, capacityBytes > 0 ? capacityBytes - usedBytes : freeBytes);
   const share = usedBytes / Math.max(1, canHoldBytes(node));
-  if (!hasLittleSpace(policy, node) && share < DOCTOR_FILLING_SHARE) return [];
+  const [forecast] = alarmAbout({ raised }, number, "full-soon")?.words ?? [];
+  if (!hasLittleSpace(policy, node) && share < DOCTOR_FILLING_SHARE)
+    return forecast === undefined ? [] : [finding("full-soon", "warning", `${name}: ${forecast}`, { examples, fix })];
   const what = formatOverCapacity(node) ?? `${name} has ${formatSize(Math.max(0, left))} left`;
-  return [finding("disk-filling", "warning", what, { examples, fix })];
+  return [finding("disk-filling", "warning", forecast === undefined ? what : `${what}; ${forecast}`, { examples, fix })];
 }
 
 /** Kinds of alarms that other findings cover. */
@@ -91,6 +93,7 @@ const TOLD_ELSEWHERE = [
   "suspect",
   "flapping",
   "low-space",
+  "full-soon",
   "repair-waits",
   "replacement-waits",
   "disk-full",

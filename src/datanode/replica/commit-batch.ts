@@ -140,6 +140,7 @@ export class CommitBatch {
       followed: last("followed"),
       scrub: last("scrub"),
       purgedThroughMs: last("purgedThroughMs"),
+      spaceSamples: last("spaceSamples"),
       unfinishedPuts: last("unfinishedPuts"),
       restoredAsOfMs: last("restoredAsOfMs"),
       heard: last("heard"),

@@ -172,11 +172,11 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
         const chunk = (id: string) => ({ chunk: id, owner: "/a", sizeBytes: 1, checksum: "xxh3:0" });
         expect(store.diskState.scrub).toBeUndefined();
         await store.commit(writes({ chunks: [chunk("b-0"), chunk("a-1"), chunk("a-0")], scrub: "here" }));
-        await store.commit(writes({ unfinishedPuts: "0000000000000012" }));
+        await store.commit(writes({ unfinishedPuts: "0000000000000012", spaceSamples: "1,2,3" }));
         const again = reopen?.() ?? store;
         expect(again.chunksAfter("", 2).map((row) => row.chunk)).toEqual(["a-0", "a-1"]);
         expect(again.chunksAfter("a-1", 9)).toEqual([chunk("b-0")]);
-        expect(again.diskState).toMatchObject({ scrub: "here", unfinishedPuts: "0000000000000012" });
+        expect(again.diskState).toMatchObject({ scrub: "here", unfinishedPuts: "0000000000000012", spaceSamples: "1,2,3" });
       }));
 
     test("empty content is stored, missing content is not", () =>

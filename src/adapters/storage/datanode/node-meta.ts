@@ -44,6 +44,7 @@ export class NodeMeta {
       scrub: typeof scrub === "string" ? scrub : undefined,
       purgedThroughMs: Number(meta("purged")) || undefined,
       restoredAsOfMs: Number(meta("restored")) || undefined,
+      spaceSamples: meta("space")?.toString(),
       unfinishedPuts: meta("puts")?.toString(),
       unloggedCommits: storedCount(meta("facts") ?? 0, "count of commits", database.path),
       incarnations: incarnationsIn(meta("runs"), meta("moved"), database.path),
@@ -87,6 +88,7 @@ export class NodeMeta {
     for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
     if (writes.scrub !== undefined) this.#sql.putMeta.run("scrub", writes.scrub);
     if (writes.purgedThroughMs !== undefined) this.#sql.putMeta.run("purged", writes.purgedThroughMs);
+    if (writes.spaceSamples !== undefined) this.#sql.putMeta.run("space", writes.spaceSamples);
     if (writes.unfinishedPuts !== undefined) this.#sql.putMeta.run("puts", writes.unfinishedPuts);
     if (writes.restoredAsOfMs !== undefined) this.#sql.putMeta.run("restored", writes.restoredAsOfMs);
     if (writes.heard !== undefined) this.#sql.putMeta.run("heard", heardText(writes.heard));

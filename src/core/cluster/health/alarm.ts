@@ -8,6 +8,7 @@ import type { Alarm, StatusReply } from "../../wire/messages.ts";
 export const ALARM_KINDS = {
   /** Raised by DataNodes. */
   "disk-full": "new bytes are refused until there is room",
+  "full-soon": "the disk will be full within a month if it keeps filling",
   corrupt: "copies are damaged, missing or unreadable, and not repaired yet",
   "read-error": "files in its directory cannot be read now, but may be intact",
   divergent: "files differ from the other replicas, though they should not",
