@@ -8,13 +8,16 @@ import { ifFound } from "../../core/base/if-found.ts";
 import { baseName, parseDirectoryPath, parseFilePath, parseVersionedPath, ROOT, typedName } from "../../core/base/path.ts";
 import { isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { formatFiles } from "../../core/base/units.ts";
+import { formatFiles, isoTime } from "../../core/base/units.ts";
 import { author } from "../../host/local/author.ts";
 import { ClusterSide } from "../../host/sync/cluster-side.ts";
 import { looksLikeFile, refuseCollision } from "../../host/sync/collisions.ts";
 import { type Pair, pairs } from "../../host/sync/compare.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { OnFailure, TreeSide } from "../../host/sync/side.ts";
+import { checkMoment } from "../flags/at-flag.ts";
+import type { Moment } from "../locations/moment.ts";
+import { openMoment } from "../locations/open-moment.ts";
 import { expanded, typedItems } from "../locations/patterns.ts";
 import { parseTarget, resolveDirectory, resolveTarget } from "../locations/targets.ts";
 import { onVersion, type TypedFile } from "../locations/typed-files.ts";
@@ -35,6 +38,14 @@ export abstract class TwoPathsCommand extends ClientCommand {
 
   protected override readonly mutates = true;
 
+  /** The time as of which A is read. Undefined means now. */
+  protected moment: Moment | undefined;
+
+  /** The value of --at, if the command has that flag. */
+  protected get typedMoment(): string | undefined {
+    return undefined;
+  }
+
   /** Why a directory cannot be the source. Undefined if it can. */
   protected abstract get refusesDirectory(): string | undefined;
 
@@ -54,14 +65,17 @@ export abstract class TwoPathsCommand extends ClientCommand {
       const { path, version } = this.takesVersions ? parseVersionedPath(text) : { path: parseFilePath(text), version: 0 };
       return { path: unmarked(path), version };
     });
+    checkMoment(this.typedMoment);
     const typed = parseTarget(this.to);
     return await this.withClient(async (client) => {
-      const sources = await expanded(client, named);
+      const moment = await openMoment(client, output, this.typedMoment);
+      this.moment = moment;
+      const sources = await expanded(client, named, moment && ((directory) => moment.names(directory)));
       const areSeveral = sources.length > 1;
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
       return await forEachItem(output, sources, async (source) => {
-        const from = await meant(client, source);
+        const from = moment ? source : await meant(client, source);
         const to = this.asNamed ? parseDirectoryPath(this.to) : await resolveTarget(client, output, target, baseName(from.path));
         await this.#carryAny(client, output, from, to, !this.asNamed && to === target.path);
       });
@@ -71,23 +85,26 @@ export abstract class TwoPathsCommand extends ClientCommand {
   /** `isNoDirectory`: B is known not to be a directory. */
   async #carryAny(client: Client, output: Output, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<void> {
     const { path: from } = file;
-    if (!isMarker(from) && (await this.#carryFile(client, output, file, to, isNoDirectory))) return;
+    const { moment } = this;
+    const isTree = isMarker(from) || (file.version === 0 && (await moment?.wasOnlyDirectory(from)));
+    if (!isTree && (await this.#carryFile(client, output, file, to, isNoDirectory))) return;
     if (this.refusesDirectory !== undefined)
       throw new QdfsError("BAD_USAGE", `${from} is a directory: ${this.refusesDirectory}`, { path: from });
-    await this.#carryTree(client, output, from, to);
+    const carryTree = (): Promise<void> => this.#carryTree(client, output, from, to);
+    await (moment?.reading(from, carryTree) ?? carryTree());
   }
 
   /** Resolves with false if there is only a directory of this name. */
   async #carryFile(client: Client, output: Output, file: TypedFile, to: Path, isNoDirectory: boolean): Promise<boolean> {
     const { path: from } = file;
-    if (!this.force && (file.version > 0 || (await looksLikeFile(client, from))))
+    if (!this.force && (file.version > 0 || this.moment || (await looksLikeFile(client, from))))
       await refuseCollision(client, output, to, isNoDirectory);
     try {
       const { path, version } = await this.carry(client, file, to, author());
       output.row({ path, version, from }, `${typedName(from)} → ${typedName(path)}@${version}`);
       return true;
     } catch (error) {
-      if (codeOf(error) !== "NOT_FOUND" || !(await isDirectory(client, from))) throw error;
+      if (codeOf(error) !== "NOT_FOUND" || this.moment || !(await isDirectory(client, from))) throw error;
       return false;
     }
   }
@@ -100,12 +117,13 @@ export abstract class TwoPathsCommand extends ClientCommand {
     const report = new BatchReport(output);
     const by = author();
     const failed: OnFailure = (location, failure) => report.fail(location, failure);
-    const source = new ClusterSide(client, from);
+    const source = new ClusterSide(client, from, { moment: this.moment });
     const target = new ClusterSide(client, to, { refusesCollisions: !this.force });
     const found = named(pairs(source.items(failed), target, failed), target);
     // The command for resuming needs -T. Otherwise the rest of A would go into a directory inside the new B.
     const cluster = this.cluster === undefined ? [] : ["-c", this.cluster];
-    adviseIfInterrupted(`\`${shellCommand`qdfs ${this.path} -rT ${cluster} ${typedName(from)} ${typedName(to)}`}\` finishes it`);
+    const flags = this.moment ? [...cluster, "--at", `${isoTime(this.moment.atMs)}`] : cluster;
+    adviseIfInterrupted(`\`${shellCommand`qdfs ${this.path} -rT ${flags} ${typedName(from)} ${typedName(to)}`}\` finishes it`);
     try {
       await manyAtOnce(output, to, found, async ({ path, target }) => {
         if (isMarker(path)) return await report.attemptDirectory(path, () => this.#carryMarker(client, path, target, by));

@@ -28,11 +28,6 @@ export async function onFile<Result>(
   }
 }
 
-/** The version that a file had at a time. `instead`: as for onFile. */
-export async function versionAtTime(client: Client, path: Path, atMs: number, instead: string): Promise<number> {
-  return (await onFile(client, path, () => client.versionAt(path, atMs), instead)).version;
-}
-
 /** Whether a path is a directory. Returns false if no SuperNode answers, because files can be read without one. */
 async function isKnownDirectory(client: Client, path: Path): Promise<boolean> {
   return (await isDirectory(client, path).catch(ignoreFailure)) ?? false;

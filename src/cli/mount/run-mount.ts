@@ -12,7 +12,7 @@ import { serveFuse } from "../../frontends/mount/fuse/serve.ts";
 import { mount } from "../../frontends/mount/mount.ts";
 import { author } from "../../host/local/author.ts";
 import type { ClientOptions } from "../base/base-command.ts";
-import { sayMoment } from "../flags/at-flag.ts";
+import { openMoment } from "../locations/open-moment.ts";
 import type { Output } from "../output/output.ts";
 import { stopSignal } from "../process/signals.ts";
 import { type LogFlags, serverRuntime } from "../serve/server-runtime.ts";
@@ -57,9 +57,10 @@ export async function runMount(
 async function serve(output: Output, settings: MountSettings, point: string, parts: Parts): Promise<void> {
   const { client, runtime } = parts;
   if (!settings.isReadOnly) await client.requireFeature("fileSystem", "a directory can be mounted for writing");
-  if (settings.atMs !== undefined) sayMoment(output, client, settings.atMs);
+  const moment = await openMoment(client, output, settings.at);
+  await moment?.check(settings.root);
   const kernel = new Notices();
-  const files = await mount({ ...parts, kernel }, { ...settings, by: author(), host: hostname() });
+  const files = await mount({ ...parts, kernel }, { ...settings, atMs: moment?.atMs, by: author(), host: hostname() });
   process.chdir("/"); // so that it keeps no other mount busy
   // A second signal ends the process immediately, as a kill would.
   const stopped = stopSignal(() => {});

@@ -2,8 +2,9 @@
 import type { AttachOptions } from "../../frontends/mount/fuse/attach.ts";
 import type { MountOptions } from "../../frontends/mount/types.ts";
 
-export interface MountSettings extends Omit<MountOptions, "by" | "host">, Omit<AttachOptions, "point"> {
+export interface MountSettings extends Omit<MountOptions, "by" | "host" | "atMs">, Omit<AttachOptions, "point"> {
   readonly mountpoint: string;
+  readonly at: string | undefined;
   readonly cache: string | undefined;
   readonly cacheBytes: number;
   readonly spool: string | undefined;

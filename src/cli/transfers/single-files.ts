@@ -15,7 +15,8 @@ import { largeFile, withProgress } from "../../host/sync/large-file.ts";
 import type { Progress } from "../../host/sync/progress.ts";
 import { getRow } from "../../host/sync/transfer-rows.ts";
 import { followed } from "../locations/links.ts";
-import { onVersion, type TypedFile, versionAtTime } from "../locations/typed-files.ts";
+import type { Moment } from "../locations/moment.ts";
+import { onVersion, type TypedFile } from "../locations/typed-files.ts";
 import { forEachItem } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
@@ -27,7 +28,7 @@ const FILES_AT_A_TIME = 16;
 
 export interface SingleFilesOptions extends GetOptions {
   /** Get each file as it was at this time. */
-  readonly atMs?: number;
+  readonly moment?: Moment;
   /** The advice for the error message if the path is a directory. */
   readonly instead: string;
   /** Fail if a local file of the same name has appeared by the end of its download. */
@@ -88,11 +89,10 @@ export class SingleFiles {
 
   /** Follows symbolic links. `name`: the one that was asked for */
   async #find(file: TypedFile): Promise<{ readonly name: string; readonly result: FoundFile }> {
-    const { atMs, range, instead, keepsExisting: _, ...options } = this.#options;
-    const find = async ({ path, version }: TypedFile): Promise<FoundFile> => {
-      const then = atMs === undefined ? version : await versionAtTime(this.#client, path, atMs, instead);
+    const { moment, range, instead, keepsExisting: _, ...options } = this.#options;
+    const find = async (typed: TypedFile): Promise<FoundFile> => {
       const get = (one: TypedFile) => this.#client.get(one.path, { ...options, version: one.version });
-      return await onVersion(this.#client, { path, version: then }, get, instead);
+      return moment ? await get(await moment.file(typed, instead)) : await onVersion(this.#client, typed, get, instead);
     };
     const asked = await find(file);
     const whole = await followed(asked, (path) => find({ path, version: 0 }));

@@ -2,7 +2,7 @@
 import { typedName } from "../base/path.ts";
 import { markerOf } from "../base/register-name.ts";
 import type { Column } from "../base/table.ts";
-import { formatCount, formatSize, formatTime } from "../base/units.ts";
+import { formatCount, formatSize, formatTime, isoTime } from "../base/units.ts";
 import type { ListEntry, Reclaimable, Version } from "../wire/messages.ts";
 
 /** The path of a file, or of a directory with a slash at its end, as it can be typed. */
@@ -28,7 +28,8 @@ export const TRASH_COLUMNS: readonly Column<ListEntry>[] = [
 export const VERSION_COLUMNS: readonly Column<Version>[] = [
   { title: "version", cell: ({ version }) => `@${version}`, right: true },
   { title: "size", cell: ({ tombstone, sizeBytes }) => (tombstone ? "deleted" : formatSize(sizeBytes)), right: true },
-  { title: "written", cell: ({ writtenAtMs }) => formatTime(writtenAtMs) },
+  // Without its milliseconds, this time would make `--at` find the version before.
+  { title: "written", cell: ({ writtenAtMs }) => isoTime(writtenAtMs)?.replace("T", " ") ?? "-" },
   { title: "by", cell: ({ by }) => by },
 ];
 

@@ -11,6 +11,7 @@ import { isMoving } from "../../core/register/file-id.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
+import { MountError } from "./errors.ts";
 import type { MountOptions } from "./types.ts";
 import { VERSIONS_NAME, VersionsView } from "./versions-view.ts";
 import { type FindOptions, type Found, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
@@ -124,16 +125,20 @@ export class FilesView implements View {
       const count = isListed ? 1 : await this.#catalogue.count(directory, 1);
       return count === undefined ? isListed === undefined : count > 0;
     }
-    for await (const { path, past } of this.#client.past(directory, atMs))
-      if (past !== undefined && path !== directory) return true;
+    const listing = this.#client.past(directory, atMs);
+    for await (const { path, past, isDropped } of listing)
+      if ((past !== undefined || isDropped) && path !== directory) return true;
+    if (listing.incomplete !== "")
+      throw new MountError("EIO", `the listing of ${directory} is incomplete: ${listing.incomplete}`);
     return false;
   }
 
   async #version(name: Path): Promise<Version | undefined> {
     const { atMs } = this.#options;
     if (atMs === undefined) return await this.#client.head(name);
-    const { version, isDropped } = await this.#client.versionAtTime(name, atMs);
+    const { version, isDropped, isUncertain } = await this.#client.versionAtTime(name, atMs);
     if (isDropped) this.#log.warn("left out, because its version of that time is not kept any more", { path: name });
+    if (isUncertain) this.#log.warn("a version that is no longer kept may have been current at that time", { path: name });
     return version;
   }
 }

@@ -1,4 +1,5 @@
 import type { Client } from "../../client/connect.ts";
+import { missingThen } from "../../client/files/past.ts";
 import type { GetOptions, PutOptions } from "../../client/types.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -18,13 +19,19 @@ import { carried, headerChanges, type Properties, updateFor } from "./properties
 import type { Obstacle, OnFailure, Read, TreeItem, TreeSide } from "./side.ts";
 import { getRow, putRow } from "./transfer-rows.ts";
 
+interface PastTime {
+  readonly atMs: number;
+  /** Reports a file whose version of that time may be gone. */
+  sayUncertain(path: Path): Promise<void>;
+}
+
 export interface ClusterSideOptions {
   /** By default, nothing is ignored. */
   readonly ignored?: Ignored;
   readonly get?: GetOptions;
   readonly put?: PutOptions;
   /** Read everything as it was at this time. */
-  readonly atMs?: number;
+  readonly moment?: PastTime;
   /** Refuses to give a file and a directory the same name (collisions.ts). */
   readonly refusesCollisions?: boolean;
   /** Fail if the root of the tree is a file. */
@@ -67,19 +74,28 @@ export class ClusterSide implements TreeSide {
     return this.#root === ROOT || (await this.#client.names(markerOf(this.#root), { limit: 1 })).entries.length > 0;
   }
 
-  async *items(failed: OnFailure): AsyncIterable<TreeItem> {
-    const { atMs, ignored } = this.#options;
-    if (atMs === undefined) return yield* this.#present();
-    for await (const { path, past, isDropped } of this.#client.past(this.#root, atMs)) {
-      if (isDropped) failed(path, new QdfsError("NOT_FOUND", "the version of that time is no longer kept", { path }));
-      if (past === undefined || path === markerOf(this.#root)) continue;
-      const item = this.#itemOf(past);
-      if (ignored?.(item) !== true) yield item;
-    }
+  items(failed: OnFailure): AsyncIterable<TreeItem> {
+    const { moment } = this.#options;
+    const top = { name: "", kind: "directory", location: this.#root, sizeBytes: 0, modifiedAtMs: 0 } as const;
+    return moment === undefined ? this.#present(top) : this.#past(top, moment, failed);
   }
 
-  async *#present(): AsyncIterable<TreeItem> {
-    const top = { name: "", kind: "directory", location: this.#root, sizeBytes: 0, modifiedAtMs: 0 } as const;
+  async *#past(top: TreeItem, moment: PastTime, failed: OnFailure): AsyncIterable<TreeItem> {
+    const listing = this.#client.past(this.#root, moment.atMs);
+    let isEmpty = true;
+    for await (const { path, past, isDropped, isUncertain } of listing) {
+      if (isDropped) failed(path, missingThen(path, true));
+      if (isUncertain) await moment.sayUncertain(path);
+      if (past === undefined) continue;
+      isEmpty = false;
+      const item = path === markerOf(this.#root) ? { ...top, version: past.version } : this.#itemOf(past);
+      if (this.#options.ignored?.(item) !== true) yield item;
+    }
+    this.#incomplete ||= listing.incomplete;
+    if (isEmpty && this.#root !== ROOT && listing.incomplete === "") throw missingThen(this.#root, false);
+  }
+
+  async *#present(top: TreeItem): AsyncIterable<TreeItem> {
     const listing = this.#client.list(this.#root, { recursive: true });
     let isEmpty = true;
     for await (const entry of listing) {
@@ -145,7 +161,7 @@ export class ClusterSide implements TreeSide {
   }
 
   async read<Result>({ location, kind, version: found }: TreeItem, work: (read: Read) => Promise<Result>): Promise<Result> {
-    const version = this.#options.atMs === undefined ? 0 : found;
+    const version = this.#options.moment === undefined ? 0 : found;
     if (kind === "directory") {
       const attributes = location === ROOT ? undefined : await this.#current(markerOf(location), version);
       return await work({ attributes, properties: attributes, content: new Uint8Array() });

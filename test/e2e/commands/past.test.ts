@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { LONG } from "../../support/long.ts";
 import { PATIENCE_MS, scratch, startSmallCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -59,4 +60,56 @@ test("a single version can be deleted for good", async () => {
   expect((await cluster.run(["rm", "--discard", "2", "/notes"])).exit).toBe(3);
   await cluster.ok(["rm", "--discard", "3", "/notes"]);
   expect((await cluster.ok(["cat", "/notes"])).stdout.toString()).toBe("first");
+});
+
+const pathsOf = async (...args: string[]) => (await cluster.rows<{ path: string }>(args)).map(({ path }) => path);
+const textOf = async (...args: string[]) => (await cluster.ok(args)).stdout.toString();
+
+test.if(LONG)("patterns, and whether a name is a file or a directory, refer to the time of --at", async () => {
+  for (const name of ["a.txt", "dir/b", "file"]) await put(`/then/${name}`, name);
+  const at = `--at=${new Date().toISOString()}`;
+  await cluster.ok(["rm", "-r", "/then"]);
+  for (const name of ["new.txt", "dir", "file/c", "later/d"]) await put(`/then/${name}`, "new");
+  expect(await pathsOf("ls", at, "/then/*.txt")).toEqual(["/then/a.txt"]);
+  expect(await pathsOf("ls", at, "/then/dir", "/then/file")).toEqual(["/then/dir/b", "/then/file"]);
+  expect(await textOf("get", at, "/then/*.txt", "-")).toBe("a.txt");
+  expect((await cluster.run(["ls", at, "/then/later"])).exit).toBe(3);
+  expect((await cluster.run(["get", at, "/then/dir", "-"])).stderr).toContain("use -r");
+  expect((await cluster.run(["get", at, "/then/a.txt@1", "-"])).stderr).toContain("either a version or --at");
+
+  expect((await cluster.ok(["cp", "-r", at, "/then", "/copy"])).stderr).toContain("may be missing");
+  await cluster.ok(["cp", at, "/then/file", "/copy/single"]);
+  await cluster.ok(["cp", "-r", at, "/then/dir", "/copy/sub"]);
+  expect(await pathsOf("ls", "-r", "/copy")).toEqual(["/copy/a.txt", "/copy/dir/b", "/copy/file", "/copy/single", "/copy/sub/b"]);
+  expect(await textOf("cat", "/copy/single", "/copy/sub/b")).toBe("filedir/b");
+  expect(await pathsOf("restore", at, "/then/*.txt")).toEqual(["/then/a.txt"]);
+});
+
+test.if(LONG)("the time that `versions` prints finds that version, and its loss is reported", async () => {
+  for (const text of ["one", "two", "three"]) await put("/gap", text);
+  const [, at = ""] = /@2 .*(\d{4}-\S+ \S+Z)/.exec(await textOf("versions", "/gap")) ?? [];
+  expect(await textOf("get", "--at", at, "/gap", "-")).toBe("two");
+  await cluster.ok(["rm", "--discard", "2", "/gap"]);
+  expect((await cluster.ok(["get", "--at", at, "/gap", "-"])).stderr).toContain("may have had another version");
+});
+
+test.if(LONG)("an undo changes nothing in a dry run, and deletes nothing after a failure", async () => {
+  await put("/undo/a", "old");
+  const undo = ["restore", "-r", "--at", new Date().toISOString(), "--delete", "/undo"];
+  for (const name of ["a", "b"]) await put(`/undo/${name}`, "new");
+  expect(await textOf(...undo, "--dry-run")).toBe("would restore /undo/a@1\nwould delete /undo/b\n");
+  await cluster.ok(["rm", "--discard", "1", "/undo/a"]);
+  expect(await cluster.run(undo)).toMatchObject({ exit: 3, stderr: expect.stringContaining("nothing is deleted") });
+  expect(await textOf("cat", "/undo/a", "/undo/b")).toBe("newnew");
+  expect((await cluster.run([...undo, "--force"])).exit).toBe(3);
+  expect(await pathsOf("ls", "/undo")).toEqual(["/undo/a"]);
+});
+
+test.if(LONG)("an undo spares a renamed file whose old name was purged", async () => {
+  await put("/renamed/a", "only copy");
+  const undo = ["restore", "-r", "--at", new Date().toISOString(), "--delete", "/renamed"];
+  await cluster.ok(["mv", "/renamed/a", "/renamed/b"]);
+  await cluster.ok(["purge", "/renamed"]);
+  expect((await cluster.run(undo)).stderr).toContain("not deleted, because it seems to have been moved here");
+  expect(await pathsOf("ls", "/renamed")).toEqual(["/renamed/b"]);
 });

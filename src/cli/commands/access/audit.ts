@@ -8,7 +8,7 @@ import { oneLine } from "../../../core/base/text.ts";
 import { formatMany, formatTime } from "../../../core/base/units.ts";
 import { readLines } from "../../../host/local/line-file.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { parseMoment } from "../../flags/at-flag.ts";
+import { checkMoment, parseMoment } from "../../flags/at-flag.ts";
 import type { Output } from "../../output/output.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
 
@@ -49,8 +49,9 @@ class AuditShowCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const { who } = this;
     const prefix = this.prefix === undefined ? undefined : parseDirectoryPath(this.prefix);
-    const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since"));
+    checkMoment(this.since, "--since");
     await this.withClient(async (client) => {
+      const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since", await client.freshTimeMs()));
       const entries = client.audit(sinceMs, (server, { message }) =>
         output.warning(`the audit log of ${server} is missing: ${message}`, { server, message }),
       );

@@ -1,10 +1,16 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import type { FoundFile } from "../../../client/files/get.ts";
+import type { PutResult } from "../../../client/types.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
+import { atFlag } from "../../flags/at-flag.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import { followed } from "../../locations/links.ts";
+import type { Moment } from "../../locations/moment.ts";
 import { onFile, type TypedFile } from "../../locations/typed-files.ts";
+
+const FOR_DIRECTORIES = "use -r to copy it with everything below";
 
 export class CpCommand extends TwoPathsCommand {
   static override paths = [["cp"]];
@@ -14,22 +20,30 @@ export class CpCommand extends TwoPathsCommand {
       ends with / or is a directory, the copy goes into it under the name of A.
 
       With -r, symbolic links are copied as links. Without it, their targets are copied, and A@3 means version 3.
+
+      With --at, it copies A as it was at that time, without public ACLs. The copy stays when the old versions of A expire.
     `,
     examples: [
       ["Copy to another name", "$0 cp /report.pdf /report-2024.pdf"],
       ["Copy into another directory", "$0 cp /report.pdf /archive/"],
       ["Copy an earlier version", "$0 cp /report.pdf@3 /report-draft.pdf"],
       ["Copy a whole directory", "$0 cp -r /photos /photos-2024"],
+      ["Keep a directory as it was two hours ago", "$0 cp -r --at 2h /photos /photos-before"],
     ],
   });
 
   readonly recursive = Option.Boolean("-r,-R,-a,--recursive", false, {
     description: "copy directories recursively",
   });
+  readonly at = atFlag("A");
   readonly habitual = habitualFlag("-p,--preserve");
 
   protected override get refusesDirectory() {
-    return this.recursive ? undefined : "use -r to copy it with everything below";
+    return this.recursive ? undefined : FOR_DIRECTORIES;
+  }
+
+  protected override get typedMoment(): string | undefined {
+    return this.at;
   }
 
   protected override get takesVersions() {
@@ -37,9 +51,22 @@ export class CpCommand extends TwoPathsCommand {
   }
 
   protected override async carry(client: Client, { path: from, version }: TypedFile, to: Path, by: string) {
+    if (this.moment) return await this.#copyPast(this.moment, { path: from, version }, to, by);
     if (this.recursive) return await client.copy(from, to, { by });
     const named = await client.get(from, { version });
     const source = await followed(named, (path) => onFile(client, path, () => client.get(path)));
     return await client.copy(source.path, to, { by, version: source === named ? version : 0 });
+  }
+
+  async #copyPast(moment: Moment, from: TypedFile, to: Path, by: string): Promise<PutResult> {
+    const { privateCopyOf } = await import("../../../frontends/past/old-version.ts");
+    const { client } = moment.store;
+    const named = await moment.file(from, FOR_DIRECTORIES);
+    if (this.recursive) return await client.copy(named.path, to, { by, ...privateCopyOf(named.stored) });
+    const get = ({ path, version }: TypedFile): Promise<FoundFile> => client.get(path, { version });
+    const source = await followed(await get(named), async (path) =>
+      get(await moment.file({ path, version: 0 }, FOR_DIRECTORIES)),
+    );
+    return await client.copy(source.path, to, { by, ...privateCopyOf(source.version) });
   }
 }

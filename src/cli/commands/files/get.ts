@@ -14,8 +14,10 @@ import { locationBelow } from "../../../host/local/local-tree.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
 import { LocalSide } from "../../../host/sync/local-side.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
+import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { consistencyFlag, habitualFlag, parseConsistency, parseRange } from "../../flags/options.ts";
+import type { Moment } from "../../locations/moment.ts";
+import { openMoment } from "../../locations/open-moment.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { forEachItem } from "../../output/batch-report.ts";
 import type { Output } from "../../output/output.ts";
@@ -99,17 +101,17 @@ export class GetCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", `${this.local} is not a directory: for several files, write a / at its end`);
     };
     requireInto(this.files.length);
-    const atMs = this.at === undefined ? undefined : parseMoment(this.at);
+    checkMoment(this.at);
     return await this.withClient(async (client) => {
-      if (atMs !== undefined) sayMoment(output, client, atMs);
-      const files = await expanded(client, wanted);
+      const moment = await openMoment(client, output, this.at);
+      const files = await expanded(client, wanted, moment && ((directory) => moment.names(directory)));
       requireInto(files.length);
       if (!this.hasTarget) this.#checkDefaultTargets(output, files);
       if (this.recursive) {
-        return await this.#getTrees(client, output, files, { get: options, atMs });
+        return await this.#getTrees(client, output, files, { get: options, moment });
       }
       const { keepsExisting } = this;
-      const single = new SingleFiles(client, output, { ...options, atMs, keepsExisting, instead: FOR_DIRECTORIES });
+      const single = new SingleFiles(client, output, { ...options, moment, keepsExisting, instead: FOR_DIRECTORIES });
       return this.local === "-" || isStandardOutput(this.local)
         ? await forEachItem(output, files, (file) => single.print(file))
         : await single.save(files, this.local, isInto);
@@ -130,7 +132,7 @@ export class GetCommand extends ClientCommand {
     client: Client,
     output: Output,
     trees: readonly { readonly path: Path }[],
-    options: ClusterSideOptions,
+    options: ClusterSideOptions & { readonly moment: Moment | undefined },
   ): Promise<Exit> {
     const keepsNames = this.local.endsWith("/") || trees.length > 1;
     const taken = new TakenNames(this.local);
@@ -147,7 +149,8 @@ export class GetCommand extends ClientCommand {
       };
       const sideOf = (directory: Path) => new ClusterSide(client, directory, options);
       await refuseCommonFiles(sideOf(path), earlier.map(sideOf));
-      await (sources.has(name) ? copy() : taken.take(name, copy));
+      const get = (): Promise<void> => (sources.has(name) ? copy() : taken.take(name, copy));
+      await (options.moment?.reading(path, get) ?? get());
     });
   }
 }

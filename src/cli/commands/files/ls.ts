@@ -1,9 +1,10 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import { missingThen } from "../../../client/files/past.ts";
 import type { ListOptions, WatchEvent } from "../../../client/types.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
-import { parseDirectoryPath, parseName } from "../../../core/base/path.ts";
+import { parseDirectoryPath, parseName, ROOT } from "../../../core/base/path.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
 import { segmentsBelow } from "../../../core/base/relative-path.ts";
 import { lineOf } from "../../../core/base/table.ts";
@@ -13,8 +14,10 @@ import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
 import type { ListEntry } from "../../../core/wire/messages.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
+import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { habitualFlag, parseConsistency, watchFlag } from "../../flags/options.ts";
+import type { Moment } from "../../locations/moment.ts";
+import { openMoment } from "../../locations/open-moment.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
 import { BatchReport, forEachItem } from "../../output/batch-report.ts";
 import { entryRow } from "../../output/file-rows.ts";
@@ -74,7 +77,7 @@ export class LsCommand extends ClientCommand {
     if (this.prefixes.some((text) => CURRENT_DIRECTORY.test(text)))
       output.notice(". stands for /, the top directory of the cluster");
     const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }));
-    const atMs = this.at === undefined ? undefined : parseMoment(this.at);
+    checkMoment(this.at);
     const options = this.#listOptions();
     if (this.at !== undefined && this.node !== undefined)
       throw new QdfsError("BAD_USAGE", "--node shows what a DataNode holds now, so it cannot be combined with --at");
@@ -87,10 +90,11 @@ export class LsCommand extends ClientCommand {
         await this.#watch(client, output, only.path, options);
         return Exit.DONE;
       }
-      if (atMs !== undefined) sayMoment(output, client, atMs);
-      return await forEachItem(output, await expanded(client, wanted), async ({ path }) => {
-        if (atMs === undefined) await this.#list(client, output, path, options);
-        else await this.#listPast(client, output, path, atMs, options);
+      const moment = await openMoment(client, output, this.at);
+      const found = await expanded(client, wanted, moment && ((directory) => moment.names(directory)));
+      return await forEachItem(output, found, async ({ path }) => {
+        if (moment === undefined) await this.#list(client, output, path, options);
+        else await moment.reading(path, () => this.#listPast(client, output, path, moment, options));
       });
     });
   }
@@ -152,21 +156,24 @@ export class LsCommand extends ClientCommand {
     return this.long ? lineOf(entry, ENTRY_COLUMNS) : formatEntryPath(entry);
   }
 
-  async #listPast(client: Client, output: Output, prefix: Path, atMs: number, options: ListOptions): Promise<void> {
+  async #listPast(client: Client, output: Output, prefix: Path, moment: Moment, options: ListOptions): Promise<void> {
     const report = new BatchReport(output);
     let isEmpty = true;
+    const listing = client.past(prefix, moment.atMs);
     const then = async function* (): AsyncIterable<ListEntry> {
-      for await (const { path, past, isDropped } of client.past(prefix, atMs)) {
-        isEmpty = false;
-        if (isDropped) report.fail(path, new QdfsError("NOT_FOUND", "the version of that time is no longer kept", { path }));
+      for await (const { path, past, isDropped, isUncertain } of listing) {
+        isEmpty &&= past === undefined;
+        if (isDropped) report.fail(path, missingThen(path, true));
+        if (isUncertain) await moment.sayUncertain(path);
         if (past !== undefined && path !== markerOf(prefix)) yield past;
       }
     };
     const { after = "", limit } = options;
     const entries = entriesAfter(after, this.recursive ? then() : direct(prefix, then()));
     await this.#print(output, this.newestFirst ? newest(entries, limit) : firstOf(entries, limit));
-    if (isEmpty) await refuseMissing(client, prefix);
+    sayIncomplete(output, listing);
     report.finish();
+    if (isEmpty && prefix !== ROOT) throw missingThen(prefix, false);
   }
 
   async #print(output: Output, entries: AsyncIterable<ListEntry>): Promise<number> {

@@ -4,7 +4,7 @@ import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { formatRoundSize, parseAddresses, parseCount, parseSize } from "../../../core/base/units.ts";
 import { secretOfFlag } from "../../../host/local/small-file.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { atFlag, parseMoment } from "../../flags/at-flag.ts";
+import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { cacheSizeOption, parseCacheSize } from "../../flags/cache-size-flag.ts";
 import { logFormatOption } from "../../flags/log-format-flag.ts";
 import { supernodeFileOption } from "../../flags/supernode-flags.ts";
@@ -115,6 +115,7 @@ export class MountCommand extends ClientCommand {
 
   #settings(): MountSettings {
     const root = parseDirectoryPath(this.directory);
+    checkMoment(this.at);
     const spoolBytes = parseSize(this.spoolSize);
     if (spoolBytes < SPOOL_BYTES_MIN)
       throw new QdfsError("BAD_USAGE", `--spool-size must be at least ${formatRoundSize(SPOOL_BYTES_MIN)}`);
@@ -125,7 +126,7 @@ export class MountCommand extends ClientCommand {
       mountpoint: this.mountpoint,
       source: this.fsname || `${this.cluster ?? "qdfs"}:${root}`,
       isReadOnly: this.readOnly || this.at !== undefined,
-      atMs: this.at === undefined ? undefined : parseMoment(this.at),
+      at: this.at,
       hasVersions: !this.noVersions,
       sharesLocks: !this.localLocks,
       allowsOthers: this.allowOther,

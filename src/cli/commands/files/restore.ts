@@ -1,21 +1,19 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import type { PastFile } from "../../../client/files/past.ts";
 import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
-import { parseDirectoryPath, parseName, parseVersionedPath, typedName } from "../../../core/base/path.ts";
+import { parseDirectoryPath, parseName, parseVersionedPath } from "../../../core/base/path.ts";
 import { directoriesAbove, isMarker } from "../../../core/base/register-name.ts";
-import { formatFiles, isoTime } from "../../../core/base/units.ts";
-import type { ListEntry } from "../../../core/wire/messages.ts";
+import { formatFiles } from "../../../core/base/units.ts";
 import { author } from "../../../host/local/author.ts";
-import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { atFlag, parseMoment, sayMoment } from "../../flags/at-flag.ts";
+import { atFlag, checkMoment } from "../../flags/at-flag.ts";
+import { openMoment } from "../../locations/open-moment.ts";
 import { expanded, typedItems } from "../../locations/patterns.ts";
-import { onVersion, type TypedFile, versionAtTime } from "../../locations/typed-files.ts";
+import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete } from "../../output/output.ts";
-import { adviseIfInterrupted } from "../../process/signals.ts";
+import { attemptAny, Rollback, sayRestored } from "../../transfers/roll-back.ts";
 
 const FOR_DIRECTORIES = "use -r to restore everything below it";
 
@@ -28,7 +26,11 @@ export class RestoreCommand extends ClientCommand {
 
       With -r, it undeletes every deleted file below a directory. With -r and --at, it rolls every file below the directory back
       to that point in time. Files that were created later stay, unless you add --delete. To resume after an interruption, run
-      the same command again; --at must then be an absolute time.
+      the same command again; --at must then be an absolute time. A file that somebody writes meanwhile is left alone, and a
+      public ACL is not revived.
+
+      --delete deletes nothing unless everything was restored. It also spares each file that may be the only copy of one that
+      had another name then. --force accepts missing history and deletes such files, but still stops after other failures.
     `,
     examples: [
       ["List the versions", "$0 versions /notes.txt"],
@@ -36,6 +38,7 @@ export class RestoreCommand extends ClientCommand {
       ["Undelete a file", "$0 restore /draft.txt"],
       ["Undelete all files that match a pattern", "$0 restore '/photos/*.raw'"],
       ["Undelete a whole directory", "$0 restore -r /photos"],
+      ["Show what an undo would change", "$0 restore -r --at 2h --delete --dry-run /docs"],
       ["Undo everything from the last two hours", "$0 restore -r --at 2h --delete /docs"],
     ],
   });
@@ -43,26 +46,34 @@ export class RestoreCommand extends ClientCommand {
   readonly recursive = Option.Boolean("-r,--recursive", false, { description: "restore everything below a directory" });
   readonly at = atFlag("each file");
   readonly deletes = Option.Boolean("--delete", false, { description: "with -r and --at, delete files that did not exist then" });
+  readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "with --at, only print what would be done" });
+  readonly force = Option.Boolean("--force", false, { description: "with --delete, delete even if history is missing" });
   readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
 
   protected override readonly mutates = true;
 
   override async run(output: Output): Promise<Exit> {
-    const atMs = this.at === undefined ? undefined : parseMoment(this.at);
-    if (this.deletes && !(this.recursive && atMs !== undefined)) throw new QdfsError("BAD_USAGE", "--delete needs -r and --at");
-    if (this.recursive) return await this.#restoreTrees(output, atMs);
+    checkMoment(this.at);
+    if (this.deletes && !(this.recursive && this.at !== undefined))
+      throw new QdfsError("BAD_USAGE", "--delete needs -r and --at");
+    if (this.dryRun && this.at === undefined) throw new QdfsError("BAD_USAGE", "--dry-run needs --at");
+    if (this.force && !this.deletes) throw new QdfsError("BAD_USAGE", "--force needs --delete");
+    if (this.recursive) return await this.#restoreTrees(output);
     // The trash lists deleted directories, too, by the names of their markers.
     const wanted = typedItems(this.files, (text) =>
       isMarker(text) ? { path: parseName(text), version: 0 } : parseVersionedPath(text),
     );
     return await this.withClient(async (client) => {
-      const files = await expanded(client, wanted, (directory, _, { version }) =>
-        restorable(client, directory, version !== 0 || atMs !== undefined),
-      );
+      const moment = await openMoment(client, output, this.at);
+      if (moment !== undefined) {
+        const rollback = new Rollback(moment, output, this);
+        const found = await expanded(client, wanted, (directory) => moment.names(directory, { filesOnly: true }));
+        return await forEachItem(output, found, (file) => rollback.file(file, FOR_DIRECTORIES));
+      }
+      const files = await expanded(client, wanted, (directory, _, { version }) => restorable(client, directory, version !== 0));
       return await forEachItem(output, files, async ({ path, version }) => {
-        const then = atMs === undefined ? version : await versionAtTime(client, path, atMs, FOR_DIRECTORIES);
         try {
-          await restoreOne(client, output, { path, version: then });
+          await restoreOne(client, output, { path, version });
         } catch (error) {
           if (codeOf(error) !== "NOT_FOUND" || !(await isDeletedDirectory(client, path))) throw error;
           throw new QdfsError("BAD_USAGE", `${path} was a directory: ${FOR_DIRECTORIES}`, { path });
@@ -71,51 +82,20 @@ export class RestoreCommand extends ClientCommand {
     });
   }
 
-  async #restoreTrees(output: Output, atMs: number | undefined): Promise<Exit> {
+  async #restoreTrees(output: Output): Promise<Exit> {
     const wanted = typedItems(this.files, (text) => ({ path: parseDirectoryPath(text) }));
     return await this.withClient(async (client) => {
-      const report = new BatchReport(output);
-      if (atMs !== undefined) sayMoment(output, client, atMs);
-      const locations = (directory: Path) => withDirectories(restorable(client, directory, atMs !== undefined));
-      for (const { path: directory } of await expanded(client, wanted, locations)) {
-        if (atMs === undefined) await restoreTrash(client, output, report, directory);
-        else await this.#restoreTree(client, output, report, directory, atMs);
+      const moment = await openMoment(client, output, this.at);
+      if (moment !== undefined) {
+        const rollback = new Rollback(moment, output, this);
+        const found = await expanded(client, wanted, (directory) => moment.names(directory, { orNow: true }));
+        return await rollback.trees(found.map(({ path }) => path));
       }
+      const report = new BatchReport(output);
+      const locations = (directory: Path) => withDirectories(restorable(client, directory, false));
+      for (const { path } of await expanded(client, wanted, locations)) await restoreTrash(client, output, report, path);
       output.notice(`${formatFiles(report.done)} restored`);
       return report.finish();
-    });
-  }
-
-  async #restoreTree(client: Client, output: Output, report: BatchReport, directory: Path, atMs: number): Promise<void> {
-    let isEmpty = true;
-    // In a later run, `2h` would mean a different time.
-    adviseIfInterrupted(`run the same command with --at ${isoTime(atMs)} to continue`);
-    try {
-      await manyAtOnce(output, directory, client.past(directory, atMs), async (file) => {
-        isEmpty = false;
-        await this.#restorePast(client, output, report, file);
-      });
-    } finally {
-      adviseIfInterrupted(undefined);
-    }
-    if (isEmpty) await refuseMissing(client, directory);
-  }
-
-  async #restorePast(client: Client, output: Output, report: BatchReport, file: PastFile): Promise<void> {
-    const { path, past, now, isDropped } = file;
-    if (isDropped) return report.fail(path, new QdfsError("NOT_FOUND", "the version of that time is no longer kept", { path }));
-    if (past !== undefined && !isSame(past, now)) await restoreAny(client, output, report, { path, version: past.version });
-    if (
-      past !== undefined ||
-      now === undefined ||
-      !this.deletes ||
-      this.files.some((one) => path === `${parseDirectoryPath(one)}/`)
-    )
-      return;
-    await report.attemptDirectory(path, async () => {
-      await client.remove(path, { ifVersion: { version: now.version }, by: author() });
-      output.row({ path, deleted: true }, `${typedName(path)} deleted`);
-      return true;
     });
   }
 }
@@ -139,48 +119,16 @@ async function* withDirectories(paths: AsyncIterable<Path>): AsyncIterable<Path>
   }
 }
 
-function isSame(past: ListEntry, now: ListEntry | undefined): boolean {
-  const signature = ({ checksum, sizeBytes, modifiedAtMs, link }: ListEntry) =>
-    `${checksum} ${sizeBytes} ${modifiedAtMs} ${link}`;
-  return now !== undefined && signature(past) === signature(now);
-}
-
 async function restoreTrash(client: Client, output: Output, report: BatchReport, directory: Path): Promise<void> {
   const trash = client.trash(directory);
-  await manyAtOnce(output, directory, trash, ({ path }) => restoreAny(client, output, report, { path, version: 0 }));
+  await manyAtOnce(output, directory, trash, ({ path }) =>
+    attemptAny(report, path, () => restoreOne(client, output, { path, version: 0 })),
+  );
   sayIncomplete(output, trash);
   if (report.isEmpty) throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory });
 }
 
-/** Restores a file, or the marker of a directory, which does not count as a file. */
-async function restoreAny(client: Client, output: Output, report: BatchReport, file: TypedFile): Promise<void> {
-  const restoring = () => restoreOne(client, output, file);
-  if (!isMarker(file.path)) return await report.attempt(file.path, restoring);
-  await report.attemptDirectory(file.path, async () => {
-    await restoring();
-    return true;
-  });
-}
-
 async function restoreOne(client: Client, output: Output, file: TypedFile): Promise<void> {
   const restoring = ({ path, version }: TypedFile) => client.restore(path, version, { by: author() });
-  const { path, version, restored } = await onVersion(client, file, restoring, FOR_DIRECTORIES);
-  // The details of the new version are printed only with --json.
-  const versions = output.options.json ? await client.versions(path) : [];
-  const made = versions.find((candidate) => candidate.version === version);
-  output.row(
-    {
-      path,
-      version,
-      restored,
-      // Missing if so many newer versions were written meanwhile that this one is not kept any more.
-      ...(made && {
-        sizeBytes: made.sizeBytes,
-        modifiedAt: isoTime(made.modifiedAtMs),
-        deleted: made.tombstone,
-        by: made.by,
-      }),
-    },
-    `${typedName(path)}@${restored} → ${typedName(path)}@${version}`,
-  );
+  await sayRestored(client, output, await onVersion(client, file, restoring, FOR_DIRECTORIES));
 }

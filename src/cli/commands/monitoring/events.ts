@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
 import { eventLine, eventRow } from "../../../core/views/events.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { parseMoment } from "../../flags/at-flag.ts";
+import { checkMoment, parseMoment } from "../../flags/at-flag.ts";
 import { renewed } from "../../output/live.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -30,8 +30,9 @@ export class EventsCommand extends ClientCommand {
   readonly follow = Option.Boolean("--follow", false, { description: "wait for more events, until you press Ctrl-C" });
 
   override async run(output: Output): Promise<Exit> {
-    const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since"));
+    checkMoment(this.since, "--since");
     return await this.withClient(async (client) => {
+      const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since", await client.freshTimeMs()));
       let last = 0;
       const look = async () => await client.events({ after: last, sinceMs });
       const onTrouble = ({ message }: Error) => output.notice(`waiting: ${message}`);

@@ -1,0 +1,104 @@
+/** The time that a command has got with `--at`. It resolves names as of that time, and says what may be missing. */
+
+import { realRuntime } from "../../adapters/runtime/runtime.ts";
+import type { Client } from "../../client/connect.ts";
+import { missingThen } from "../../client/files/past.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { typedName } from "../../core/base/path.ts";
+import { directoriesAbove, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { formatTime } from "../../core/base/units.ts";
+import type { WindowClocks } from "../../core/cluster/retention/window.ts";
+import type { Version } from "../../core/wire/messages.ts";
+import { Buckets } from "../../frontends/buckets/buckets.ts";
+import { ambiguityOf, coverageOf, type PastStore } from "../../frontends/past/coverage.ts";
+import { parseMoment } from "../flags/at-flag.ts";
+import { type Output, sayIncomplete } from "../output/output.ts";
+import type { TypedFile } from "./typed-files.ts";
+
+export class Moment {
+  readonly atMs: number;
+  readonly clocks: WindowClocks;
+  readonly store: PastStore;
+  readonly #output: Output;
+  /** The doubts and paths that have been warned of. */
+  readonly #said = new Set<string>();
+
+  /** `text` is the value of `--at`. An age counts back from the cluster time. */
+  constructor(client: Client, output: Output, text: string, clocks: WindowClocks) {
+    const runtime = realRuntime("quiet");
+    this.atMs = parseMoment(text, "--at", clocks.fastestMs);
+    this.clocks = clocks;
+    this.store = { client, runtime, buckets: new Buckets(client, runtime) };
+    this.#output = output;
+    output.notice(`as it was at ${formatTime(this.atMs)}`);
+  }
+
+  /** Warns unless the past of the directory is exact. Returns whether it is. */
+  async check(directory: Path, clocks: WindowClocks = this.clocks): Promise<boolean> {
+    const { doubt } = await coverageOf(this.store, markerOf(directory), this.atMs, clocks);
+    this.#sayDoubt(doubt);
+    return doubt === "";
+  }
+
+  /** Runs work that reads the past of a directory. The window is checked before and after, because it can shrink meanwhile. */
+  async reading(directory: Path, work: () => Promise<void>): Promise<void> {
+    const isExact = await this.check(directory);
+    await work();
+    if (isExact) await this.check(directory, await this.store.client.clocks());
+  }
+
+  #sayDoubt(doubt: string): void {
+    if (doubt === "" || this.#said.has(doubt)) return;
+    this.#said.add(doubt);
+    this.#output.warning(`files or versions of that time may be missing: ${doubt}`, { inexact: doubt });
+  }
+
+  /** Call this for a file whose history has a gap. Inside a window, the gap is older than the window, and so is harmless. */
+  async sayUncertain(path: Path): Promise<void> {
+    if (this.#said.has(path)) return;
+    this.#said.add(path);
+    if ((await coverageOf(this.store, path, this.atMs, this.clocks)).doubt === "") return;
+    this.#output.warning(`${typedName(path)} may have had another version then, which is no longer kept`, { uncertain: path });
+  }
+
+  /** The candidates for patterns: the files and directories of that time. With `orNow`, those of today count, too. */
+  async *names(directory: Path, { orNow = false, filesOnly = false } = {}): AsyncIterable<Path> {
+    await this.check(directory);
+    const listing = this.store.client.past(directory, this.atMs);
+    for await (const { path, past, now, isDropped } of listing) {
+      if (past === undefined && !isDropped && !(orNow && now !== undefined)) continue;
+      if (filesOnly) yield path;
+      else yield* [...directoriesAbove(path), unmarked(path)].filter((name) => name.length > directory.length);
+    }
+    sayIncomplete(this.#output, listing);
+  }
+
+  /** A file hides a directory of the same name. */
+  async wasOnlyDirectory(path: Path): Promise<boolean> {
+    return (await this.store.client.versionAtTime(path, this.atMs)).version === undefined && (await this.#wasDirectory(path));
+  }
+
+  async #wasDirectory(directory: Path): Promise<boolean> {
+    for await (const { path, past, isDropped } of this.store.client.past(directory, this.atMs))
+      if ((past !== undefined || isDropped) && path.startsWith(markerOf(directory))) return true;
+    return false;
+  }
+
+  /**
+   * The version that a file had. `PATH@3` can only be a literal name here. `instead` is the advice if the path was a directory.
+   * @throws QdfsError NOT_FOUND, BAD_USAGE
+   */
+  async file(typed: TypedFile, instead: string): Promise<TypedFile & { readonly stored: Version }> {
+    const path = typed.version === 0 ? typed.path : `${typed.path}@${typed.version}`;
+    this.#sayDoubt(ambiguityOf(this.clocks, this.atMs) ?? "");
+    const { version, isDropped, isUncertain } = await this.store.client.versionAtTime(path, this.atMs);
+    if (isUncertain) await this.sayUncertain(path);
+    if (version !== undefined) return { path, version: version.version, stored: version };
+    if (typed.version !== 0 && !isDropped) throw new QdfsError("BAD_USAGE", `${path}: give either a version or --at`, { path });
+    if (await this.#wasDirectory(path).catch(ignoreFailure))
+      throw new QdfsError("BAD_USAGE", `${path} is a directory at that time: ${instead}`, { path });
+    await this.check(path);
+    throw missingThen(path, isDropped);
+  }
+}

@@ -1,0 +1,10 @@
+import type { Client } from "../../client/connect.ts";
+import type { Output } from "../output/output.ts";
+import type { Moment } from "./moment.ts";
+
+/** Resolves the value of `--at`. The code for buckets is loaded only if the flag is given, so other commands start quickly. */
+export async function openMoment(client: Client, output: Output, text: string | undefined): Promise<Moment | undefined> {
+  if (text === undefined) return undefined;
+  const [loaded, clocks] = await Promise.all([import("./moment.ts"), client.clocks()]);
+  return new loaded.Moment(client, output, text, clocks);
+}
