@@ -1,6 +1,5 @@
 /** The time that a command has got with `--at`. It resolves names as of that time, and says what may be missing. */
 
-import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import type { Client } from "../../client/connect.ts";
 import { missingThen } from "../../client/files/past.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
@@ -25,8 +24,7 @@ export class Moment {
   readonly #said = new Set<string>();
 
   /** `text` is the value of `--at`. An age counts back from the cluster time. */
-  constructor(client: Client, output: Output, text: string, clocks: WindowClocks) {
-    const runtime = realRuntime("quiet");
+  constructor(client: Client, runtime: PastStore["runtime"], output: Output, text: string, clocks: WindowClocks) {
     this.atMs = parseMoment(text, "--at", clocks.fastestMs);
     this.clocks = clocks;
     this.store = { client, runtime, buckets: new Buckets(client, runtime) };

@@ -5,6 +5,10 @@ import type { Moment } from "./moment.ts";
 /** Resolves the value of `--at`. The code for buckets is loaded only if the flag is given, so other commands start quickly. */
 export async function openMoment(client: Client, output: Output, text: string | undefined): Promise<Moment | undefined> {
   if (text === undefined) return undefined;
-  const [loaded, clocks] = await Promise.all([import("./moment.ts"), client.clocks()]);
-  return new loaded.Moment(client, output, text, clocks);
+  const [loaded, { realRuntime }, clocks] = await Promise.all([
+    import("./moment.ts"),
+    import("../../adapters/runtime/runtime.ts"),
+    client.clocks(),
+  ]);
+  return new loaded.Moment(client, realRuntime("quiet"), output, text, clocks);
 }

@@ -14,6 +14,7 @@ import {
 import * as users from "./access/users.ts";
 import * as settings from "./buckets/bucket-settings.ts";
 import { bucketSizes, changeBucket, createBucket, listBuckets, oneBucket, removeBucket } from "./buckets/buckets.ts";
+import { keepPast, keptPast } from "./buckets/kept-past.ts";
 import { bucket, path, text } from "./buckets/query.ts";
 import { freeSpace, spaceOf, toCount } from "./buckets/space.ts";
 import {
@@ -57,6 +58,8 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["POST create-bucket", bucketCall("CreateBucket", createBucket)],
   ["POST change-bucket", perKeyCall((request) => changeBucket(request, bucket(request.query)))],
   ["POST remove-bucket", bucketCall("DeleteBucket", removeBucket)],
+  ["GET bucket-keep", operatorCall((request) => keptPast(request, bucket(request.query)))],
+  ["POST bucket-keep", operatorCall((request) => keepPast(request, bucket(request.query)))],
   ["GET lifecycle", bucketCall("GetLifecycleConfiguration", settings.lifecycleRules)],
   ["POST lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.putLifecycleRule)],
   ["POST remove-lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.removeLifecycleRule)],

@@ -20,6 +20,12 @@ export interface RightsCase {
 
 const file = { path: "/photos/a.txt" };
 const folder = { path: "/photos/dir" };
+const justNow = {
+  ...folder,
+  get at() {
+    return `${Date.now() - 2}`;
+  },
+};
 const upload = { path: "/photos/large", upload: "0123456789abcdef" };
 
 /** A call has several cases if its rights depend on what it is asked. */
@@ -69,6 +75,14 @@ const FILE_CASES: Cases = {
   },
   "POST restore-files": { needs: ["DeleteObject", "GetObjectVersion", "PutObject"], body: [{ path: "/photos/gone.txt" }] },
   "POST purge-files": { needs: ["DeleteObjectVersion"], body: [{ path: "/photos/gone.txt", version: 1 }] },
+  "GET past": { needs: ["ListBucketVersions", "DeleteObject"], query: justNow },
+  "GET rollback": { needs: ["ListBucketVersions", "DeleteObject"], query: justNow },
+  "POST rollback-files": {
+    needs: ["DeleteObject", "GetObjectVersion", "PutObject"],
+    query: justNow,
+    body: [{ ...file, version: 1 }],
+  },
+  "POST remove-unchanged-files": { needs: ["DeleteObject"], body: [{ ...file, version: 1 }] },
   "GET sharing": { needs: "session" },
   "POST link": { needs: ["GetObject"], query: file, body: "endpoint=http://s3.example.com&ttl=1h" },
 };
@@ -82,6 +96,8 @@ const BUCKET_CASES: Cases = {
   "GET bucket-sizes": { needs: ["ListAllMyBuckets"] },
   "GET space": { needs: ["ListBucket"], query: folder },
   "POST free-space": { needs: "operator", query: { ...settings, trash: "" } },
+  "GET bucket-keep": { needs: "operator", query: settings },
+  "POST bucket-keep": { needs: "operator", query: settings, body: { keep: "off" } },
   "GET bucket": { needs: ["ListBucket"], query: { name: "photos" } },
   "POST create-bucket": { needs: ["CreateBucket"], query: { name: "fresh" } },
   "POST change-bucket": [

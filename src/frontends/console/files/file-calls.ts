@@ -16,6 +16,7 @@ import { downloadZip, prepareZip } from "./archive.ts";
 import { setLegalHold, setTags } from "./file-attributes.ts";
 import { createFolder, move, remove, requireNoBucket, restore } from "./file-changes.ts";
 import { copies, details, ENTRIES_MAX, folder, folderRights, namesIn, type Page, tree, visibleVersions } from "./files.ts";
+import { pastFolder, previewRollback, removeUnchanged, rollBack } from "./past.ts";
 import { purge, trash } from "./trash.ts";
 import { abortUpload, completeUpload, put, putPart } from "./uploads.ts";
 
@@ -79,6 +80,19 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
   ["POST move-files", batchCall((request, item) => move(request, item.path, required(item.to, "to")))],
   ["POST restore-files", batchCall((request, item) => restore(request, item.path, 0))],
   ["POST purge-files", batchCall((request, item) => purge(request, item.path, required(item.version, "version")))],
+  [
+    "GET past",
+    perKeyCall((request) => pastFolder(request, path(request.query), count(request.query, "at"), page(request.query))),
+  ],
+  ["GET rollback", perKeyCall((request) => previewRollback(request, path(request.query), count(request.query, "at")))],
+  [
+    "POST rollback-files",
+    batchCall((request, item) => rollBack(request, item.path, required(item.version, "version"), count(request.query, "at"))),
+  ],
+  [
+    "POST remove-unchanged-files",
+    batchCall((request, item) => removeUnchanged(request, item.path, required(item.version, "version"))),
+  ],
 ];
 
 type FileHandler = (request: ConsoleRequest, file: string) => Promise<object>;

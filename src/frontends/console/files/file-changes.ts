@@ -113,7 +113,7 @@ export async function restore(unchecked: UncheckedRequest, path: string, version
 }
 
 /** A moved or restored version keeps its tags and its public ACL, so the caller needs the rights to set them. */
-async function permitInherited(
+export async function permitInherited(
   request: ConsoleRequest,
   source: FileVersion,
   from: { readonly path: string; readonly version: number },
@@ -129,7 +129,7 @@ async function permitInherited(
 }
 
 /** A moved or restored version has no lock, so it gets the default retention of its bucket afterwards. */
-async function applyDefaultLock(
+export async function applyDefaultLock(
   request: ConsoleRequest,
   write: ObjectWrite,
   { path, version, random }: VersionId & { readonly path: string },

@@ -76,7 +76,7 @@ export interface BatchItem {
   readonly path: string;
   /** For a move, the new name. */
   readonly to?: string;
-  /** For a purge, the version that the trash has listed. */
+  /** For a purge, the version that the trash has listed. For a rollback, the one that its preview has listed. */
   readonly version?: number;
 }
 

@@ -73,7 +73,7 @@ function useLook(): () => Promise<Look> {
 }
 
 /** For each view without a link in the sidebar, the view whose link is highlighted instead. */
-const BELOW: Readonly<Record<string, string>> = { file: "files", trash: "files", explain: "files" };
+const BELOW: Readonly<Record<string, string>> = { file: "files", trash: "files", past: "files", explain: "files" };
 
 /** An address that somebody has typed may have a bare percent sign. */
 function decoded(part: string): string {

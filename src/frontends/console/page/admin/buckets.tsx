@@ -13,6 +13,7 @@ import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
 import { PublicMarks, PublicUrl, publishingOf } from "../sharing/public.tsx";
+import { PastSection } from "./bucket-past.tsx";
 import { PolicySection, RetentionSection } from "./bucket-protection.tsx";
 import { CorsSection, LifecycleSection, NotificationSection } from "./bucket-rules.tsx";
 import { SpaceSection } from "./bucket-space.tsx";
@@ -94,6 +95,7 @@ export function Buckets() {
 
 export function OneBucket({ name }: { readonly name: string }) {
   const { answer: bucket, failure, again, atMs } = useAnswer(name, () => ask<MeasuredBucket>("bucket", { name }));
+  const { isOperator } = useSession();
   const may = (action: SettingAction): boolean => bucket?.allowed.includes(action) === true;
   const remove = async (): Promise<void> => {
     await post("remove-bucket", { name });
@@ -115,6 +117,7 @@ export function OneBucket({ name }: { readonly name: string }) {
         <div class="sections">
           <SpaceSection bucket={bucket} onChange={again} />
           <Settings bucket={bucket} onChange={again} />
+          {isOperator && <PastSection name={name} onChange={again} />}
           {may("GetLifecycleConfiguration") && <LifecycleSection name={name} mayChange={may("PutLifecycleConfiguration")} />}
           {may("GetBucketObjectLockConfiguration") && <RetentionSection bucket={bucket} />}
           {may("GetBucketCORS") && <CorsSection name={name} mayChange={may("PutBucketCORS")} />}

@@ -5,6 +5,11 @@ export function routeOf(view: string, path = ""): string {
   return `#/${view}${path.split("/").map(encodeURIComponent).join("/")}`;
 }
 
+/** The view of a folder as it was. Without a time, it asks for one. */
+export function pastRoute(directory: string, atMs = 0): string {
+  return routeOf(`past/${atMs}`, directory);
+}
+
 /** The directory that contains a file or a directory. One whose own name is empty, as in `a//b`, keeps its last "/". */
 export function directoryOf(path: string): string {
   return unmarked(path.slice(0, path.lastIndexOf("/", path.length - 2) + 1));

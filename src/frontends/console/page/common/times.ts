@@ -29,3 +29,8 @@ export function when(ms: number): string {
   if (isThisYear) return `${format(ms, { day: "numeric", month: "short" })}, ${time}`;
   return format(ms, { day: "numeric", month: "short", year: "numeric" });
 }
+
+/** `2026-12-01T09:00:00`, as a field for a date and time takes it. */
+export function localTime(ms: number): string {
+  return new Date(ms).toLocaleString("sv").replace(" ", "T");
+}

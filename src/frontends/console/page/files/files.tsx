@@ -13,7 +13,7 @@ import { Icon } from "../common/icons.tsx";
 import { NewBucket } from "../common/new-bucket.tsx";
 import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
-import { directoryOf, routeOf, titleOf } from "../common/routes.ts";
+import { directoryOf, pastRoute, routeOf, titleOf } from "../common/routes.ts";
 import { addressOf, post, reasonOf } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { FolderAccess } from "../sharing/access.tsx";
@@ -108,7 +108,7 @@ interface ToolsProps extends FolderProps {
 
 /** The search field and the buttons beside the folder's name. */
 function Tools({ directory, view: { search, searchFor, isLarge }, rights, onNewFolder, onUpload }: ToolsProps) {
-  const { mayCreateBuckets } = useSession();
+  const { isOperator, mayCreateBuckets } = useSession();
   const isRoot = directory === "/";
   const hint = isLarge ? "Search by prefix" : isRoot ? "Search buckets" : "Search this folder";
   return (
@@ -123,6 +123,11 @@ function Tools({ directory, view: { search, searchFor, isLarge }, rights, onNewF
       {rights.maySeeTrash && (
         <a class="button" href={routeOf("trash", directory)}>
           Trash
+        </a>
+      )}
+      {rights.maySeeTrash && !isRoot && (isOperator || rights.mayDelete) && (
+        <a class="button" href={pastRoute(directory)}>
+          History
         </a>
       )}
       {!isOutsideBuckets(directory) && <FolderAccess directory={directory} mayPublish={rights.mayPublish} />}

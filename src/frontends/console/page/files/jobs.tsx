@@ -11,7 +11,7 @@ import { filesChanged, Signal, useSignal, warnBeforeLeaving } from "../common/si
 const FAILURES_SHOWN_MAX = 100;
 
 export interface Task {
-  readonly call: "remove-files" | "move-files" | "restore-files" | "purge-files";
+  readonly call: "remove-files" | "move-files" | "restore-files" | "purge-files" | "rollback-files" | "remove-unchanged-files";
   readonly query?: Query;
   readonly items: readonly BatchItem[];
   /** As in "Deleting". */

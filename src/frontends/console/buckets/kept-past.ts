@@ -1,0 +1,24 @@
+/** The web console's form for `qdfs bucket set --keep`. */
+import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
+import { windowOf } from "../../../core/cluster/retention/window.ts";
+import { parseKeep } from "../../buckets/bucket-options.ts";
+import { Windows } from "../../buckets/windows.ts";
+import type { KeptPast } from "../models/past-model.ts";
+import type { ConsoleRequest } from "../requests/call.ts";
+import { atField, fieldsIn, parseField } from "../requests/fields.ts";
+
+export async function keptPast({ client, runtime, buckets }: ConsoleRequest, name: string): Promise<KeptPast> {
+  await buckets.requireCurrent(name);
+  const facts = await new Windows(client, runtime).facts(name);
+  const keepMs = isKeeping(facts.keep, client.timeMs()) ? (facts.keep?.forMs ?? 0) : 0;
+  return { keepMs, exactFromMs: windowOf(facts)?.fromMs ?? null };
+}
+
+export async function keepPast(request: ConsoleRequest, name: string): Promise<object> {
+  const { client, runtime, buckets, by } = request;
+  const { keep = "" } = await fieldsIn(request, ["keep"]);
+  const keepMs = parseField("keep", () => parseKeep(keep));
+  await atField("keep", new Windows(client, runtime, buckets).setKeep(name, keepMs, by));
+  await request.settingsChanged();
+  return {};
+}

@@ -1,0 +1,70 @@
+/** How long a bucket keeps its exact past. Only operators see this. */
+import { DAY_MS } from "../../../../core/base/units.ts";
+import type { KeptPast } from "../../models/past-model.ts";
+import { type Fields, Form, Input, type Question } from "../common/form.tsx";
+import { Failure, useNotice } from "../common/notice.tsx";
+import { pastRoute } from "../common/routes.ts";
+import { Section } from "../common/section.tsx";
+import { ask, post, useAnswer } from "../common/server.ts";
+import { when } from "../common/times.ts";
+
+const UNITS = Object.entries({ d: DAY_MS, h: 3_600_000, m: 60_000, s: 1_000 });
+
+const CHANGE: Question = {
+  title: "Change how long the past is kept?",
+  action: "Change",
+  undo: null,
+  children: (
+    <p>If the new period is shorter, the old versions and deleted files that it no longer covers can be lost for good.</p>
+  ),
+};
+
+/** The text is not rounded, so that saving it changes nothing. */
+function periodText(keepMs: number): string {
+  const [unit, unitMs] = UNITS.find(([, ms]) => keepMs % ms === 0) ?? ["ms", 1];
+  return keepMs === 0 ? "off" : `${keepMs / unitMs}${unit}`;
+}
+
+export function PastSection({ name, onChange }: { readonly name: string; readonly onChange: () => void }) {
+  const { answer, failure, again } = useAnswer(name, () => ask<KeptPast>("bucket-keep", { name }));
+  const [notice, say] = useNotice();
+  const period = periodText(answer?.keepMs ?? 0);
+  const save = async (fields: Fields): Promise<void> => {
+    say("");
+    if (fields.keep === period) return say("Nothing was changed.");
+    await post("bucket-keep", { name }, fields).finally(again);
+    onChange();
+    say("The period is saved.");
+  };
+  return (
+    <Section
+      heading="History"
+      about="The bucket can keep everything that is deleted or overwritten. No S3 request can remove it."
+    >
+      <Failure>{failure}</Failure>
+      {answer !== undefined && (
+        <>
+          <p>
+            {answer.exactFromMs === null ? "The past may have gaps." : `The past is exact since ${when(answer.exactFromMs)}.`}{" "}
+            <a href={pastRoute(`/${name}`)}>Browse the past</a>
+          </p>
+          <Form
+            key={period}
+            action="Save period"
+            onSubmit={save}
+            question={({ keep }) => (answer.keepMs > 0 && keep !== period ? CHANGE : undefined)}
+          >
+            <Input
+              label="Keep the past for"
+              name="keep"
+              first={period}
+              hint="A period such as 30d, or off. What is kept takes space, and counts toward the quota."
+              isRequired
+            />
+          </Form>
+        </>
+      )}
+      {notice}
+    </Section>
+  );
+}
