@@ -104,6 +104,13 @@ test("an ambiguous time and an incomplete listing are refused", async () => {
   expect((await root.call("GET rollback", { path: "/docs/none", at })).code).not.toBe("OK");
 });
 
+test("not even the root key can shorten the period for which the past is kept", async () => {
+  await served.buckets.create("kept", "test", false, { keep: { forMs: 7_200_000, isOwn: true } });
+  for (const keep of ["off", "1h"])
+    expect((await root.call("POST bucket-keep", { name: "kept" }, { keep })).text).toContain("shorten");
+  expect((await root.call("GET bucket-keep", { name: "kept" })).json.keepMs).toBe(7_200_000);
+});
+
 test.if(LONG && findBrowser("Chromium") !== undefined)("the page keeps, shows and restores the past of a bucket", async () => {
   await served.buckets.create("photos", "test");
   for (const name of ["cat.jpg", "notes.txt", "trip/beach.jpg"]) await put(`/photos/${name}`, name);

@@ -1,7 +1,7 @@
 /** How long a bucket keeps its exact past. Only operators see this. */
 import { DAY_MS } from "../../../../core/base/units.ts";
 import type { KeptPast } from "../../models/past-model.ts";
-import { type Fields, Form, Input, type Question } from "../common/form.tsx";
+import { type Fields, Form, Input } from "../common/form.tsx";
 import { Failure, useNotice } from "../common/notice.tsx";
 import { pastRoute } from "../common/routes.ts";
 import { Section } from "../common/section.tsx";
@@ -9,15 +9,6 @@ import { ask, post, useAnswer } from "../common/server.ts";
 import { when } from "../common/times.ts";
 
 const UNITS = Object.entries({ d: DAY_MS, h: 3_600_000, m: 60_000, s: 1_000 });
-
-const CHANGE: Question = {
-  title: "Change how long the past is kept?",
-  action: "Change",
-  undo: null,
-  children: (
-    <p>If the new period is shorter, the old versions and deleted files that it no longer covers can be lost for good.</p>
-  ),
-};
 
 /** The text is not rounded, so that saving it changes nothing. */
 function periodText(keepMs: number): string {
@@ -48,17 +39,12 @@ export function PastSection({ name, onChange }: { readonly name: string; readonl
             {answer.exactFromMs === null ? "The past may have gaps." : `The past is exact since ${when(answer.exactFromMs)}.`}{" "}
             <a href={pastRoute(`/${name}`)}>Browse the past</a>
           </p>
-          <Form
-            key={period}
-            action="Save period"
-            onSubmit={save}
-            question={({ keep }) => (answer.keepMs > 0 && keep !== period ? CHANGE : undefined)}
-          >
+          <Form key={period} action="Save period" onSubmit={save}>
             <Input
               label="Keep the past for"
               name="keep"
               first={period}
-              hint="A period such as 30d, or off. What is kept takes space, and counts toward the quota."
+              hint="A period such as 30d. What is kept counts toward the quota. Only the command line can shorten or end it."
               isRequired
             />
           </Form>

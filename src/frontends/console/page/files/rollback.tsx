@@ -42,7 +42,7 @@ export function RollbackDialog({ path, atMs, onClose }: RollbackProps) {
     <Confirmation
       title={title}
       action="Restore"
-      undo="To undo this, restore the folder to the present time."
+      undo="To undo this, restore the folder again, to a time just before this restore."
       onConfirm={confirm}
       onClose={onClose}
     >
