@@ -30,6 +30,7 @@ import type {
   ScrubReport,
   ScrubRequest,
 } from "../core/wire/messages.ts";
+import type { Workers } from "../core/workers/workers.ts";
 import { type Assembled, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow } from "./check-request.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
@@ -49,6 +50,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   /** Serves the bulk plane. */
   readonly bulk: BulkHandler;
   readonly repairs: Repairs;
+  readonly workers: Workers;
 
   constructor(given: DataNodeParts) {
     this.#given = given;
@@ -61,6 +63,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     const { bulk } = this.stripes;
     this.bulk = { ...bulk, putChunk: (...put) => this.#parts.garbage.autoPurge.admit(() => bulk.putChunk(...put)) };
     this.repairs = repairs;
+    this.workers = this.#parts.workers;
     maps.watch((map, before) => {
       given.onMap?.(map);
       given.supernodes.know(knownSuperNodes(given.store));

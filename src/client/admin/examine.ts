@@ -62,7 +62,7 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
     return known;
   };
   const status = await superNodes
-    .call((server) => server.status({ eventual: false, partitions: true }))
+    .call((server) => server.status({ eventual: false, partitions: true, workers: true }))
     .catch((error: unknown): StatusReply | undefined => {
       // If a SuperNode denies access, all servers will. That is a problem of our credentials, not of the cluster's health.
       if (codeOf(error) === undefined || codeOf(error) === "ACCESS_DENIED") throw error;

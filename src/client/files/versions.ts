@@ -15,7 +15,7 @@ import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 
-/** A sanity limit: a head that lists more archived versions is damaged. A hundred writes a second take over a year to reach it. */
+/** A sanity limit: a head that lists more archived versions is damaged. It allows 100 writes a second for a year. */
 const ARCHIVED_MAX = 2 ** 32;
 /** Only a discard that is running or was interrupted leaves a number without a register. A search gives up after so many. */
 const MISSING_MAX = 100_000;

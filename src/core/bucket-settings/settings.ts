@@ -236,7 +236,9 @@ const Stored = v.looseObject({
   hasImportedIds: maybe(v.literal(true)),
   importedFrom: maybe(v.string()),
   copyOf: maybe(v.string()),
-  keep: maybe(v.looseObject({ forMs: v.number(), endedAtMs: Count, sinceMs: Count, isOwn: Flag, beganAtMs: Count })),
+  keep: maybe(
+    v.looseObject({ forMs: v.number(), endedAtMs: Count, sinceMs: Count, shorterMs: Count, isOwn: Flag, beganAtMs: Count }),
+  ),
 });
 
 export function defaultSettings(createdAtMs: number): BucketSettings {

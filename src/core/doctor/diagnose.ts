@@ -21,6 +21,7 @@ import { backupFindings } from "./store-backups.ts";
 import { trashFindings } from "./trash.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
 import { webhookFindings } from "./webhooks.ts";
+import { windowFindings } from "./windows.ts";
 
 export function diagnose(observations: Observations): readonly DoctorFinding[] {
   const looks = [
@@ -39,6 +40,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     movedBucketFindings,
     leftOutFindings,
     quotaFindings,
+    windowFindings,
     pausedRuleFindings,
     bucketNameFindings,
     webhookFindings,

@@ -117,6 +117,8 @@ export interface Observations {
     | undefined;
   /** The restored buckets whose lifecycle rules or notifications are paused. Undefined: they were not checked. */
   readonly withPausedRules?: readonly string[] | undefined;
+  /** Buckets with their own `--keep` (buckets/keeping.ts). Undefined: they were not checked. */
+  readonly keeping?: readonly KeepingBucket[] | undefined;
   /** Quotas that miss stored versions (buckets/partial-quotas.ts). Undefined: they were not checked. */
   readonly partialQuotas?:
     | readonly {
@@ -160,4 +162,12 @@ export function filesIn({ status }: Observations, partitions: readonly number[])
   const counts = status?.partitionFiles ?? [];
   if (counts.length === 0) return undefined;
   return partitions.reduce((sum, partition) => sum + (counts[partition] ?? 0), 0);
+}
+
+export interface KeepingBucket {
+  readonly bucket: string;
+  readonly forMs: number;
+  /** No time of its past is exact, and no mirror will change that. */
+  readonly isClosed: boolean;
+  readonly keptBytes: number;
 }

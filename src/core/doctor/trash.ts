@@ -18,8 +18,11 @@ export function trashFindings(observations: Observations): readonly DoctorFindin
 
 /** Whether automatic purging is off while a disk is full or filling up. Only then is `purgeableBytes` needed. */
 export function mayNeedAutoPurge(observations: Observations): boolean {
-  const isLow = storageFindings(observations).some(({ kind }) => kind === "disk-full" || kind === "disk-filling");
-  return isLow && !observations.map.policy.autoPurge;
+  return isLowOnSpace(observations) && !observations.map.policy.autoPurge;
+}
+
+export function isLowOnSpace(observations: Observations): boolean {
+  return storageFindings(observations).some(({ kind }) => kind === "disk-full" || kind === "disk-filling");
 }
 
 function reachFinding({ map, status }: Observations): readonly DoctorFinding[] {

@@ -18,6 +18,11 @@ export class Workers {
     return worker;
   }
 
+  /** Runs a step of a periodic worker ahead of its schedule. */
+  wake(name: string): void {
+    this.#all.find((worker) => worker.report().name === name)?.wake();
+  }
+
   /** Stops all workers. Running steps end before their next item. */
   stop(): void {
     for (const worker of this.#all) worker.stop();

@@ -58,6 +58,8 @@ interface Expiry {
 
 /** Old versions of one file that are discarded in one round. That is more than a mirror adds to an unversioned file meanwhile. */
 const DISCARDED_MAX = 4_000;
+/** A round that still discards versions after this time is limited by the DataNode's rate, and counts as a backlog. */
+const LONG_ROUND_MS = 3_600_000;
 /** The character after "/". Every name under DIR sorts before DIR plus this character. */
 const AFTER_SLASH = "0";
 
@@ -67,6 +69,9 @@ export class LifecycleCollector {
   readonly #rate: RateLimit;
   /** The bucket of the previous file in this round. */
   #reported: Path | undefined;
+  #roundBeganMs = 0;
+  /** The files that had more expired versions than one round discards, in the last round and so far in this one. */
+  #backlog = { last: 0, now: 0, isRoundLong: false };
 
   constructor(parts: LifecycleCollectorParts) {
     this.#parts = parts;
@@ -75,6 +80,7 @@ export class LifecycleCollector {
       unit: "files",
       step: () => this.round(),
       intervalMs: () => roundIntervalMs(DAY_MS),
+      remaining: () => Math.max(this.#backlog.last, this.#backlog.now, Number(this.#backlog.isRoundLong)),
     });
     this.#rate = new RateLimit(this.worker, GARBAGE_OWNERS_PER_SEC);
   }
@@ -84,10 +90,12 @@ export class LifecycleCollector {
     const { maps } = this.#parts;
     if (!hasFeature(maps.map, "versioning")) return;
     this.#reported = undefined;
+    this.#roundBeganMs = this.#parts.runtime.clock.monotonicMs();
     for (const from of ["/", "multipart /", "part /"]) {
       for (let after: Path | undefined = from; after !== undefined && !this.worker.isStopped; )
         after = await this.#scan(from, after);
     }
+    this.#backlog = { last: this.#backlog.now, now: 0, isRoundLong: false };
   }
 
   /**
@@ -211,9 +219,15 @@ export class LifecycleCollector {
         const current = this.#head(path)?.current;
         if (!isUnchanged || !current || current.version <= version.version) return;
         await coordinator.discard(path, version, OPERATION_BUDGET_MS, current);
+        this.#noteDiscard({ isAtLimit: index > 0 && index === count - DISCARDED_MAX });
       }
       version = next;
     }
+  }
+
+  #noteDiscard({ isAtLimit }: { readonly isAtLimit: boolean }): void {
+    if (isAtLimit) this.#backlog.now += 1;
+    this.#backlog.isRoundLong = this.#parts.runtime.clock.monotonicMs() - this.#roundBeganMs > LONG_ROUND_MS;
   }
 }
 

@@ -12,7 +12,7 @@ import { chosenSettings } from "./setting-traits.ts";
 
 /**
  * To be called before a directory is renamed. Returns a warning if it is a bucket whose settings stay behind.
- * @throws QdfsError NOT_ALLOWED: the bucket has versioning, object lock, --keep or a policy, which would stop protecting its files
+ * @throws QdfsError NOT_ALLOWED: the bucket has versioning, object lock, --keep or a policy, which its files would lose
  */
 export async function checkBucketRename(client: Client, directory: Path): Promise<string | undefined> {
   if (!/^\/[^/]+$/.test(directory)) return undefined;

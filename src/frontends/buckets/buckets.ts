@@ -30,7 +30,7 @@ import {
   trashNeededBy,
 } from "../../core/bucket-settings/settings.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
-import { isKeeping, keptPeriods } from "../../core/cluster/retention/mirror-keep.ts";
+import { isKeeping, keptPeriods, ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Periods } from "../../core/cluster/retention/versioning.ts";
 import { datesAhead } from "../../core/cluster/time/steps.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
@@ -41,7 +41,7 @@ import { BucketSizes } from "./bucket-sizes.ts";
 import { LeftOutRecord } from "./left-out.ts";
 import { Recent } from "./recent.ts";
 import { StoredValue } from "./stored-value.ts";
-import { currentVersion, hasBegun, statusOf, storedId, switched } from "./versions.ts";
+import { currentVersion, hasBegun, keptVersions, statusOf, storedId, switched } from "./versions.ts";
 import { isViewName, VIEW_NAME_RULE } from "./view-name.ts";
 
 /** Retry limit for conflicting changes of the settings. Each conflict means that another change succeeded. */
@@ -201,7 +201,7 @@ export class Buckets {
 
   /** The settings of a new bucket. `left`: those of a deleted bucket of that name, whose versions may have to stay. */
   async #firstSettings(name: string, left: BucketSettings | undefined, hasLock: boolean): Promise<BucketSettings> {
-    // A policy that `qdfs rm -r` left behind still applies its Deny statements, and what a mirror has kept still stays.
+    // A policy that `qdfs rm -r` left behind still applies its Deny statements, and what --keep has kept still stays.
     const settings = { ...defaultSettings(this.#client.timeMs()), hasDeny: left?.hasDeny, keep: left?.keep };
     const marker = markerOf(`/${name}`);
     const isEmpty = left === undefined || !(await this.hasVersions(left.versioned, marker, marker));
@@ -296,8 +296,8 @@ export class Buckets {
     const marker = markerOf(`/${name}`);
     const notEmpty = new BucketError("BucketNotEmpty", "The bucket still has objects or versions.", { BucketName: name });
     if (await this.hasVersions(settings.versioned, marker, marker)) throw notEmpty;
-    const kept = keptPeriods([], settings.keep, this.#client.timeMs());
-    if (kept.length > 0 && (await this.hasVersions(kept, marker, marker))) throw stillKept(name);
+    if (ownKeepMs(settings.keep) !== undefined) throw keepsItsPast(name);
+    if (await this.#hasKeptObjects(settings, marker)) throw stillKept(name);
     const policy =
       hasFeature(this.#client.map, "bucketPolicies") && (await currentVersion({ client: this.#client }, policyName(`/${name}`)));
     await this.#abortUploads(marker);
@@ -309,6 +309,18 @@ export class Buckets {
     if ((await this.#hasLateWrites(settings, marker)) && (await this.#putBack(name, settings, by))) throw notEmpty;
     if (settings.leftOut) await this.#removeIfThere(leftOutName(`/${name}`), { by });
     if (policy) await this.#removeIfThere(policyName(`/${name}`), { by, ifVersion: storedId(policy) });
+  }
+
+  /** After `--keep off`, the collector still needs the settings to discard what the usual trash would not hold. */
+  async #hasKeptObjects({ keep }: BucketSettings, marker: string): Promise<boolean> {
+    const client = this.#client;
+    const kept = keptPeriods([], keep, client.timeMs());
+    if (kept.length > 0) return await this.hasVersions(kept, marker, marker);
+    if (!keep?.isOwn) return false;
+    const limit = client.map.policy.keepVersions + 2;
+    for await (const { name, version } of this.#names(marker, { after: marker, deleted: true }))
+      if (version >= limit && (await keptVersions({ client }, name, { limit })).length === limit) return true;
+    return false;
   }
 
   /** The final check of a deletion. It retries by itself, because a client that tries again would only get NoSuchBucket. */
@@ -402,7 +414,7 @@ export class Buckets {
 /** @throws BucketError InvalidBucketState: the bucket would have no trash, and a setting that needs one */
 function requireTrashIfNeeded(name: string, before: BucketSettings, after: BucketSettings, nowMs: number): void {
   if (!after.hasNoTrash) return;
-  const needing = trashNeededBy(after) ?? (isKeeping(after.keep, nowMs) ? "the retention of a mirror (--keep)" : undefined);
+  const needing = trashNeededBy(after) ?? (isKeeping(after.keep, nowMs) ? "--keep" : undefined);
   if (needing === undefined) return;
   const turnOn = shellCommand`qdfs bucket set ${name} --trash on`;
   const message = before.hasNoTrash
@@ -411,9 +423,15 @@ function requireTrashIfNeeded(name: string, before: BucketSettings, after: Bucke
   throw new BucketError("InvalidBucketState", message, { BucketName: name });
 }
 
+/** Even an empty bucket stays, because an S3 client could otherwise create it again without `--keep`. */
+function keepsItsPast(name: string): BucketError {
+  const turnOff = shellCommand`qdfs bucket set ${name} --keep off`;
+  return new BucketError("BucketNotEmpty", `The bucket keeps its past. To give that up: ${turnOff}`, { BucketName: name });
+}
+
 function stillKept(name: string): BucketError {
   const purge = shellCommand`qdfs purge ${`/${name}`} --versioned ${name}`;
-  const message = `The bucket was the copy of a mirror, and still keeps deleted objects. To delete them permanently: ${purge}`;
+  const message = `The bucket still has deleted objects that --keep has kept. To delete them permanently: ${purge}`;
   return new BucketError("BucketNotEmpty", message, { BucketName: name });
 }
 

@@ -10,6 +10,7 @@ import { mirrorName } from "../../core/base/register-name.ts";
 import type { MirrorStatus } from "../../core/cluster/health/mirror-status.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import type { LifecycleRule } from "../../core/cluster/retention/lifecycle.ts";
+import type { Keep } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "./buckets.ts";
 import { LEASE_TIMEOUT_MS } from "./lease.ts";
@@ -200,9 +201,11 @@ export class Mirrors {
       await this.#change(bucket, by, () => ({ endedAtMs: this.#runtime.clock.wallMs(), owner: "" }));
     // The bucket may have been deleted while no mirror ran.
     const { copyOf, keep: stored } = (await this.#buckets.readSettings(bucket)) ?? {};
-    if (copyOf === undefined && (stored === undefined || stored.endedAtMs !== undefined)) return;
+    if (copyOf === undefined && (stored === undefined || stored.isOwn || stored.endedAtMs !== undefined)) return;
     const { fastestMs: endedAtMs } = await this.#client.clocks();
-    await this.#buckets.changeEverywhere(bucket, ({ keep }) => ({ copyOf: undefined, keep: keep && { ...keep, endedAtMs } }), by);
+    // The bucket's own --keep goes on. If the copy was never complete, its window starts now.
+    const ended = (keep: Keep): Keep => (keep.isOwn ? { ...keep, sinceMs: keep.sinceMs ?? endedAtMs } : { ...keep, endedAtMs });
+    await this.#buckets.changeEverywhere(bucket, ({ keep }) => ({ copyOf: undefined, keep: keep && ended(keep) }), by);
   }
 
   /**

@@ -7,7 +7,7 @@ import type { Purged, PurgeOptions } from "../../client/admin/purge.ts";
 import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import { isoTime } from "../../core/base/units.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { isLocked } from "../../core/cluster/retention/locks.ts";
@@ -60,24 +60,26 @@ export class Windows {
   /** Stores a new length, and the fields that `more` returns. An open window stays open for what both lengths cover. */
   async store(name: string, forMs: number, by: string, more?: (running: Keep | undefined) => Partial<Keep>): Promise<void> {
     const before = (await this.#buckets.readSettings(name))?.keep;
-    const shrink = async (): Promise<void> => {
-      if (before?.sinceMs === undefined || before.forMs === forMs) return;
-      if (forMs === 0) await this.close(name, by);
-      else await this.moveStart(name, earliestKeptMs(Math.min(before.forMs, forMs), await this.#client.clocks()), by);
-    };
+    const narrowed = (keep: Keep): Keep =>
+      keep.forMs === forMs ? keep : { ...keep, shorterMs: Math.min(keep.forMs, forMs, keep.shorterMs ?? forMs) };
     const changed = (keep: Keep | undefined): Keep => {
-      const running = forMs > 0 && isRunning(keep) ? keep : undefined;
-      // If another operator has changed the length meanwhile, it is unknown what was kept.
-      const sinceMs = running?.forMs === before?.forMs ? running?.sinceMs : undefined;
-      return { ...running, ...more?.(running), forMs, sinceMs };
+      const running = forMs > 0 && isRunning(keep) ? narrowed(keep) : undefined;
+      return { ...running, ...more?.(running), forMs };
     };
-    await shrink();
-    await this.#buckets.changeEverywhere(name, ({ keep }) => ({ keep: changed(keep) }), by);
-    // The collectors have used the old length until now.
-    await shrink();
+    if (before?.sinceMs !== undefined && forMs < before.forMs)
+      await this.#buckets.changeEverywhere(name, ({ keep }) => ({ keep: keep && narrowed(keep) }), by);
+    const { keep: stored } = await this.#buckets.changeEverywhere(name, ({ keep }) => ({ keep: changed(keep) }), by);
+    if (stored?.shorterMs === undefined) return;
+    const fromMs = earliestKeptMs(stored.shorterMs, await this.#client.clocks());
+    // If another operator has changed the length meanwhile, that change does the rest.
+    const settled = (keep: Keep): Keep =>
+      keep.forMs === forMs && keep.shorterMs === stored.shorterMs
+        ? { ...keep, shorterMs: undefined, sinceMs: keep.sinceMs === undefined ? undefined : Math.max(keep.sinceMs, fromMs) }
+        : keep;
+    await this.#buckets.change(name, ({ keep }) => ({ keep: keep && settled(keep) }), by);
   }
 
-  /** Opens the window now, unless it is open or the bucket keeps nothing. All servers must already know that it keeps versions. */
+  /** Opens the window now, unless it is open or the bucket keeps nothing. All servers must already know its --keep. */
   async open(name: string, by: string): Promise<void> {
     const seen = (await this.#buckets.readSettings(name))?.keep;
     if (!isRunning(seen) || seen.sinceMs !== undefined) return;
@@ -97,7 +99,7 @@ export class Windows {
   }
 
   /**
-   * Runs work that changes the bucket's past, such as writes with original times. The window is closed meanwhile, and starts again
+   * Runs work that changes the bucket's past, such as writes with original times. The window is closed meanwhile, and opens
    * afterwards. If the process dies, it stays closed until the work or `setKeep` is repeated. `say` tells the operator.
    */
   async rewriting<Result>(name: string, by: string, say: (text: string) => void, work: () => Promise<Result>): Promise<Result> {
@@ -106,14 +108,27 @@ export class Windows {
     try {
       return await work();
     } finally {
-      const { keep, copyOf } = (await this.#buckets.readSettings(name)) ?? {};
-      // Somebody else may have opened the window meanwhile.
-      if (keep?.sinceMs !== undefined) await this.moveStart(name, (await this.#client.clocks()).fastestMs, by);
-      else if (keep?.isOwn && copyOf === undefined) {
-        await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
-        await this.open(name, by);
-      }
+      await this.#reopen(name, by);
     }
+  }
+
+  /** A mirror opens the window of its copy by itself. */
+  async #reopen(name: string, by: string): Promise<void> {
+    const { keep, copyOf } = (await this.#buckets.readSettings(name)) ?? {};
+    // Somebody else may have opened the window meanwhile.
+    if (keep?.sinceMs !== undefined) await this.moveStart(name, (await this.#client.clocks()).fastestMs, by);
+    else if (keep?.isOwn && copyOf === undefined) {
+      await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+      await this.open(name, by);
+    }
+  }
+
+  /** Starts the window again after a program has changed the past without moving it. @throws QdfsError WRONG_STATE */
+  async restart(name: string, by: string): Promise<void> {
+    if (!(await this.#buckets.requireCurrent(name)).keep?.forMs)
+      throw new QdfsError("WRONG_STATE", `the bucket ${name} has no --keep`);
+    await this.close(name, by);
+    await this.#reopen(name, by);
   }
 
   /** Purges like the client, after it has moved the windows of the buckets in `options.versioned` to the purge's cut-off. */

@@ -70,7 +70,7 @@ export class Quotas {
   }
 
   /**
-   * With versioning or --keep, the old name keeps its version, so a rename adds the file's size to the bucket. Counts it as stored.
+   * With versioning or --keep, the old name keeps its version, so a rename adds the file's size. Counts it as stored.
    * @throws MountError EDQUOT
    */
   async reserveForRename(to: Path, sizeBytes: number): Promise<void> {

@@ -51,6 +51,8 @@ export async function* shownVersions(
     const id = idOf(periods, version);
     if (id === NULL) shownNull ??= (await nullVersions(store, path, periods).next()).value?.version ?? 0;
     if (id !== NULL || version.version === shownNull) yield { id, version, isLatest };
+    // All older versions are hidden, and `--keep` may have kept millions of them.
+    if (id === NULL && !hasBegun(periods, version.writtenAtMs)) return;
     isLatest = false;
   }
 }

@@ -29,6 +29,7 @@ export interface ClusterShape {
   readonly machines?: readonly string[];
   /** See Recipe. */
   readonly checksTime?: boolean;
+  readonly checksWindow?: boolean;
   /** Garbage is collected soon enough to happen during a run. Undefined means never during a run. */
   readonly garbage?: { readonly tombstoneGraceMs: number; readonly orphanAgeMs: number } | undefined;
   /** Replace a DataNode that has been down for this long. Null or undefined means never. */

@@ -112,6 +112,8 @@ export interface Recipe {
   readonly checksTime?: boolean;
   /** After the operations, the disks run low, and automatic purging has to make room. */
   readonly autoPurge?: boolean;
+  /** A client compares the past of a bucket with --keep to what was acknowledged (invariants/window.ts). */
+  readonly checksWindow?: boolean;
   /** Minimum and maximum number of DataNodes beyond n. If left out, the seed decides. */
   readonly spare?: readonly [number, number];
   /** N, W and R at the start. If left out, the seed decides. */
@@ -681,6 +683,19 @@ export const RECIPES: readonly Recipe[] = [
     quorum: { n: 3, w: 2, r: 2 },
     spare: [0, 2],
     checksTime: true,
+  },
+  {
+    ...BASE,
+    name: "window",
+    summary: "the past of a bucket with --keep is read during purges, imports, lifecycle rules, full disks and wrong clocks",
+    weights: {},
+    faults: [0, 0],
+    links: GOOD_LINKS,
+    operations: 6,
+    spare: [0, 0],
+    quorum: { n: 3, w: 2, r: 2 },
+    autoPurge: true,
+    checksWindow: true,
   },
 ];
 

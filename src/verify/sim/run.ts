@@ -28,6 +28,7 @@ import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
 import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
 import { checkTimeDuring } from "./invariants/time.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
+import { checkWindow } from "./invariants/window.ts";
 import { checkLowDisks } from "./low-disks.ts";
 import { MountWorkload } from "./mounts/workload.ts";
 import { DIRECTORY, listAll, type OperationContext, read, start } from "./operations.ts";
@@ -228,7 +229,8 @@ class Run {
     }
     if (this.#plan.shape.autoPurge) {
       runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
-      checkLowDisks(this.#cluster, this.#plan.options.seed, this.#violations, this.#trace);
+      const check = this.#plan.shape.checksWindow ? checkWindow : checkLowDisks;
+      check(this.#cluster, this.#plan.options.seed, this.#violations, this.#trace);
       return;
     }
     if (this.#plan.shape.purges) this.#purgeDuring(workload);

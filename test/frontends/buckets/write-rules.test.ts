@@ -193,3 +193,12 @@ test("a rename names the settings that would stay behind, and is refused if they
   expect(await check("/copy")).toEndWith(": mirror");
   await expect(check("/locked")).rejects.toThrow("with object lock and versioning");
 });
+
+test("neither S3 nor the console deletes a version that --keep covers", async () => {
+  await served.buckets.create("kept", "", false, { keep: { forMs: 3_600_000, isOwn: true }, versioned: [{ fromMs: 0 }] });
+  const path = "/kept/a";
+  for (const { headers } of [await served.s3.send("PUT", path, CONTENT), await served.s3.send("DELETE", path)])
+    expect((await served.s3.send("DELETE", `${path}?versionId=${headers.get("x-amz-version-id")}`)).text).toContain("--keep");
+  expect((await operator.call("POST purge-files", {}, [{ path, version: 1 }])).text).toContain("--keep");
+  expect(await served.s3.client.versions(path)).toHaveLength(2);
+});

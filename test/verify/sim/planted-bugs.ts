@@ -24,6 +24,7 @@ import { ROUND_BUGS } from "./planted-round-bugs.ts";
 import { STRIPE_BUGS } from "./planted-stripe-bugs.ts";
 import { VERSION_BUGS } from "./planted-version-bugs.ts";
 import { VOTING_BUGS } from "./planted-voting-bugs.ts";
+import { WINDOW_BUGS } from "./planted-window-bugs.ts";
 
 /** Changes that must not break any promise. */
 export const HARMLESS: readonly PlantedBug[] = [
@@ -52,6 +53,7 @@ const BUGS_BY_PART = [
   REPAIR_BUGS,
   GARBAGE_BUGS,
   AUTO_PURGE_BUGS,
+  WINDOW_BUGS,
   MEMBERSHIP_BUGS,
   IDENTITY_BUGS,
   VERSION_BUGS,

@@ -18,7 +18,7 @@ async function expectClean(flags: { seed: number; seeds?: number; recipe: string
 test.each(RECIPES.map(({ name }) => name))("a short run of %s holds", (recipe) => expectClean({ seed: 1, recipe, ops: 40 }));
 
 test.if(LONG)("when a copy of the SuperNode wins half of the DataNodes and ends, the alarm leads to a recovery", () =>
-  expectClean({ seed: 63_000_641, recipe: "all" }),
+  expectClean({ seed: 63_000_641, recipe: "copies" }),
 );
 
 test.if(LONG)(`${SEEDS_PER_DAY} seeds that are new every day hold`, async () => {

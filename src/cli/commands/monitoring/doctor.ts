@@ -137,6 +137,7 @@ async function examineBuckets(client: Client, observations: Observations): Promi
     endedAllows: await (await import("../../../frontends/iam/ended-allows.ts")).endedAllows(client, runtime),
     lapsedPolicies: await lapsedPolicies(client, runtime),
     invalidBuckets: await (await import("../../../frontends/buckets/invalid-buckets.ts")).invalidBuckets(client, runtime),
+    keeping: await (await import("../../../frontends/buckets/keeping.ts")).keepingBuckets(client, runtime),
     partialQuotas: await (await import("../../../frontends/buckets/partial-quotas.ts")).partialQuotas(client, runtime),
     policyWarnings: await (await import("../../../frontends/iam/stored-policy-warnings.ts")).storedPolicyWarnings(
       client,

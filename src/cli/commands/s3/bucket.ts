@@ -172,14 +172,21 @@ class BucketSetCommand extends BucketSettingsCommand {
     ],
   });
 
+  readonly restartWindow = Option.Boolean("--restart-window", false, {
+    description: "treat only the past from now on as exact, for example after a rollback; deletes nothing",
+  });
+
   override async run(output: Output): Promise<Exit> {
     const [name, options] = [parseBucketName(this.bucket), this.settings()];
-    if (Object.values(options).every((option) => option === undefined))
+    if (!this.restartWindow && Object.values(options).every((option) => option === undefined))
       throw new QdfsError(
         "BAD_USAGE",
         "bucket set needs a setting: --public, --public-acls, --versions, --keep, --trash or --quota",
       );
-    return await this.withBuckets(name, (buckets, client) => this.apply(buckets, client, output, name, options));
+    return await this.withBuckets(name, async (buckets, client) => {
+      if (this.restartWindow) await (await windowsOf(client)).restart(name, author());
+      await this.apply(buckets, client, output, name, options);
+    });
   }
 }
 

@@ -13,6 +13,8 @@ export interface Keep {
   readonly endedAtMs?: number;
   /** The bucket's past is exact from this time on (window.ts). Undefined: versions are kept, but no time is exact yet. */
   readonly sinceMs?: number;
+  /** While the length changes, servers may know the old or the new one. The window then has this, the shorter of them. */
+  readonly shorterMs?: number;
   /** It was set on the bucket, not by a mirror, so it does not end with one. */
   readonly isOwn?: boolean;
   /** When it was set on the bucket. Versions that were already old count as superseded then. Unlike `sinceMs`, it never moves. */

@@ -3,7 +3,6 @@
  * is dated then or earlier, and that version is still stored. All times are cluster times (P59). Pure.
  */
 import type { ClockSteps, TimeSpan } from "../../wire/messages.ts";
-import { setbackOver } from "../time/steps.ts";
 import type { Keep } from "./mirror-keep.ts";
 
 /** A window starts this much after the time up to which the collector may discard, or a tenth of its length if that is less. */
@@ -37,14 +36,14 @@ export function earliestKeptMs(forMs: number, { fastestMs, steps }: WindowClocks
 /** Both ends belong to the window. Undefined: no time is exact. */
 export function windowOf({ keep, clocks, completeAtMs }: WindowFacts): TimeSpan | undefined {
   if (keep?.sinceMs === undefined || keep.forMs <= 0) return undefined;
-  const fromMs = Math.max(keep.sinceMs, earliestKeptMs(keep.forMs, clocks));
+  const fromMs = Math.max(keep.sinceMs, earliestKeptMs(Math.min(keep.forMs, keep.shorterMs ?? Infinity), clocks));
   const toMs = Math.min(clocks.slowestMs, completeAtMs ?? Infinity, (keep.endedAtMs ?? Infinity) - 1);
   return fromMs <= toMs ? { fromMs, toMs } : undefined;
 }
 
 /** An ambiguous time is reported first, and also for a bucket without a window. */
 export function exactnessAt(facts: WindowFacts, atMs: number): Exactness {
-  const setback = setbackOver(facts.clocks.steps, atMs);
+  const setback = facts.clocks.steps.setbacks.find(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
   if (setback !== undefined)
     return { isExact: false, reason: "ambiguous", why: `the clock was set back, so times ${spanText(setback)} are ambiguous` };
   const window = windowOf(facts);

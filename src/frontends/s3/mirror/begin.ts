@@ -11,6 +11,7 @@ import { Buckets } from "../../buckets/buckets.ts";
 import { asOnMinio } from "../../buckets/minio-acls.ts";
 import { completeAtMs, type MirrorState, Mirrors, mirrorRegister } from "../../buckets/mirrors.ts";
 import { currentVersion, storedId } from "../../buckets/versions.ts";
+import { Windows } from "../../buckets/windows.ts";
 import { formatOrigin, originIn, UPLOAD } from "../../s3-protocol/attributes.ts";
 import { BOUNDS } from "../import/copy-bucket.ts";
 import { isCopy, matcher, ownOrigin, timeOf } from "../import/matching.ts";
@@ -172,6 +173,8 @@ export async function isUnmarked({ client, runtime, bucket, source }: MirrorPart
 export async function markAsTarget({ client, runtime, bucket, source }: MirrorParts): Promise<void> {
   const buckets = new Buckets(client, runtime);
   await buckets.makeDirectory(bucket, MIRROR_AUTHOR);
+  // The mirror writes with the source's times, and opens the window again when the copy is complete.
+  await new Windows(client, runtime, buckets).close(bucket, MIRROR_AUTHOR);
   await buckets.changeEverywhere(bucket, () => ({ copyOf: source.address, importedFrom: undefined }), MIRROR_AUTHOR);
   // `qdfs mirror end` may have removed the mark just before it was set.
   const mirrors = new Mirrors(client, runtime);

@@ -8,8 +8,9 @@ import { pause } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, isExpected, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { NEVER_RESTORED } from "../../../core/cluster/map/snapshot.ts";
 import { DAY_MS } from "../../../core/cluster/retention/lifecycle.ts";
-import { COPY_IS_FULL, type FailedKey, type MirrorState } from "../../buckets/mirrors.ts";
+import { COPY_IS_FULL, completeAtMs, type FailedKey, type MirrorState } from "../../buckets/mirrors.ts";
 import { storedVersions } from "../../buckets/versions.ts";
+import { Windows } from "../../buckets/windows.ts";
 import { BOUNDS, weigh } from "../import/copy-bucket.ts";
 import { ancestorsOf, refuseLoop } from "./ancestry.ts";
 import { isUnmarked, markAsTarget } from "./begin.ts";
@@ -24,6 +25,7 @@ import {
   type Item,
   isSame,
   keepsAllVersions,
+  MIRROR_AUTHOR,
   type MirrorParts,
   MirrorTarget,
   throwIfAborted,
@@ -87,7 +89,7 @@ export class Follower {
   readonly #lease: MirrorLease;
   readonly #options: FollowOptions;
   /** When each periodic task is due, by the monotonic clock. */
-  readonly #dueMs = { pass: 0, settings: 0, retry: 0, comparison: 0 };
+  readonly #dueMs = { pass: 0, settings: 0, retry: 0, comparison: 0, past: 0 };
   /** Whether the source had versioning when the settings were last copied. */
   #hadVersions: boolean | undefined;
   /** What the key could not read at that time. */
@@ -131,7 +133,7 @@ export class Follower {
     }
   }
 
-  #isDue(task: "pass" | "settings" | "retry" | "comparison"): boolean {
+  #isDue(task: "pass" | "settings" | "retry" | "comparison" | "past"): boolean {
     return this.#parts.runtime.clock.monotonicMs() >= this.#dueMs[task];
   }
 
@@ -148,10 +150,26 @@ export class Follower {
     const mayReadMore = (this.#lease.state.unreadable?.length ?? 0) > this.#unreadable.length;
     const suspects = await this.#repairSuspects(target, page);
     const step = nextStep({ stored, isPassDue: this.#isDue("pass"), mayReadMore, suspects }, page);
+    if (this.#lease.state.reachedAtMs === 0 || isRepairRequested(stored)) await this.#closePast();
     if (step.kind === "follow-feed") await this.#follow(target, step.page, askedAtMs);
     else await this.#pass(target, page, askedAtMs, step.kind === "compare-all" ? "all" : "none");
     this.#compareIfDue(target, page);
+    if (this.#isDue("past") && completeAtMs(this.#lease.state) > 0) await this.#openPast();
     return pauseMsAfter(page);
+  }
+
+  /** A first pass and a repair add versions with old times, so the copy's past is not exact meanwhile (P63). */
+  async #closePast(): Promise<void> {
+    const { client, runtime, bucket } = this.#parts;
+    this.#dueMs.past = 0;
+    if (await new Windows(client, runtime).close(bucket, MIRROR_AUTHOR))
+      this.#options.say("this pass may change the past of the copy, so its window (--keep) starts again");
+  }
+
+  async #openPast(): Promise<void> {
+    const { client, runtime, bucket } = this.#parts;
+    await new Windows(client, runtime).open(bucket, MIRROR_AUTHOR);
+    this.#dueMs.past = runtime.clock.monotonicMs() + SETTINGS_MS;
   }
 
   /** Returns the next page, or undefined if the source has no change feed. @throws Stop if it is no longer the same source */

@@ -32,7 +32,7 @@ export async function applyKeep(parts: MirrorParts, { keepMs, beginsAgain, say }
   const wantedMs = keepMs === undefined ? undefined : Math.max(keepMs, ownKeepMs(keep) ?? 0);
   const earlierMs = keep?.isOwn && copyOf === undefined ? ownKeepMs(keep) : keep?.forMs;
   const forMs = wantedMs ?? earlierMs ?? ((await isNew()) ? KEEP_DEFAULT_MS : undefined);
-  if (forMs === undefined || (forMs === keep?.forMs && keep.endedAtMs === undefined)) return forMs;
+  if (forMs === undefined || (forMs === keep?.forMs && (keep.endedAtMs ?? keep.shorterMs) === undefined)) return forMs;
   try {
     if (forMs > 0) await client.requireFeature("mirrorKeep", "a copy can keep everything that its source deletes or overwrites");
   } catch (error) {

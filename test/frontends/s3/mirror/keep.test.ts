@@ -2,8 +2,11 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { mirrorsIfAny } from "../../../../src/cli/administration/mirrors-if-any.ts";
 import { DAY_MS } from "../../../../src/core/cluster/retention/lifecycle.ts";
+import { exactnessAt, windowOf } from "../../../../src/core/cluster/retention/window.ts";
 import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
 import { Mirrors, mirrorRegister } from "../../../../src/frontends/buckets/mirrors.ts";
+import { protectWindow, WRITE_RULES } from "../../../../src/frontends/buckets/object-writes.ts";
+import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { LONG } from "../../../support/long.ts";
 import { BUCKET, openSite } from "./site.ts";
 
@@ -166,4 +169,23 @@ test("an overwrite that the source backdates does not change what the copy had a
   await site.caughtUp();
   expect(await site.until(site.client.versionAt(`/${BUCKET}/a`, beforeMs))).toMatchObject({ version: 1 });
   expect([await site.contents("a"), await site.differences()]).toEqual([["good", "bad"], {}]);
+});
+
+test.each([false, true])("a copy's window opens when it is complete, and outlasts the mirror; own: %p", async (isOwn) => {
+  const site = await open();
+  const { client, runtime, until } = site;
+  const windows = new Windows(client, runtime, site.buckets);
+  const facts = () => until(windows.facts(BUCKET));
+  const beforeMs = runtime.clock.wallMs();
+  await site.start();
+  await site.receive("a", ["one", "two"]);
+  const { fromMs, toMs } = windowOf(await facts());
+  expect([fromMs > beforeMs, toMs <= (await site.status()).completeAtMs]).toEqual([true, true]);
+  if (isOwn) await until(windows.setKeep(BUCKET, DAY_MS, ""));
+  await until(site.mirrors.end(BUCKET, ""));
+  const afterMs = runtime.clock.wallMs() - 100;
+  expect([windowOf(await facts()).fromMs, exactnessAt(await facts(), afterMs).isExact]).toEqual([fromMs, isOwn]);
+  const deletion = protectWindow(site, WRITE_RULES.s3, `/${BUCKET}/a`, (await site.versions("a"))[0]);
+  const outcome = [await until(deletion).catch(({ code }) => code), windowOf(await facts())?.fromMs];
+  expect(outcome).toEqual(isOwn ? ["AccessDenied", fromMs] : [undefined, undefined]);
 });

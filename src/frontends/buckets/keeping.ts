@@ -1,0 +1,29 @@
+/** Finds the buckets that have their own `--keep`, for `qdfs doctor`. */
+
+import type { Client } from "../../client/client.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
+import type { KeepingBucket } from "../../core/doctor/observations.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { Buckets } from "./buckets.ts";
+import { usageInBucket } from "./usage.ts";
+
+/** Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
+export async function keepingBuckets(client: Client, runtime: Runtime): Promise<readonly KeepingBucket[] | undefined> {
+  if (!hasFeature(client.map, "mirrorKeep")) return [];
+  const found: KeepingBucket[] = [];
+  try {
+    for (const { name, keep, copyOf } of await new Buckets(client, runtime).list()) {
+      const forMs = ownKeepMs(keep);
+      if (forMs === undefined) continue;
+      const { sizes } = await usageInBucket(client, `/${name}`, [{ fromMs: 0 }]);
+      const isClosed = keep?.sinceMs === undefined && copyOf === undefined;
+      found.push({ bucket: name, forMs, isClosed, keptBytes: sizes.oldVersionBytes });
+    }
+    return found;
+  } catch (error) {
+    return ignoreFailure(asQdfsError(error));
+  }
+}
