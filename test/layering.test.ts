@@ -173,7 +173,7 @@ describe("imports", () => {
   });
 
   test("name files with their suffix", () => {
-    const broken = offenders(({ imports }) => imports.filter((imported) => !/\.(tsx?|json|proto)$/.test(imported)));
+    const broken = offenders(({ imports }) => imports.filter((imported) => !/\.(tsx?|json|proto|py)$/.test(imported)));
     expect(broken).toEqual([]);
   });
 
@@ -188,11 +188,14 @@ describe("imports", () => {
 
   test("commands load servers, storage and adapters only when they run, so that a client command starts fast", () => {
     const broken = offenders(({ file, loads }) => {
-      // The code for `qdfs server` with a list is loaded as a whole, when that command runs.
-      const machines = ["cli/machines", "host/supervisor/machines"];
-      if (!isIn(file, ["cli", "host"]) || file.endsWith("/bench.ts") || isIn(file, machines)) return [];
+      // The code for `qdfs server` with a list and that for backups are each loaded as a whole, when their commands run.
+      const backups = ["backup-inspect", "backup-store", "backup-target", "restore-store"].map(
+        (name) => `cli/transfers/${name}.ts`,
+      );
+      const onDemand = ["cli/machines", "host/supervisor/machines", "host/backup", ...backups];
+      if (!isIn(file, ["cli", "host"]) || file.endsWith("/bench.ts") || isIn(file, onDemand)) return [];
       const heavy = [
-        ...machines,
+        ...onDemand,
         "supernode",
         "datanode",
         "adapters",

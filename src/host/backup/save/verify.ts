@@ -1,6 +1,6 @@
 /**
- * Reads a backup without a cluster, and checks each piece once, however many generations share it. It takes no lock. Damaged packs
- * are marked, so that the next run saves their content again.
+ * Reads a backup without a cluster, and checks each piece once, however many generations share it. It takes no lock. Damaged
+ * packs are marked, so that the next run saves their content again.
  */
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
