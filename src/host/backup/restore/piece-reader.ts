@@ -40,7 +40,7 @@ export class PieceReader {
     return bytes;
   }
 
-  /** Returns a copy, because pieces are decrypted in place. Undefined: the block is unreadable, perhaps only outside this piece. */
+  /** Returns a copy, because pieces are decrypted in place. Undefined: some part of the block is unreadable. */
   async #fromBlock({ pack, offset, length }: Piece): Promise<Uint8Array | undefined> {
     const start = offset - (offset % BLOCK_BYTES);
     const key = `${pack} ${start}`;

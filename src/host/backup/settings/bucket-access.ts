@@ -26,7 +26,7 @@ export function statementsOf(bucket: SavedBucket, effect: Statement["effect"]): 
 }
 
 /**
- * The Deny statements that must cover the restored objects. For a copy under another name, these are the ones that forbid reading,
+ * The Deny statements that must cover the restored objects. For a copy under another name, these are those that forbid reading,
  * rewritten for that name. Undefined stands for a statement that cannot be rewritten.
  */
 export function requiredDenies(saved: SavedBucket, placement: Placement): readonly (Source | undefined)[] {

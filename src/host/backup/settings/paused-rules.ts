@@ -1,5 +1,5 @@
 /**
- * The lifecycle rules and notifications of a restored bucket are paused until its owner activates them. Otherwise old objects would
+ * The lifecycle rules and notifications of a restored bucket are paused until they are activated. Otherwise old objects would
  * expire as soon as they are back, and a trial restore would call the webhooks of production.
  */
 import type { Client } from "../../../client/client.ts";

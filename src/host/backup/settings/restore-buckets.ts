@@ -1,5 +1,5 @@
 /**
- * Stores the settings and policies of restored buckets. Only front ends apply quotas and default retention, so neither affects the
+ * Stores the settings and policies of restored buckets. Only front ends apply quotas and default retention, so neither affects
  * objects that are restored afterwards.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -25,7 +25,7 @@ import type { SavedPolicy, SavedSettings } from "./saved-settings.ts";
 const BUCKETS_IN_FLIGHT = 16;
 
 /**
- * `present` includes the restored keys and users. The policies come first, because a repeated restore leaves a bucket alone once it
+ * `present` includes the restored keys and users. The policies come first, because a repeated restore skips a bucket once it
  * has its settings. Returns warnings.
  */
 export async function restoreBuckets(
