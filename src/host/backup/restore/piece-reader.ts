@@ -1,6 +1,7 @@
 /** Reads the content of saved versions. Small pieces come from a few cached blocks, so that each does not cost a request. */
 import type { Content } from "../../../client/types.ts";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
+import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import { KIB } from "../../../core/limits.ts";
 import type { Backup } from "../format/backup.ts";
 import type { Piece, SavedVersion } from "../format/records.ts";
@@ -9,7 +10,7 @@ import { isDamage } from "./selection.ts";
 const SMALL_BYTES_MAX = 32 * KIB;
 const BLOCK_BYTES = 256 * KIB;
 /** After many incremental runs, neighbouring files are spread over about as many packs. */
-const BLOCKS_MAX = 64;
+const BLOCKS_MAX = 32;
 
 export class PieceReader {
   readonly #backup: Backup;
@@ -26,11 +27,16 @@ export class PieceReader {
   async content({ pieces }: SavedVersion): Promise<Content> {
     const [first] = pieces;
     if (first === undefined) return NO_BYTES;
-    return pieces.length === 1 ? await this.#read(first) : this.#stream(pieces);
+    return pieces.length === 1 && first.length <= SMALL_BYTES_MAX ? await this.#read(first) : this.#stream(pieces);
   }
 
+  /** A put has copied a piece when it asks for the next. The garbage collector would let hundreds of megabytes pile up. */
   async *#stream(pieces: readonly Piece[]): AsyncGenerator<Uint8Array> {
-    for (const piece of pieces) yield await this.#read(piece);
+    for (const piece of pieces) {
+      const bytes = await this.#read(piece);
+      yield bytes;
+      if (bytes.buffer.byteLength === piece.length) freeBytes(new Uint8Array(bytes.buffer));
+    }
   }
 
   async #read(piece: Piece): Promise<Uint8Array> {

@@ -7,10 +7,11 @@ import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { backoff, retry } from "../../../core/base/concurrency/retry.ts";
 import { ERRORS, type ErrorCode, lostRace, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { type BucketSettings, defaultSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import { unlocked } from "../../../core/cluster/retention/locks.ts";
-import { HEADERS_BYTES_MAX, MIB } from "../../../core/limits.ts";
+import { HEADERS_BYTES_MAX, KIB, MIB } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { ownId, storedId, storedVersions } from "../../../frontends/buckets/versions.ts";
 import { EARLIER_ORIGINS, etagOf, originHeaders, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
@@ -20,9 +21,11 @@ import { PieceReader } from "./piece-reader.ts";
 import { expiringRule, type FilePlan, planFile, type Step } from "./plan-file.ts";
 import { isDamage, type Source, selectedLines } from "./selection.ts";
 
-const BOUNDS = { count: 256, weight: 32 * MIB };
-/** A larger file is streamed, so it needs no more memory than this. */
-const STREAM_BYTES = 12 * MIB;
+const BOUNDS = { count: 128, weight: 16 * MIB };
+/** A file weighs at most this much, because it is streamed. */
+const STREAM_BYTES = 7 * MIB;
+/** About this much garbage is left by each file, whatever its size. */
+const GARBAGE_BYTES = 64 * KIB;
 const TRIES_MAX = 4;
 /** Any other failure would hit all remaining files too, and so ends the restore. */
 const FILE_FAILURES: readonly ErrorCode[] = [
@@ -109,9 +112,11 @@ export class FileRestore {
     const { runtime, placement, isEmpty, events } = this.#job;
     const onDamage = ({ first, last }: ListReference, error: QdfsError): void =>
       events.fail(`the files from ${JSON.stringify(first)} to ${JSON.stringify(last)}`, error);
+    const collector = new HeapCollector(runtime.clock, () => Bun.gc(true));
     const weigh = ({ versions }: Line): number => Math.min(bytesOf(versions), STREAM_BYTES);
     await inParallel(selectedLines(this.#job, placement.from, onDamage), BOUNDS, weigh, async (line) => {
       const path = placed(placement, line.path);
+      collector.moved(GARBAGE_BYTES);
       let mustRead = !isEmpty || isMarker(path);
       try {
         await retry({ limit: TRIES_MAX, on: isTransient, between: backoff(runtime, 100, 2_000) }, async () => {
