@@ -13,7 +13,7 @@ test.if(LONG)(
     using dir = scratch();
     const dataDir = join(dir.path, "dn1");
     await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", dataDirs: [dataDir] });
-    await cluster.node(0).stop();
+    await cluster.node(0).stop("SIGTERM");
     const firstDay = Math.floor(Date.now() / DAY_MS) - 12;
     const samples = Array.from({ length: 13 }, (_, day) => [firstDay + day, FREE_BYTES_MIN + (24 - day) * MIB, 2 ** 52]);
     const database = new Database(join(dataDir, "node.db"));

@@ -9,7 +9,7 @@ import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { type View, viewName } from "../../../frontends/buckets/view-name.ts";
 import { Windows } from "../../../frontends/buckets/windows.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { parseAgeOrDate } from "../../flags/at-flag.ts";
+import { checkMoment, parseMoment } from "../../flags/at-flag.ts";
 import { parseBucketName } from "../../flags/bucket-flag.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -37,7 +37,7 @@ export class BucketAtCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const bucket = parseBucketName(this.bucket);
-    const { ageMs = 0, dateMs } = parseAgeOrDate(this.time, "bucket at");
+    checkMoment(this.time, "bucket at");
     const runtime = (await import("../../../adapters/runtime/runtime.ts")).realRuntime("quiet");
     return await this.withClient(async (client) => {
       const buckets = new Buckets(client, runtime);
@@ -45,7 +45,7 @@ export class BucketAtCommand extends ClientCommand {
       const windows = new Windows(client, runtime, buckets);
       let facts = await windows.facts(bucket);
       const { fastestMs } = facts.clocks;
-      const askedMs = dateMs ?? fastestMs - ageMs;
+      const askedMs = parseMoment(this.time, "bucket at", fastestMs);
       // "now" is rounded up, so that the view has every write that has been acknowledged.
       const atMs = (askedMs === fastestMs ? Math.ceil : Math.floor)(askedMs / SECOND_MS) * SECOND_MS;
       for (let step = 0; step < WAIT.steps && facts.clocks.slowestMs <= atMs; step += 1) {
