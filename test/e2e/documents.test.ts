@@ -473,3 +473,25 @@ test.if(LONG)("the commands of docs/guides/users.md work", async () => {
   expect(await guide.run("qdfs user can viewer PutObject photos/cat.jpg || echo exit $?")).toContain("exit 4");
   expect(guide.left).toEqual([]);
 });
+
+test.if(LONG)("docs/guides/history.md reads, restores and copies a bucket as it was", async () => {
+  await installClients();
+  await using guide = await TypedDocument.open("docs/guides/history.md");
+  await guide.serve("qdfs up --temp --nodes 1 --no-s3");
+  await guide.serve("QDFS_S3_ACCESS_KEY=my-key QDFS_S3_SECRET_KEY=my-secret qdfs s3 --port 0");
+  await guide.run("echo cat | qdfs put - /photos/cat.jpg; echo dog | qdfs put - /photos/dog.jpg");
+  await guide.type("keep");
+  const { name, at } = JSON.parse((await guide.run("qdfs bucket at photos now --json")).split("\n")[0]);
+  await guide.run("for name in cat.jpg note.txt; do echo ruined | qdfs put - /photos/$name; done; qdfs rm /photos/dog.jpg");
+  const keys = "AWS_ACCESS_KEY_ID=my-key AWS_SECRET_ACCESS_KEY=my-secret AWS_EC2_METADATA_DISABLED=true";
+  const aws = `${keys} aws --region us-east-1 --endpoint-url ${guide.ready("s3")[0].endpoint}`;
+  const own = { "2h": at, "photos--at-20261229t090000z": name, aws };
+  expect(await guide.type("name", own)).toContain(name);
+  expect(await guide.type("read", own)).toContain("dog.jpg");
+  expect(await guide.type("preview", own)).toContain("note.txt");
+  for (const block of ["restore", "copy", "purge"]) await guide.type(block, own);
+  expect(await guide.run("cat cat.jpg; qdfs cat /photos/cat.jpg; qdfs cat /photos-before/dog.jpg")).toStartWith(
+    "cat\ncat\ndog\n",
+  );
+  expect(guide.left).toEqual([]);
+});

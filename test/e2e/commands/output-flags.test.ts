@@ -36,6 +36,8 @@ const LINES = [
   "bucket access photos",
   "provision --bucket provisioned",
   "bucket rm photos",
+  "bucket create kept --keep 1d",
+  "bucket at kept now",
   "mirror status",
   "token create --s3 --role writer --name camera",
   "token ls",
