@@ -1,6 +1,6 @@
 /**
  * `npm run bench:history -- [--objects N] [--versions N] [--seconds N] [--rounds N] [--baseline EXECUTABLE]` measures what
- * `--keep` and views cost, through S3 on one DataNode. With `--baseline`, it also compares an ordinary bucket with another release.
+ * `--keep` and views cost, through S3 on one DataNode. `--baseline` also compares an ordinary bucket with another release.
  */
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";

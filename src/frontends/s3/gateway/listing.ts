@@ -15,7 +15,7 @@ import { type Page, ViewListing } from "./view-listing.ts";
 /** The largest number of names on a page. */
 export const NAMES_MAX = 1_000;
 
-/** The page of keys and common prefixes after `after`, without the bucket's name. @throws S3Error NoSuchBucket, ServiceUnavailable */
+/** The page of entries after `after`, without the bucket's name. @throws S3Error NoSuchBucket, ServiceUnavailable */
 export async function pageOf(call: Call, after: string, limit: number, deleted = false): Promise<Page> {
   const { request, client, buckets } = call;
   const bucket = `/${request.bucket}/`;

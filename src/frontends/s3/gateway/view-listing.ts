@@ -1,6 +1,6 @@
 /**
- * Lists a bucket as it was. The catalogue has the latest version of each key, also of deleted ones, so only a key that has changed
- * since costs a read. A page ends early when its work is used up, and the next one continues the search.
+ * Lists a bucket as it was. The catalogue has the latest version of each key, also of deleted ones, so only a key that has
+ * changed since costs a read. A page ends early when its work is used up, and the next one continues the search.
  */
 import type { Client } from "../../../client/client.ts";
 import type { FileVersion } from "../../../client/types.ts";
