@@ -7,4 +7,4 @@ const exitCodes = await Promise.all(["build", "check"].map((script) => exitCodeO
 if (exitCodes.some((code) => code !== 0)) process.exit(1);
 
 // Many tests wait for processes and timers, so it takes several workers to keep a CPU busy.
-process.exit(await runTests(process.argv.slice(2), { workers: 2 * availableParallelism() + 1, binary: BINARY }));
+process.exit(await runTests(process.argv.slice(2), { workers: 3 * availableParallelism() + 1, binary: BINARY }));

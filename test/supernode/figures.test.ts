@@ -9,6 +9,7 @@ import { LeaveStep } from "../../src/core/wire/messages.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
 import { someBytes } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../support/long.ts";
 
 beforeAll(() => warmUpChecksums(8), 60_000);
 
@@ -150,7 +151,7 @@ test("a DataNode counts as busy with clients while they read from it, but not wh
   expect(cluster.map.partitions.filter(({ sets }) => sets[0].nodes.includes(4))).toEqual([]);
 });
 
-test("the progress of a migration does not go back when another DataNode takes over the copying", async () => {
+test.if(LONG)("the progress of a migration does not go back when another DataNode takes over the copying", async () => {
   const { cluster, client, status, leave } = await clusterOf(4, 16);
   await cluster.until(Promise.all(Array.from({ length: 40 }, (_, index) => client.put(`/s${index}`, someBytes(10, index)))));
   // There is room for the small files, but not for the chunks, so the moves stay unfinished.

@@ -8,6 +8,7 @@ import { partitionsOf, withStanding } from "../../src/core/cluster/membership/le
 import { FREE_BYTES_MIN, MIB } from "../../src/core/limits.ts";
 import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
 import { gauges } from "../../src/supernode/metrics.ts";
+import { LONG } from "../support/long.ts";
 import { ScriptedCluster } from "./scripted-cluster.ts";
 
 const PARTITION_BYTES = 1024 * MIB;
@@ -66,7 +67,7 @@ test("one machine of four is replaced on the others, and a disk without room is 
   expect([1, 3, 5].map((node) => held(node) + held(node + 1))).toEqual([1024, 1024, 1024]);
 });
 
-test("a dead disk fills its sibling only to 90 %, and a new disk ends the wait", async () => {
+test.if(LONG)("a dead disk fills its sibling only to 90 %, and a new disk ends the wait", async () => {
   const { add, fail, held, leave, settle, status, used, waits } = await machines(3, 0.7);
   fail(5);
   expect(used(6)).toBeWithin(0.89, 0.9);

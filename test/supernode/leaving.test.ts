@@ -65,7 +65,7 @@ describe("a drain", () => {
     },
   );
 
-  test("of two nodes at once is refused for the second one if fewer than n nodes would be left", async () => {
+  test.if(LONG)("of two nodes at once is refused for the second one if fewer than n nodes would be left", async () => {
     const cluster = await four();
     const [first, second] = await Promise.all([
       cluster.superNode.leave({ node: 1, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }).then(() => "done"),
@@ -165,7 +165,7 @@ describe("of two DataNodes that have died together", () => {
     return cluster;
   }
 
-  test("the first is removed without waiting for the second", async () => {
+  test.if(LONG)("the first is removed without waiting for the second", async () => {
     const cluster = await withTwoDown(["a", "a", "b", "c", "d"]);
     await leave(cluster, 1, LeaveStep.REMOVE_DEAD);
     cluster.runtime.advance(REPLACE_AFTER_MS / 4);

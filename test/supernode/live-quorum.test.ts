@@ -6,6 +6,7 @@ import { describe, expect, test } from "bun:test";
 import { codeOf, messageOf } from "../../src/core/base/errors.ts";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { LONG } from "../support/long.ts";
 
 const to = (w: number, r: number, n = 3) => ({ n, w, r, name: "custom", dryRun: false });
 
@@ -45,7 +46,7 @@ describe("the quorum of a running cluster", () => {
     expect(cluster.map.policy).toEqual(before);
   });
 
-  test("can be set back if the change is stuck because a replica is down", async () => {
+  test.if(LONG)("can be set back if the change is stuck because a replica is down", async () => {
     const cluster = new MemoryCluster();
     const client = await cluster.client();
     await cluster.until(client.put("/f", Buffer.from("one")));

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { continues } from "../../src/core/cluster/map/votes.ts";
+import { LONG } from "../support/long.ts";
 import { codeFrom, type Member, MembersCluster } from "./members-cluster.ts";
 import { EVERYTHING, refusal } from "./scripted-cluster.ts";
 
@@ -427,7 +428,7 @@ describe("a leader that sends heartbeats but accepts no calls", () => {
     expectOneChain(cluster);
   });
 
-  test("keeps leading if the others have no majority without it", async () => {
+  test.if(LONG)("keeps leading if the others have no majority without it", async () => {
     const cluster = await MembersCluster.of(3);
     const blocked = cluster.leader();
     cluster.kill(cluster.members.find((member) => member !== blocked));

@@ -56,7 +56,7 @@ describe("with one DataNode slowed tenfold", () => {
   });
 });
 
-test("when all DataNodes become slow at once, hedges stay within their share of the reads", async () => {
+test.if(LONG)("when all DataNodes become slow at once, hedges stay within their share of the reads", async () => {
   const slowed = await SlowedCluster.start({ n: 3, w: 2, r: 2 }, 1);
   await slowed.read(READS, 16);
   slowed.askedLately(0);

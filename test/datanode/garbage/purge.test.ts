@@ -342,7 +342,7 @@ test.if(LONG)(
   60_000,
 );
 
-test("a bucket keeps its versions if an older gateway has added a setting that needs them", async () => {
+test.if(LONG)("a bucket keeps its versions if an older gateway has added a setting that needs them", async () => {
   const { cluster, client, until, put, set, versions } = await start();
   const rule = { id: "rule", arn: "arn:minio:sqs::index:webhook", events: [], prefix: "", suffix: "", since: "" };
   const added = { versioned: [{ fromMs: 0 }], objectLock: {}, notifications: [rule] };

@@ -193,7 +193,7 @@ describe("comparing with a peer", () => {
     );
   });
 
-  test("only descends into ranges that differ: one difference in ten thousand files costs a few kilobytes", async () => {
+  test.if(LONG)("only descends into ranges that differ: one difference in ten thousand files costs a few kilobytes", async () => {
     const [equal, one] = [new Bench(), new Bench()];
     const different = Array.from({ length: 9 }, (_, i) => `/files/of/some/length/777${i}`).find(isShared) ?? "";
     for (let i = 0; i < 10_000; i += 1) {

@@ -33,6 +33,7 @@ import { AntiEntropy } from "../../../src/datanode/repair/anti-entropy.ts";
 import { RangeDigests } from "../../../src/datanode/repair/range-digests.ts";
 import { ANYONE } from "../../client/fakes.ts";
 import { joinRequest } from "../../supernode/scripted-cluster.ts";
+import { LONG } from "../../support/long.ts";
 
 setDefaultTimeout(600_000);
 
@@ -192,7 +193,7 @@ function countOf(node: DataNode, name: string): number {
   return Number(new RegExp(`^${name} (\\d+)`, "m").exec(node.metrics())?.[1]);
 }
 
-test("a returning node copies data in proportion to what was written, not to what is stored", async () => {
+test.if(LONG)("a returning node copies data in proportion to what was written, not to what is stored", async () => {
   const nodes = [nodeOf(1), nodeOf(2)];
   await Promise.all(nodes.map((node, at) => serve(node, at + 1)));
   const [first] = nodes;

@@ -7,6 +7,7 @@ import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { LeaveStep } from "../../../src/core/wire/messages.ts";
 import { validateOutsider } from "../../../src/datanode/check-request.ts";
 import { someBytes } from "../../client/fakes.ts";
+import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 const CHUNK_BYTES = 4096;
@@ -75,7 +76,7 @@ test("small files that a DataNode has missed wait, too, but deletes do not", asy
   await expectToFinish(3);
 });
 
-test("with 4+2, the shards of a dead disk are rebuilt only outside the headroom", async () => {
+test.if(LONG)("with 4+2, the shards of a dead disk are rebuilt only outside the headroom", async () => {
   await start(7);
   await put("/f", 60 * CHUNK_BYTES);
   await cluster.until(client.setStorage({ k: 4, m: 2, dropCopiesAfterMs: 0 }));
@@ -90,7 +91,7 @@ test("with 4+2, the shards of a dead disk are rebuilt only outside the headroom"
   await expectToFinish(1);
 });
 
-test("encoding leaves room for clients while it keeps the copies, and finishes as it drops them", async () => {
+test.if(LONG)("encoding leaves room for clients while it keeps the copies, and finishes as it drops them", async () => {
   await start(6);
   await put("/f", 120 * CHUNK_BYTES);
   cluster.runtime.advance(1_000);

@@ -14,6 +14,7 @@ import { WriterStripes } from "../../../src/datanode/stripes/writer-stripes.ts";
 import { notAsWished } from "../../../src/verify/sim/invariants/stored-stripes.ts";
 import { LyingWriter, withWrongParity } from "../../../src/verify/sim/lying-writer.ts";
 import { collect } from "../../client/fakes.ts";
+import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 const BYTES = Uint8Array.from({ length: 3 * 4096 }, (_, at) => (at * 7 + (at >> 8)) % 251);
@@ -333,7 +334,7 @@ test("a copy that arrives after the check does not leave two sets of shards, eve
   expectRecoded(writer);
 });
 
-test("no chunk turns into copies while a DataNode that is down is replaced", async () => {
+test.if(LONG)("no chunk turns into copies while a DataNode that is down is replaced", async () => {
   cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 7, replaceAfterMs: 1_000 });
   await cluster.until(cluster.superNode.setStorage({ k: 4, m: 2, directShards: true }));
   cluster.runtime.advance(1_000);

@@ -55,7 +55,7 @@ test("a data directory in use is refused, and the process that uses it continues
   expect(await textOf(cluster, "/a")).toBe("x");
 });
 
-test("a member that is refused only later ends with the exit code of that refusal", async () => {
+test.if(LONG)("a member that is refused only later ends with the exit code of that refusal", async () => {
   await using other = await startCluster({ nodes: 0, wait: false });
   const member = cluster.node(0);
   await Promise.all([other.supernode.stop(), cluster.supernode.stop(), member.stop()]);

@@ -315,7 +315,7 @@ describe("Ctrl-C in a transfer", () => {
     return text.replaceAll("\u001b", "ESC");
   }
 
-  test("leaves the terminal as it was, with the message on a line of its own", async () => {
+  test.if(LONG)("leaves the terminal as it was, with the message on a line of its own", async () => {
     using dir = scratch();
     const file = join(dir.path, "big");
     writeFileSync(file, large);

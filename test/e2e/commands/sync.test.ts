@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { LONG } from "../../support/long.ts";
 import { PATIENCE_MS, scratch, startSmallCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -68,7 +69,7 @@ test("a sync copies what has changed, in both directions, and makes no version o
   expect(existsSync(join(back, "cache/mine"))).toBe(true);
 });
 
-test("a sync brings new times and modes, and with --checksum only content and modes count", async () => {
+test.if(LONG)("a sync brings new times and modes, and with --checksum only content and modes count", async () => {
   using files = scratch();
   const [local, back] = [join(files.path, "local"), join(files.path, "back")];
   mkdirSync(local);

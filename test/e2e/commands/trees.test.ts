@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { LONG } from "../../support/long.ts";
 import { PATIENCE_MS, scratch, startSmallCluster } from "../harness.ts";
 
 setDefaultTimeout(PATIENCE_MS);
@@ -40,7 +41,7 @@ function treeAt(root: string): readonly unknown[] {
     });
 }
 
-test("a tree comes back as it was, and is gone after it was deleted", async () => {
+test.if(LONG)("a tree comes back as it was, and is gone after it was deleted", async () => {
   using files = scratch();
   const tree = join(files.path, "tree");
   mkdirSync(join(tree, "empty/deep"), { recursive: true });

@@ -57,7 +57,7 @@ if (QDFS_SEED !== undefined) playSeed(Number(QDFS_SEED));
 else {
   const first = Math.floor(Math.random() * 1e6);
   for (let at = 0; LONG && at < VARIANTS; at++) playSeed(first + at);
-  for (const [name, variant] of Object.entries(USUAL).slice(0, LONG ? undefined : 1)) test.concurrent(name, () => play(variant));
+  for (const [name, variant] of Object.entries(USUAL)) test.concurrent.if(LONG)(name, () => play(variant));
 }
 
 test.concurrent.if(LONG)(

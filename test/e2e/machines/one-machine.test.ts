@@ -112,7 +112,7 @@ test.concurrent("others reach only S3 and the page, buckets exist at once, and h
   expect(await statusOf(`${endpoint}/site/a`)).toBe(200);
 });
 
-test.concurrent("the web console aborts the download of a damaged file, and logs why in the log's format", async () => {
+test.concurrent.if(LONG)("the web console aborts the download of a damaged file, and logs why in the log's format", async () => {
   using dir = scratch();
   await using one = await up(dir.path, ["--bucket", "docs", "--log-format", "json"], envOf(FIRST));
   const body = Buffer.alloc(17 * MIB, 1);
@@ -252,16 +252,21 @@ test.concurrent("two directories make a secure cluster with two copies, which th
   expect(up.stderr).toContain("is one directory of a larger cluster");
 });
 
-test.concurrent("the open cluster of an interrupted first start, which has no DataNode, becomes secure with a list", async () => {
-  using dir = scratch();
-  const port = await freePorts();
-  const open = ["supernode", "--data", join(dir.path, "disk/super"), "--port", "0", "--quorum", "majority,n=1"];
-  await (await start(dir.path, open))[Symbol.asyncDispose]();
-  const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1"];
-  await using _ = await start(dir.path, ["server", `http://localhost${dir.path}/disk`, ...flags]);
-  const { stderr } = await runCommand(builtBinary(), ["nodes", "--supernode", `127.0.0.1:${port}`], { env: { HOME: dir.path } });
-  expect(stderr).toContain("ACCESS_DENIED");
-});
+test.concurrent.if(LONG)(
+  "the open cluster of an interrupted first start, which has no DataNode, becomes secure with a list",
+  async () => {
+    using dir = scratch();
+    const port = await freePorts();
+    const open = ["supernode", "--data", join(dir.path, "disk/super"), "--port", "0", "--quorum", "majority,n=1"];
+    await (await start(dir.path, open))[Symbol.asyncDispose]();
+    const flags = ["--port", `${port}`, "--address", "127.0.0.1:0", "--no-console", "--gateways", "1"];
+    await using _ = await start(dir.path, ["server", `http://localhost${dir.path}/disk`, ...flags]);
+    const { stderr } = await runCommand(builtBinary(), ["nodes", "--supernode", `127.0.0.1:${port}`], {
+      env: { HOME: dir.path },
+    });
+    expect(stderr).toContain("ACCESS_DENIED");
+  },
+);
 
 test("a secure cluster starts from one file, with no token in an output or a process list", async () => {
   using dir = scratch();

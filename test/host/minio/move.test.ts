@@ -168,7 +168,7 @@ test("an interrupted copy continues, unless MinIO's data has changed", async () 
   expect(await s3.client.versions("/photos/a")).toHaveLength(1);
 });
 
-test("after MinIO has run again, a start needs --ignore-minio, and only unchanged files are removed", async () => {
+test.if(LONG)("after MinIO has run again, a start needs --ignore-minio, and only unchanged files are removed", async () => {
   await using s3 = await ServedS3.start();
   const minio = new MinioWriter(newDir());
   minio.bucket("photos");
@@ -263,33 +263,36 @@ test("a ZIP index, removed lifecycle rules and the directories of other programs
   expect([obstacles, survey.strayFiles]).toEqual([["Old_Name: S3 does not allow this name for a bucket"], 1]);
 });
 
-test("a policy that shuts out only anonymous callers is left out, and one that the cluster refuses is named", async () => {
-  await using s3 = await ServedS3.start();
-  const minio = new MinioWriter(newDir());
-  const forAll = (effect, bucket, more = {}) => statement(effect, "GetObject", `${bucket}/*`, { Principal: "*", ...more });
-  const anonymous = { Condition: { StringEquals: { "aws:principaltype": "Anonymous" } } };
-  const policy = policyOf(forAll("Allow", "signed"), forAll("Deny", "signed", anonymous));
-  minio.bucket("signed", { PolicyConfigJSON: JSON.stringify(policy) });
-  minio.object("signed/a", { body: "a" });
-  minio.user("anna", "");
-  minio.bucket("blocked", { PolicyConfigJSON: JSON.stringify(policyOf(forAll("Allow", "blocked"))) });
-  const publicAccessBlock = {
-    blockPublicAcls: true,
-    ignorePublicAcls: true,
-    blockPublicPolicy: true,
-    restrictPublicBuckets: true,
-  };
-  const settings = { ...defaultSettings(1_000), publicAccessBlock };
-  await s3.client.put(bucketName("/blocked"), encodeSettings(settings).bytes);
-  const obstacles = [];
-  const { leftOut } = await copy(s3, minio, partsOf(obstacles, { leavesOut: true }));
-  expect(await statusOf(keyOf(s3.gateway, "anna"), "GET", "signed/a")).toBe(403);
-  expect([leftOut, ...obstacles.map((text) => text.split(":")[0])]).toEqual([
-    2,
-    "policy setting of signed",
-    "policy setting of blocked",
-  ]);
-});
+test.if(LONG)(
+  "a policy that shuts out only anonymous callers is left out, and one that the cluster refuses is named",
+  async () => {
+    await using s3 = await ServedS3.start();
+    const minio = new MinioWriter(newDir());
+    const forAll = (effect, bucket, more = {}) => statement(effect, "GetObject", `${bucket}/*`, { Principal: "*", ...more });
+    const anonymous = { Condition: { StringEquals: { "aws:principaltype": "Anonymous" } } };
+    const policy = policyOf(forAll("Allow", "signed"), forAll("Deny", "signed", anonymous));
+    minio.bucket("signed", { PolicyConfigJSON: JSON.stringify(policy) });
+    minio.object("signed/a", { body: "a" });
+    minio.user("anna", "");
+    minio.bucket("blocked", { PolicyConfigJSON: JSON.stringify(policyOf(forAll("Allow", "blocked"))) });
+    const publicAccessBlock = {
+      blockPublicAcls: true,
+      ignorePublicAcls: true,
+      blockPublicPolicy: true,
+      restrictPublicBuckets: true,
+    };
+    const settings = { ...defaultSettings(1_000), publicAccessBlock };
+    await s3.client.put(bucketName("/blocked"), encodeSettings(settings).bytes);
+    const obstacles = [];
+    const { leftOut } = await copy(s3, minio, partsOf(obstacles, { leavesOut: true }));
+    expect(await statusOf(keyOf(s3.gateway, "anna"), "GET", "signed/a")).toBe(403);
+    expect([leftOut, ...obstacles.map((text) => text.split(":")[0])]).toEqual([
+      2,
+      "policy setting of signed",
+      "policy setting of blocked",
+    ]);
+  },
+);
 
 test("a policy is not imported into a bucket that has other objects, and a Deny is pointed out", async () => {
   await using s3 = await ServedS3.start();

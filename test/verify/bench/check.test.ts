@@ -126,7 +126,7 @@ describe("bench --check", () => {
 describe("bench --operations … --check", () => {
   const operations = "get=5,put=2,rm,create,replace,restore,ls";
 
-  test("judges changes of every kind and listings of single directories, and finds a consistent system ok", async () => {
+  test.if(LONG)("judges changes of every kind and listings of single directories, and finds a consistent system ok", async () => {
     const { run } = setUp();
     const result = await run({ operations, files: "120", duration: "2s" });
     expect(result.check).toMatchObject({ verdict: "ok", files: 120, operationsOpen: 0, violations: [] });

@@ -145,7 +145,7 @@ describe("--until-stable", () => {
 });
 
 describe("several processes", () => {
-  test("make the load of one, and their counts are one result", async () => {
+  test.if(LONG)("make the load of one, and their counts are one result", async () => {
     const alone = await setUp().run({ only: "put", clients: "6", inFlight: "2", duration: "3s" });
     const { run, target } = setUp();
     const shared = await run({ only: "put", clients: "6", inFlight: "2", procs: "4", duration: "3s" });

@@ -33,7 +33,7 @@ test("two processes agree on the digest of a sweep", async () => {
   expect(second.digest).toBe(first.digest);
 });
 
-test("recording the trace changes nothing in the run", async () => {
+test.if(LONG)("recording the trace changes nothing in the run", async () => {
   const digestOf = async (...switches: string[]) =>
     /; digest (\w+)$/m.exec(await sim({ seed: 21, ...OPERATIONS }, ...switches))?.[1];
   const [traced, plain] = await Promise.all([digestOf("--trace"), digestOf()]);

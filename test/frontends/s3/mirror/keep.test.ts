@@ -65,7 +65,7 @@ test.if(LONG)("lifecycle rules wait for --keep, which counts from the arrival of
   expect(await site.contents("a")).toEqual(contents.slice(-1));
 });
 
-test("a copy with versioning keeps its versions beyond --keep", async () => {
+test.if(LONG)("a copy with versioning keeps its versions beyond --keep", async () => {
   const site = await open({ hasVersions: true });
   await site.start();
   await site.receive("a", ["one", "two", undefined]);
@@ -75,7 +75,7 @@ test("a copy with versioning keeps its versions beyond --keep", async () => {
   expect(await site.contents("a")).toEqual(["one", "two", undefined]);
 });
 
-test("the guarantee outlasts the end of the mirror, but does not cover later writes", async () => {
+test.if(LONG)("the guarantee outlasts the end of the mirror, but does not cover later writes", async () => {
   const site = await open({ shape: { keepVersions: 1, garbage: { tombstoneGraceMs: 20_000, orphanAgeMs: 0 } } });
   const { client, buckets, until } = site;
   const codeOf = (work) => until(work).catch(({ code }) => code);
