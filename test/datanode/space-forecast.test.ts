@@ -61,6 +61,11 @@ test("the alarm ends as soon as room is made", () => {
   expect(alarms.slice(-2).map(Boolean)).toEqual([true, false]);
 });
 
+test("the alarm does not return on the day after room was made", () => {
+  const alarms = alarmsOver(18, (day, hour) => filling(day) + (24 * day + hour >= 13.5 * 24 ? 1_000 : 0));
+  expect(alarms.slice(13.5 * 24).filter(Boolean).length).toBe(0);
+});
+
 test.each([-400, 400])("a clock that steps by %d days starts the samples again", (step) => {
   expect(alarmsOver(15, filling, (day) => day + (day === 14 ? step : 0)).at(-1)).toBeUndefined();
 });

@@ -40,8 +40,9 @@ export function forecastOf(samples: readonly DaySample[]): Forecast | undefined 
   const bytesPerDay = Math.min(typical, fallPerDay(first, last), PAUSE_DAYS * fallPerDay(recent, last));
   if (bytesPerDay <= 0) return undefined;
   const [[, lastLow, lastHigh], [, todayLow, todayHigh]] = [last, today];
-  // Room that was made today counts at once.
-  const leftBytes = Math.min(lastLow, todayLow) + Math.max(0, todayHigh - lastHigh) - FREE_BYTES_MIN;
+  // Room that was made today or yesterday counts at once, although the lows of these days may be from before it.
+  const earlierHigh = Math.min(lastHigh, week.at(-2)?.[2] ?? lastHigh);
+  const leftBytes = Math.min(lastLow, todayLow) + Math.max(0, todayHigh - earlierHigh) - FREE_BYTES_MIN;
   const days = Math.max(1, Math.round(leftBytes / bytesPerDay));
   return days <= HORIZON_DAYS ? { days, bytesPerDay } : undefined;
 }
