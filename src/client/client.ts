@@ -352,7 +352,8 @@ export class Client implements FileClient {
    */
   async names(prefix: string, options: NamesOptions = {}): Promise<NamePage> {
     const { delimiter = "", after = "", limit = 0, deleted = false, eventual = false, reachMs, times, subdirectories } = options;
-    const request = { prefix, delimiter, after, limit, deleted, eventual, times, subdirectories, stamps: options.stamps };
+    const { stamps, unchangedSinceMs } = options;
+    const request = { prefix, delimiter, after, limit, deleted, eventual, times, subdirectories, stamps, unchangedSinceMs };
     return await this.#ports.superNodes.call((server) => server.names(request), { reachMs, isIncomplete });
   }
 

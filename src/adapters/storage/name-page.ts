@@ -7,6 +7,9 @@ import type { NameEntry } from "../../core/wire/messages.ts";
 /** A string that sorts after every valid name. */
 const BEHIND_ALL = LAST_CHARACTER.repeat(PATH_BYTES_MAX / 4 + 1);
 
+/** The numbers of files that are tried in turn to find an unchanged one below a common prefix. */
+const SAMPLE_SIZES: readonly number[] = [2, 32];
+
 /** The names of a page: from `from` on, and before `end`. */
 export interface NameRange {
   readonly from: string;
@@ -29,8 +32,15 @@ function groupOf({ prefix, delimiter }: NamesQuery, name: string): string | unde
   return at === -1 ? undefined : name.slice(0, at + delimiter.length);
 }
 
-/** Builds one page from the `names` in the range, given in any order. One name is enough for each common prefix. */
-export function namePage(query: NamesQuery, names: NameEntry[]): FoundNames {
+/**
+ * Builds one page from the `names` in the range, given in any order. One name is enough for each common prefix. `list` asks the
+ * same store for the files below a common prefix.
+ */
+export function namePage(query: NamesQuery, names: NameEntry[], list: (query: NamesQuery) => FoundNames): FoundNames {
+  const { unchangedSinceMs = 0 } = query;
+  const isUnchanged = ({ deleted, writtenAtMs }: NameEntry): boolean => !deleted && writtenAtMs <= unchangedSinceMs;
+  const hasUnchanged = (prefix: string): boolean =>
+    SAMPLE_SIZES.some((limit) => list({ prefix, delimiter: "", after: "", deleted: false, limit }).entries.some(isUnchanged));
   const entries: NameEntry[] = [];
   let last: string | undefined;
   for (const entry of names.sort((a, b) => compareUtf8(a.name, b.name))) {
@@ -38,7 +48,9 @@ export function namePage(query: NamesQuery, names: NameEntry[]): FoundNames {
     if (group !== undefined && group === last) continue;
     if (entries.length === query.limit) return { entries, more: true };
     last = group;
-    entries.push(group === undefined ? entry : groupEntry(group));
+    if (group === undefined) entries.push(entry);
+    else if (unchangedSinceMs === 0) entries.push(groupEntry(group));
+    else entries.push({ ...groupEntry(group), hasUnchanged: isUnchanged(entry) || hasUnchanged(group) });
   }
   return { entries, more: false };
 }

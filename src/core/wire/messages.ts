@@ -2017,6 +2017,11 @@ export interface NamesRequest {
   readonly subdirectories?: boolean;
   /** without a delimiter: give each entry a `stamp`. Servers before 0.5.0 ignore this */
   readonly stamps?: boolean;
+  /**
+   * With a delimiter: look below each common prefix for a file that was last written at this time or earlier. Servers before
+   * 0.5.0 ignore this field.
+   */
+  readonly unchangedSinceMs?: number;
   /** as in ListRequest */
   readonly known?: string;
 }
@@ -2041,6 +2046,8 @@ export interface NameEntry {
    * change without one, and may repeat after the cluster was restored.
    */
   readonly stamp?: string;
+  /** With `unchangedSinceMs`: the common prefix has such a file. False proves nothing, because the search is short. */
+  readonly hasUnchanged?: boolean;
 }
 
 export interface NamePage {

@@ -303,6 +303,22 @@ export function catalogueStoreConformance(name: string, open: () => Opened<Catal
         expect(entry).toEqual({ name: path, group: false, deleted: true, ...facts });
       }));
 
+    test("a common prefix tells whether it has a file that is unchanged since a time", () =>
+      using(open, ({ store }) => {
+        const times = { "/first/a": 10, "/later/a": 11, "/third/a": 11, "/third/b": 11, "/third/c": 9 };
+        const files = Object.entries(times).map(([path, writtenAtMs]) => fileOf(path, 1, { writtenAtMs }));
+        store.apply({ files: [...files, fileOf("/deleted/a", 1, { tombstone: true, writtenAtMs: 9 })] });
+        const { entries } = store.names({
+          prefix: "/",
+          delimiter: "/",
+          after: "",
+          limit: 9,
+          deleted: true,
+          unchangedSinceMs: 10,
+        });
+        expect(entries.filter(({ hasUnchanged }) => hasUnchanged).map(({ name }) => name)).toEqual(["/first/", "/third/"]);
+      }));
+
     test("multipart uploads and their parts have names, but are in no directory, no total and no trash", () =>
       listing([UPLOAD, PART], (store) => {
         const names = store.names({ prefix: "multipart /b/", delimiter: "", after: "", limit: 9, deleted: false });

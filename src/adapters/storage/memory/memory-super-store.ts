@@ -172,7 +172,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
       ({ path, tombstone }) => (query.deleted || !tombstone) && compareUtf8(path, from) >= 0 && compareUtf8(path, end) < 0,
     );
     const stamped = (file: CatalogueFile): NameEntry => ({ ...nameEntry(file), stamp: formatBallot(file.ballot) });
-    return namePage(query, files.map(query.stamps && query.delimiter === "" ? stamped : nameEntry));
+    return namePage(query, files.map(query.stamps && query.delimiter === "" ? stamped : nameEntry), (below) => this.names(below));
   }
 
   usage(prefix: Path): CatalogueUsage {

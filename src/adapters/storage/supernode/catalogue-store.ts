@@ -187,7 +187,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
       return this.#sql.groupedNames.rows(deleted, from, end, [...prefix].length, delimiter, behind, limit + 1);
     };
     const found = this.#database.reading(() => (query.deleted ? [...rows(0), ...rows(1)] : rows(0)));
-    return namePage(query, found.map(nameEntry));
+    return namePage(query, found.map(nameEntry), (below) => this.#readNames(below));
   }
 
   subdirectories(marker: Path, limit: number): readonly NameEntry[] {

@@ -3763,7 +3763,7 @@ function writeListReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(162).string(m.tag);
 }
 function readNamesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, known: "" };
+  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, unchangedSinceMs: 0, known: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3776,6 +3776,7 @@ function readNamesRequest(r: StrictReader, outer: number): Message {
       case 80: m.times = r.bool(); break;
       case 88: m.subdirectories = r.bool(); break;
       case 96: m.stamps = r.bool(); break;
+      case 104: m.unchangedSinceMs = r.int64(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
     }
@@ -3793,10 +3794,11 @@ function writeNamesRequest(w: DirectWriter, m: Message): void {
   if (m.times != null) w.uint32(80).bool(m.times);
   if (m.subdirectories != null) w.uint32(88).bool(m.subdirectories);
   if (m.stamps != null) w.uint32(96).bool(m.stamps);
+  if (m.unchangedSinceMs != null) w.uint32(104).int64(m.unchangedSinceMs);
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readNameEntry(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "", labels: 0, changedAtUs: 0, stamp: "" };
+  const m: Message = { name: "", group: false, deleted: false, sizeBytes: 0, version: 0, writtenAtMs: 0, modifiedAtMs: 0, checksum: "", etag: "", labels: 0, changedAtUs: 0, stamp: "", hasUnchanged: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3812,6 +3814,7 @@ function readNameEntry(r: StrictReader, outer: number): Message {
       case 80: m.labels = r.uint32(); break;
       case 120: m.changedAtUs = r.int64(); break;
       case 130: m.stamp = r.string(); break;
+      case 136: m.hasUnchanged = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3831,6 +3834,7 @@ function writeNameEntry(w: DirectWriter, m: Message): void {
   if (m.labels != null) w.uint32(80).uint32(m.labels);
   if (m.changedAtUs != null) w.uint32(120).int64(m.changedAtUs);
   if (m.stamp != null) w.uint32(130).string(m.stamp);
+  if (m.hasUnchanged != null) w.uint32(136).bool(m.hasUnchanged);
 }
 function readNamePage(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], more: false, incomplete: "", changedAtUs: 0, tag: "" };

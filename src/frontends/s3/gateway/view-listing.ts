@@ -84,7 +84,8 @@ export class ViewListing {
   }
 
   async #names(prefix: string, after: string, count: number, delimiter = ""): ReturnType<Client["names"]> {
-    const options = { after, limit: Math.min(count, BATCH.largest), deleted: true, ...(delimiter !== "" && { delimiter }) };
+    const grouping = delimiter !== "" && { delimiter, unchangedSinceMs: this.#query.atMs };
+    const options = { after, limit: Math.min(count, BATCH.largest), deleted: true, ...grouping };
     const listed = await this.#query.client.names(prefix, options);
     requireComplete(listed.incomplete);
     this.#workLeft -= 1 + listed.entries.length / NAMES_PER_WORK;
@@ -95,15 +96,17 @@ export class ViewListing {
   async #outcomes(entries: readonly NameEntry[]): Promise<readonly Outcome[]> {
     const { atMs } = this.#query;
     const outcomes: Outcome[] = entries.map((entry) => (this.#isUnchanged(entry) ? entry : undefined));
-    const open = [...entries.entries()].filter(([, one]) => one.group || (one.writtenAtMs > atMs && one.version > 1));
+    const open = [...entries.entries()].filter(([, one]) =>
+      one.group ? !one.hasUnchanged : one.writtenAtMs > atMs && one.version > 1,
+    );
     await forEachConcurrently(open, FILES_IN_FLIGHT, async ([index, { name, group }]) => {
       outcomes[index] = await (group ? this.#search(name, "", BATCH.first) : this.#read(name));
     });
     return outcomes;
   }
 
-  #isUnchanged({ group, deleted, writtenAtMs }: NameEntry): boolean {
-    return !group && !deleted && writtenAtMs <= this.#query.atMs;
+  #isUnchanged({ group, hasUnchanged = false, deleted, writtenAtMs }: NameEntry): boolean {
+    return group ? hasUnchanged : !deleted && writtenAtMs <= this.#query.atMs;
   }
 
   async #read(name: string): Promise<NameEntry | undefined> {

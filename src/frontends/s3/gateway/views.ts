@@ -46,10 +46,13 @@ export class Views {
   readonly #windows: Windows;
   readonly #existing: Recent<boolean>;
   readonly #clocks: Recent<WindowClocks>;
+  readonly #clock: Runtime["clock"];
+  #lastAnswer: { readonly clocks: WindowClocks; readonly untilMs: number } | undefined;
 
   /** `access` has the rights of the gateway. */
   constructor(access: ClusterAccess, runtime: Runtime) {
     this.#access = access;
+    this.#clock = runtime.clock;
     this.#windows = new Windows(access.client, runtime, access.buckets);
     this.#existing = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
     this.#clocks = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
@@ -123,6 +126,7 @@ export class Views {
     let exactness = await this.#exactness(view);
     if (!exactness.isExact) {
       this.#clocks.forgetAll(); // the cached times may be from just before the time of the view
+      this.#lastAnswer = undefined;
       exactness = await this.#exactness(view);
     }
     if (exactness.isExact) return;
@@ -130,9 +134,21 @@ export class Views {
     throw new S3Error("InvalidRequest", message, { BucketName: view.bucket });
   }
 
+  /** A DataNode that hangs delays each answer by seconds. So an answer serves until the next one can be expected. */
+  #recentClocks(): WindowClocks | Promise<WindowClocks> {
+    const nowMs = this.#clock.monotonicMs();
+    const next = this.#clocks.get("", async () => {
+      const clocks = await this.#access.client.clocks();
+      const tookMs = this.#clock.monotonicMs() - nowMs;
+      this.#lastAnswer = { clocks, untilMs: nowMs + Math.max(SETTINGS_KNOWN_MS, 2 * tookMs) };
+      return clocks;
+    });
+    return this.#lastAnswer !== undefined && nowMs < this.#lastAnswer.untilMs ? this.#lastAnswer.clocks : next;
+  }
+
   async #exactness({ bucket, atMs }: View): Promise<Exactness> {
     const { client } = this.#access;
-    const clocks = await this.#clocks.get("", () => client.clocks());
+    const clocks = await this.#recentClocks();
     const fastestMs = Math.max(clocks.fastestMs, client.timeMs());
     return exactnessAt(await this.#windows.facts(bucket, { ...clocks, fastestMs }), atMs);
   }

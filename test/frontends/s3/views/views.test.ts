@@ -147,6 +147,27 @@ test("a time that a step of the clock has made ambiguous is refused", async () =
   expect((await send("GET", view)).text).toContain("ambiguous");
 });
 
+test("reads do not wait for the clocks again and again while a DataNode hangs", async () => {
+  await using _ = await withSettings({});
+  const clocks = await world.served.client.clocks();
+  const second = Promise.withResolvers();
+  using _spy = spyOn(Client.prototype, "clocks")
+    .mockImplementation(() => second.promise)
+    .mockImplementationOnce(() => withSettings({}).then(() => clocks)); // the answer takes longer than caches last
+  const status = await Promise.race([statusOf(world.keys.root, `${view}/same`), Bun.sleep(20_000)]);
+  second.resolve(clocks);
+  await withSettings({});
+  await withSettings({});
+  expect(status).toBe(200);
+});
+
+test("a folder with an unchanged key costs no request of its own", async () => {
+  using names = spyOn(Client.prototype, "names");
+  // The common prefix "sam" stands for the unchanged key "same".
+  expect(namesIn(await must("GET", view, { query: { prefix: "s", delimiter: "m" } }))).toEqual(["sam"]);
+  expect(names.mock.calls.filter(([prefix]) => prefix.startsWith("/photos/s")).length).toBe(1);
+});
+
 test("a version that disappears during the read is not reported as a missing key", async () => {
   using _spy = spyOn(Client.prototype, "get").mockImplementation(() => Promise.reject(new QdfsError("NOT_FOUND", "gone")));
   expect((await send("GET", `${view}/changed`)).code).toBe("SlowDown");
