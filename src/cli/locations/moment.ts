@@ -52,11 +52,16 @@ export class Moment {
     this.#output.warning(`files or versions of that time may be missing: ${doubt}`, { inexact: doubt });
   }
 
-  /** Call this for a file whose history has a gap. Inside a window, the gap is older than the window, and so is harmless. */
+  /** Whether a gap in the file's history may hide a version. Inside a window, the gap is older, and so is harmless. */
+  async mayLackVersion(path: Path): Promise<boolean> {
+    return (await coverageOf(this.store, path, this.atMs, this.clocks)).doubt !== "";
+  }
+
+  /** Call this for a file whose history has a gap. */
   async sayUncertain(path: Path): Promise<void> {
     if (this.#said.has(path)) return;
     this.#said.add(path);
-    if ((await coverageOf(this.store, path, this.atMs, this.clocks)).doubt === "") return;
+    if (!(await this.mayLackVersion(path))) return;
     this.#output.warning(`${typedName(path)} may have had another version then, which is no longer kept`, { uncertain: path });
   }
 
@@ -65,7 +70,7 @@ export class Moment {
     await this.check(directory);
     const listing = this.store.client.past(directory, this.atMs);
     for await (const { path, past, now, isDropped } of listing) {
-      if (past === undefined && !isDropped && !(orNow && now !== undefined)) continue;
+      if (past === undefined && !(isDropped && (await this.mayLackVersion(path))) && !(orNow && now !== undefined)) continue;
       if (filesOnly) yield path;
       else yield* [...directoriesAbove(path), unmarked(path)].filter((name) => name.length > directory.length);
     }
@@ -96,7 +101,7 @@ export class Moment {
     if (typed.version !== 0 && !isDropped) throw new QdfsError("BAD_USAGE", `${path}: give either a version or --at`, { path });
     if (await this.#wasDirectory(path).catch(ignoreFailure))
       throw new QdfsError("BAD_USAGE", `${path} is a directory at that time: ${instead}`, { path });
-    await this.check(path);
-    throw missingThen(path, isDropped);
+    const isExact = await this.check(path);
+    throw missingThen(path, isDropped && !isExact);
   }
 }

@@ -43,7 +43,10 @@ export const TAGGING = "x-amz-tagging";
 export const PARTS = "x-qdfs-parts";
 /** The upload or request that created a version. It identifies the retry of a client that missed the answer. */
 export const UPLOAD = "x-qdfs-upload";
-/** `Copy` or `Post`, if one of these requests created a version. Notifications report this. */
+/**
+ * `Copy` or `Post`, if one of these requests created a version, or `CompleteMultipartUpload`, if some of its parts were copied.
+ * Notifications report this, and a restore recognizes copies by it.
+ */
 export const MADE_BY = "x-qdfs-made-by";
 /** Marks an object as public-read. It applies only while its value equals the ID of the bucket's public grants. */
 export const PUBLIC_ACL = "x-qdfs-public";

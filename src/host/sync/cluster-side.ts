@@ -21,6 +21,8 @@ import { getRow, putRow } from "./transfer-rows.ts";
 
 interface PastTime {
   readonly atMs: number;
+  /** Whether a gap in the file's history may hide its version of that time. */
+  mayLackVersion(path: Path): Promise<boolean>;
   /** Reports a file whose version of that time may be gone. */
   sayUncertain(path: Path): Promise<void>;
 }
@@ -84,7 +86,7 @@ export class ClusterSide implements TreeSide {
     const listing = this.#client.past(this.#root, moment.atMs);
     let isEmpty = true;
     for await (const { path, past, isDropped, isUncertain } of listing) {
-      if (isDropped) failed(path, missingThen(path, true));
+      if (isDropped && (await moment.mayLackVersion(path))) failed(path, missingThen(path, true));
       if (isUncertain) await moment.sayUncertain(path);
       if (past === undefined) continue;
       isEmpty = false;

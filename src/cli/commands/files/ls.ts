@@ -163,7 +163,7 @@ export class LsCommand extends ClientCommand {
     const then = async function* (): AsyncIterable<ListEntry> {
       for await (const { path, past, isDropped, isUncertain } of listing) {
         isEmpty &&= past === undefined;
-        if (isDropped) report.fail(path, missingThen(path, true));
+        if (isDropped && (await moment.mayLackVersion(path))) report.fail(path, missingThen(path, true));
         if (isUncertain) await moment.sayUncertain(path);
         if (past !== undefined && path !== markerOf(prefix)) yield past;
       }

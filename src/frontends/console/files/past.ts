@@ -104,7 +104,8 @@ async function pastEntry(request: PastRequest, { name, group, deleted, writtenAt
 }
 
 async function visibleEntry(request: PastRequest, { path, past, changed, isDropped }: PastFile): Promise<Entry | undefined> {
-  if (isDropped) request.doubts.add("the versions that some files had then are no longer kept");
+  if (isDropped && (await coverageOf(request, path, request.atMs, request.clocks)).doubt !== "")
+    request.doubts.add("the versions that some files had then are no longer kept");
   if (past === undefined || (changed !== undefined && !(await maySee(request, path)))) return undefined;
   return shownEntry({ ...past, by: "" });
 }

@@ -12,6 +12,7 @@ import {
   CHECKSUM_TYPE,
   checksumElements,
   etagOf,
+  MADE_BY,
   modifiedBefore,
   PARTS,
   partsHeader,
@@ -127,7 +128,8 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
       throw new S3Error("InvalidRequest", `The parts have ${sizeBytes} bytes, but x-amz-mp-object-size says ${said}.`);
     const write = await ObjectWrite.begin(call, WRITE_RULES.s3, path);
     await write.requireRoom(sizeBytes);
-    const headers = await headersOfObject({ ...kept, [UPLOAD]: upload.id }, checksums, versions);
+    const copied = versions.some((part) => part.headers[MADE_BY]) && { [MADE_BY]: "CompleteMultipartUpload" };
+    const headers = await headersOfObject({ ...kept, ...copied, [UPLOAD]: upload.id }, checksums, versions);
     const attributes = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers };
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = unchanged(before)) =>
       client.uploads.complete(upload, parts, attributes, { ...condition, by }),

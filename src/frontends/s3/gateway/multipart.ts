@@ -13,6 +13,7 @@ import {
   CHECKSUM_TYPE,
   checksumElements,
   etagOf,
+  MADE_BY,
   OWNER,
   STORAGE_CLASS,
   UPLOAD,
@@ -148,6 +149,7 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
     const checksum = await checksumStream(algorithm);
     const written = () => ({
       etag: md5.digest("hex"),
+      [MADE_BY]: "Copy",
       [headerOf(algorithm)]: Buffer.from(checksum.digest()).toString("base64"),
     });
     const options = { sizeHintBytes, hasEtag: true, headers: written };
