@@ -6,6 +6,7 @@ import { COPY_PART_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_PART_BUGS } from "./planted-direct-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_PART_BUGS } from "./planted-lock-bugs.ts";
+import { PAST_PART_BUGS } from "./planted-past-bugs.ts";
 import { RANGE_PART_BUGS } from "./planted-range-bugs.ts";
 import { STRIPE_PART_BUGS } from "./planted-stripe-bugs.ts";
 import { USER_PART_BUGS } from "./planted-user-bugs.ts";
@@ -571,6 +572,7 @@ export const PART_BUGS: readonly PartBug[] = [
   ...LISTING_BUGS,
   ...USER_PART_BUGS,
   ...LOCK_PART_BUGS,
+  ...PAST_PART_BUGS,
   ...CLOCK_PART_BUGS,
   ...VOTING_PART_BUGS,
   ...STRIPE_PART_BUGS,
