@@ -167,6 +167,8 @@ export function filesIn({ status }: Observations, partitions: readonly number[])
 export interface KeepingBucket {
   readonly bucket: string;
   readonly forMs: number;
+  /** How far back the window reaches. It is less than `forMs` while the window is new, and after a purge. */
+  readonly reachMs: number;
   /** No time of its past is exact, and no mirror will change that. */
   readonly isClosed: boolean;
   readonly keptBytes: number;

@@ -26,9 +26,9 @@ function closedFinding({ bucket, forMs }: KeepingBucket): DoctorFinding {
   return finding("window-closed", "warning", what, { fix });
 }
 
-function spaceFinding({ bucket, forMs, keptBytes }: KeepingBucket): DoctorFinding {
+function spaceFinding({ bucket, reachMs, keptBytes }: KeepingBucket): DoctorFinding {
   const what = `the bucket ${bucket} keeps ${formatSize(keptBytes)} of its past (--keep), which is never purged to make room`;
-  const purge = shellCommand`qdfs purge ${`/${bucket}`} --versioned ${bucket} --older ${typed(Math.ceil(forMs / 2))}`;
+  const purge = shellCommand`qdfs purge ${`/${bucket}`} --versioned ${bucket} --older ${typed(rounded(reachMs / 2))}`;
   const fix = [`${purge}   # only if the bucket is intact: permanently deletes all old versions from before then`];
   return finding("window-takes-space", "note", what, { fix });
 }
@@ -45,6 +45,12 @@ function backlogFinding({ status }: Observations): readonly DoctorFinding[] {
     "qdfs purge /BUCKET --versioned BUCKET --older DURATION   # permanently deletes all old versions from before then",
   ];
   return [finding("expiry-backlog", "note", what, { examples, fix })];
+}
+
+/** Rounds a duration down to the largest unit that it contains twice, but to no less than a second. */
+function rounded(ms: number): number {
+  const unitMs = Object.values(UNITS_MS).find((one) => ms >= 2 * one);
+  return unitMs === undefined ? UNITS_MS.s : ms - (ms % unitMs);
 }
 
 /** A duration as a flag takes it. */

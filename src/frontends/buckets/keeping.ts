@@ -20,7 +20,8 @@ export async function keepingBuckets(client: Client, runtime: Runtime): Promise<
       if (forMs === undefined) continue;
       const { sizes } = await usageInBucket(client, `/${name}`, [{ fromMs: 0 }]);
       const isClosed = keep?.sinceMs === undefined && copyOf === undefined;
-      found.push({ bucket: name, forMs, isClosed, keptBytes: sizes.oldVersionBytes });
+      const reachMs = Math.min(forMs, client.timeMs() - (keep?.sinceMs ?? keep?.beganAtMs ?? 0));
+      found.push({ bucket: name, forMs, reachMs, isClosed, keptBytes: sizes.oldVersionBytes });
     }
     return found;
   } catch (error) {

@@ -162,15 +162,24 @@ test.if(LONG)("a search by time finds every archived version, also beside gaps",
   }
 });
 
-test.if(LONG)("on a full disk, the doctor prints a purge, and that works", async () => {
-  const { cluster, runtime, windows, until, setKeep, write, findings, numbers } = await open();
+test.if(LONG)("on a full disk, the doctor prints a purge of half of what the window has, each time", async () => {
+  const { cluster, runtime, windows, until, setKeep, write, findings, numbers, passDays } = await open();
   await setKeep(30 * DAY_MS);
   await write(2);
+  await passDays(5);
+  await write(1);
+  await passDays(3);
   cluster.disk(1).files.bytesMax = 1;
-  runtime.advance(5_000);
-  expect(await findings()).toMatchObject([{ fix: [expect.stringContaining("qdfs purge /kept --versioned kept --older 15d ")] }]);
-  await until(windows.purge("/kept", { versions: true, versioned: ["/kept"] }, "", () => {}));
-  expect(await numbers()).toEqual([2]);
+  for (const { days, left } of [
+    { days: 4, left: [3, 2] },
+    { days: 2, left: [3] },
+  ]) {
+    runtime.advance(5_000);
+    const command = `qdfs purge /kept --versioned kept --older ${days}d `;
+    expect(await findings()).toMatchObject([{ fix: [expect.stringContaining(command)] }]);
+    await until(windows.purge("/kept", { versions: true, versioned: ["/kept"], olderMs: days * DAY_MS }, "", () => {}));
+    expect(await numbers()).toEqual(left);
+  }
 });
 
 test.if(LONG)(
