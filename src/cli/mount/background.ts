@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { createInterface } from "node:readline";
 import { Exit, QdfsError } from "../../core/base/errors.ts";
 import { parseFailureLine } from "../../core/base/failure.ts";
+import { parseJson } from "../../core/base/json.ts";
 import { asLocalFailure } from "../../host/local/local-failure.ts";
 import { programArguments } from "../../host/supervisor/own-program.ts";
 import type { Output } from "../output/output.ts";
@@ -15,7 +16,7 @@ import { formatReady, type MountReady, type MountSettings } from "./settings.ts"
 
 /** The fields of the command that the child gets as flags. */
 const PASSED_ON = [
-  ...["readOnly", "at", "allowOther", "uid", "gid", "noVersions", "noExec", "suid", "timeout", "wait"],
+  ...["readOnly", "at", "allowOther", "uid", "gid", "noVersions", "localLocks", "noExec", "suid", "timeout", "wait"],
   ...["cache", "cacheSize", "spool", "spoolSize", "logFormat", "verbose"],
 ] as const;
 const SAID_BYTES_MAX = 64 * 1024;
@@ -46,8 +47,12 @@ export async function startInBackground(output: Output, settings: MountSettings,
   process.off("exit", abandon);
   const said = linesSince(descriptor, loggedBytes);
   closeSync(descriptor);
+  for (const line of said) {
+    const warning = warningIn(line);
+    if (warning !== undefined) output.warning(warning.message, warning);
+    else if ("line" in outcome) output.notice(line);
+  }
   if ("end" in outcome) throw failureIn(said) ?? new QdfsError("BUG", `the mount has ended (${outcome.end}); see ${log}`);
-  for (const line of said) output.notice(line);
   const ready: MountReady = { ...JSON.parse(outcome.line), log };
   output.row(ready, formatReady(settings, ready));
   return Exit.DONE;
@@ -69,6 +74,11 @@ function linesSince(descriptor: number, offset: number): readonly string[] {
   const bytes = Buffer.alloc(Math.min(size - start, SAID_BYTES_MAX));
   if (bytes.length > 0) readSync(descriptor, bytes, 0, bytes.length, size - bytes.length);
   return bytes.toString().split("\n").filter(Boolean);
+}
+
+/** The child runs with --json, so its warnings are lines of JSON. */
+function warningIn(line: string): { readonly message: string } | undefined {
+  return (parseJson(line) as { warning?: { message: string } } | null | undefined)?.warning;
 }
 
 /** Extracts the child's own error, with its hint, from its log lines. */

@@ -61,9 +61,11 @@ export class Output implements Reporter {
     else this.#aside(server === undefined ? text : `${server}: ${text}`);
   }
 
-  /** Prints a warning on stderr, even with -q; with --json as a line of JSON. */
+  /** Prints a warning on stderr, even with -q; with --json as a line of JSON, which always has a `message`. */
   warning(text: string, fields: object): void {
-    printAside(this.options.json ? JSON.stringify({ warning: fields }) : text);
+    printAside(
+      this.options.json ? JSON.stringify({ warning: { ...fields, message: "message" in fields ? fields.message : text } }) : text,
+    );
   }
 
   /** Prints details on stderr, if -v is given. */

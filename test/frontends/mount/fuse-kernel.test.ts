@@ -7,6 +7,7 @@ import { mountAt } from "../../../src/frontends/mount/fuse/mount-table.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary, bytesOf, fails, isRunning, PATIENCE_MS, startCluster, textOf, until } from "../../e2e/harness.ts";
+import { LONG } from "../../support/long.ts";
 import { canMount, MountPoint, TestMount } from "./harness.ts";
 
 describe.if(canMount)("a mount", () => {
@@ -115,6 +116,17 @@ describe.if(canMount)("a mount", () => {
     expect((await cluster.ok(["mount", "/shared", point.path, ...flags])).stderr).toContain("is not empty");
     await point.unmount();
     fs.rmSync(hidden);
+  });
+
+  test.if(LONG)("in the background, gets --local-locks, and warns of an inexact past even if it is quiet or fails", async () => {
+    await using point = new MountPoint();
+    const places = ["--log-file", join(cluster.dir, "past.log"), "--cache", join(cluster.dir, "past")];
+    const command = ["mount", "/shared", point.path, "--background", "--local-locks", "-q", ...places];
+    expect((await fails(cluster, Exit.NOT_FOUND, [...command, "--at", "9d"])).stderr).toStartWith("files or versions of");
+    const { stdout, stderr } = await cluster.ok([...command, "--at", "0s", "--json"]);
+    expect(JSON.parse(stderr).warning.inexact).toContain("--keep");
+    expect(fs.readFileSync(`/proc/${JSON.parse(stdout.toString()).pid}/cmdline`, "utf8")).toContain("--local-locks");
+    await point.unmount();
   });
 
   test("serves fstab in the background, and ends when it is unmounted", async () => {
