@@ -23,6 +23,9 @@ import { isSupersededAt, storedId } from "./versions.ts";
 
 type Ports = Pick<Runtime, "clock" | "timers">;
 
+/** Work that awaits `beforeRewrite` before each change of the past. If it never gets that far, the window stays as it is. */
+type Rewrite<Result> = (beforeRewrite: () => Promise<void>) => Promise<Result>;
+
 export class Windows {
   readonly #client: Client;
   readonly #runtime: Ports;
@@ -99,16 +102,26 @@ export class Windows {
   }
 
   /**
-   * Runs work that changes the bucket's past, such as writes with original times. The window is closed meanwhile, and opens
-   * afterwards. If the process dies, it stays closed until the work or `setKeep` is repeated. `say` tells the operator.
+   * Runs work that may change the bucket's past, such as writes with original times. The window closes at the first change, and
+   * opens afterwards. If the process dies, it stays closed until the work or `setKeep` is repeated. `say` tells the operator.
    */
-  async rewriting<Result>(name: string, by: string, say: (text: string) => void, work: () => Promise<Result>): Promise<Result> {
-    if ((await this.#keepOf(name)) === undefined) return await work();
-    if (await this.close(name, by)) say(`this changes the past of the bucket ${name}, so its window (--keep) starts again`);
+  async rewriting<Result>(name: string, by: string, say: (text: string) => void, work: Rewrite<Result>): Promise<Result> {
+    const keep = await this.#keepOf(name);
+    if (keep === undefined) return await work(async () => {});
+    let isClosed = keep.sinceMs === undefined;
+    let closing: Promise<void> | undefined;
+    const close = async (): Promise<void> => {
+      if (await this.close(name, by)) say(`this changes the past of the bucket ${name}, so its window (--keep) starts again`);
+      isClosed = true;
+    };
     try {
-      return await work();
+      return await work(() => {
+        closing ??= close();
+        return closing;
+      });
     } finally {
-      await this.#reopen(name, by);
+      await Promise.allSettled([closing]);
+      if (isClosed) await this.#reopen(name, by);
     }
   }
 
@@ -158,7 +171,7 @@ export class Windows {
       isLocked(version.headers, client.timeMs() + CLOCK_AGREEMENT_MS, false) ||
       (await isSupersededAt({ client }, path, version, Math.max(keep.sinceMs ?? 0, client.timeMs() - keep.forMs)));
     const remove = async (): Promise<void> => void (await client.removeVersion(path, storedId(version), { by }));
-    await (isHarmless ? remove() : this.rewriting(name, by, say, remove));
+    await (isHarmless ? remove() : this.rewriting(name, by, say, (beforeRewrite) => beforeRewrite().then(remove)));
   }
 
   /** Undefined also outside the buckets, and for a token that covers only a part of the bucket and cannot read its settings. */

@@ -30,7 +30,7 @@ export const WINDOW_BUGS: readonly PlantedBug[] = [
   }),
   bug("discard-leaves-the-window", "a discard does not restart the window", 9, {
     file: WINDOWS,
-    find: "isHarmless ? remove() : this.rewriting(name, by, say, remove)",
+    find: "isHarmless ? remove() : this.rewriting(name, by, say, (beforeRewrite) => beforeRewrite().then(remove))",
     replace: "remove()",
   }),
   bug("past-rewritten-before-the-caches", "the past is rewritten before all gateways know that the window has moved", 5, {

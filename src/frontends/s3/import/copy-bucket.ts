@@ -13,7 +13,7 @@ import type { Runtime } from "../../../core/ports.ts";
 import type { ImportedSetting } from "../../buckets/setting-traits.ts";
 import { Windows } from "../../buckets/windows.ts";
 import { timeOf } from "./matching.ts";
-import { copyVersion, missingVersions } from "./objects.ts";
+import { type CopyOptions, copyVersion, missingVersions } from "./objects.ts";
 import { baseOf, keyOf, type Pair, pairsOf, type Scope } from "./pairing.ts";
 import { type Keep, type PolicyAuthor, SettingsImport } from "./settings.ts";
 import type { SourceBucket } from "./source.ts";
@@ -63,7 +63,7 @@ export interface ImportCounts {
   deleted: number;
 }
 
-interface Job extends ImportOptions, ImportContext {
+interface Job extends ImportOptions, ImportContext, Pick<CopyOptions, "beforeRewrite"> {
   readonly client: Client;
   readonly counts: ImportCounts;
   /** No object can have a file yet, so nothing needs to be compared. */
@@ -72,13 +72,18 @@ interface Job extends ImportOptions, ImportContext {
 
 /** An object that fails is reported, and the others continue; nothing is deleted then. */
 export async function copyBucket(client: Client, options: ImportOptions, context: ImportContext): Promise<ImportCounts> {
-  const copy = (): Promise<ImportCounts> => copyAll(client, options, context);
+  const copy = (beforeRewrite?: Job["beforeRewrite"]): Promise<ImportCounts> =>
+    copyAll(client, { ...options, beforeRewrite }, context);
   if (options.dryRun || !options.keep?.times) return await copy();
   const [, target = ""] = options.directory.split("/");
   return await new Windows(client, options.runtime).rewriting(target, context.by, (text) => context.output.notice(text), copy);
 }
 
-async function copyAll(client: Client, options: ImportOptions, context: ImportContext): Promise<ImportCounts> {
+async function copyAll(
+  client: Client,
+  options: ImportOptions & Pick<Job, "beforeRewrite">,
+  context: ImportContext,
+): Promise<ImportCounts> {
   const { output, report, by } = context;
   const { remote, inFlight = BOUNDS.count, smallInFlight = inFlight } = options;
   const onSkipped = (why: string, setting: ImportedSetting): void => {
@@ -126,14 +131,14 @@ async function copyOmitted(job: Job, unlisted: Map<Path, number> | undefined): P
 }
 
 async function copyObject(job: Job, pair: Pair): Promise<void> {
-  const { client, remote, output, progress, counts, dryRun, keep, by } = job;
+  const { client, remote, output, progress, counts, dryRun, keep, by, beforeRewrite } = job;
   const { path, file } = pair;
   const writtenAtMs = typeof file === "object" ? (file.writtenAtMs ?? 0) : 0;
   const missing = job.isFirstCopy ? pair.versions : await missingVersions(client, pair);
   if (missing.length === 0) counts.same += 1;
   for (const version of missing) {
     const isSetBack = (timeOf(version) ?? 0) < writtenAtMs;
-    if (!dryRun) await copyVersion(client, remote, version, path, by, { keepsTime: keep?.times, isSetBack });
+    if (!dryRun) await copyVersion(client, remote, version, path, by, { keepsTime: keep?.times, isSetBack, beforeRewrite });
     const { sizeBytes, isDeleteMarker } = version;
     const action = isDeleteMarker ? "delete" : "copy";
     output.row({ path, action, sizeBytes }, dryRun ? `${action} ${typedName(path)}` : undefined);

@@ -50,7 +50,7 @@ export async function fetchLeftOut(parts: FetchParts): Promise<FetchCounts> {
   const unseen = (await buckets.require(bucket)).objectLock && (await unseenLocks(remote, ""));
   if (unseen !== undefined) throw new QdfsError("NOT_ALLOWED", unseen, { hint: "use the key of MinIO's root user" });
   const failedBefore = report.failed;
-  const run = (): Promise<FetchCounts> => new Fetch(parts, hasVersions).run();
+  const run = (beforeRewrite?: () => Promise<void>): Promise<FetchCounts> => new Fetch(parts, hasVersions, beforeRewrite).run();
   const mayWrite = !dryRun && (await buckets.require(bucket)).leftOut !== "fetched";
   const say = (text: string): void => parts.output.notice(text);
   const counts = await (mayWrite ? new Windows(client, runtime, buckets).rewriting(bucket, by, say, run) : run());
@@ -62,11 +62,13 @@ export async function fetchLeftOut(parts: FetchParts): Promise<FetchCounts> {
 class Fetch {
   readonly #parts: FetchParts;
   readonly #hasVersions: boolean;
+  readonly #beforeRewrite: (() => Promise<void>) | undefined;
   readonly #counts: FetchCounts = { copied: 0, copiedBytes: 0, skipped: 0 };
 
-  constructor(parts: FetchParts, hasVersions: boolean) {
+  constructor(parts: FetchParts, hasVersions: boolean, beforeRewrite?: () => Promise<void>) {
     this.#parts = parts;
     this.#hasVersions = hasVersions;
+    this.#beforeRewrite = beforeRewrite;
   }
 
   async run(): Promise<FetchCounts> {
@@ -139,7 +141,8 @@ class Fetch {
       for (const version of versions.slice(1)) await this.#requireReadable(version);
       for (const version of versions) {
         const next = version === versions.at(-1) ? "" : formatOrigin(version);
-        await copyVersion(client, remote, version, path, by, { keepsTime: true, leftOut: { expected, next } });
+        const options = { keepsTime: true, leftOut: { expected, next }, beforeRewrite: this.#beforeRewrite };
+        await copyVersion(client, remote, version, path, by, options);
         progress.advance(version.sizeBytes);
         expected = next;
       }

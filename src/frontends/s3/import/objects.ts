@@ -65,6 +65,8 @@ export interface CopyOptions extends Pick<ObjectPutOptions, "ifAbsent" | "ifVers
    * replaced long ago, and retention or a lifecycle rule would discard it at once.
    */
   readonly isSetBack?: boolean;
+  /** Awaited before a version is stored with its original time, once the source has begun to serve it. */
+  readonly beforeRewrite?: (() => Promise<void>) | undefined;
 }
 
 /**
@@ -77,14 +79,19 @@ export async function copyVersion(
   object: RemoteObject,
   path: Path,
   by: string,
-  { keepsTime = false, isSetBack = false, ...conditions }: CopyOptions = {},
+  { keepsTime = false, isSetBack = false, beforeRewrite, ...conditions }: CopyOptions = {},
 ): Promise<VersionId> {
   const options = { ...conditions, by, originalAtMs: keepsTime && !isSetBack ? timeOf(object) : undefined };
-  if (object.isDeleteMarker) return await client.remove(path, { ...options, always: true });
+  const prepare = options.originalAtMs === undefined ? undefined : beforeRewrite;
+  if (object.isDeleteMarker) {
+    await prepare?.();
+    return await client.remove(path, { ...options, always: true });
+  }
   let made: VersionId | undefined;
   await remote.read(object, async (opened) => {
     const added = await taggingAndLock(remote, object, opened.headers);
     const origin = keepsTime || object.versionId !== undefined ? object : undefined;
+    await prepare?.();
     made = await store(client, path, opened, added, origin, { ...options, sizeHintBytes: object.sizeBytes });
   });
   assert(made !== undefined, "a source passes the object on, or throws");

@@ -82,7 +82,8 @@ class WindowCheck {
       if (version !== undefined) await this.#windows.discard(path, version, "", this.#say);
     },
     "an import": () =>
-      this.#windows.rewriting(BUCKET, "", this.#say, async () => {
+      this.#windows.rewriting(BUCKET, "", this.#say, async (beforeRewrite) => {
+        await beforeRewrite();
         const path = `/${BUCKET}/imported-${this.#history.size}`;
         this.#history.set(path, [{ atMs: this.#client.timeMs(), text: "imported" }]);
         await this.#client.put(path, Buffer.from("imported"), { originalAtMs: this.#client.timeMs() - DAY_MS });

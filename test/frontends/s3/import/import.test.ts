@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
+import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { copyVersion, missingVersions } from "../../../../src/frontends/s3/import/objects.ts";
 import { pairsOf } from "../../../../src/frontends/s3/import/pairing.ts";
@@ -202,4 +203,28 @@ test("a version's original time is never in the future, and never before that of
   const [future, ...others] = (await s3.client.versions("/times/a")).map(({ writtenAtMs }) => writtenAtMs);
   expect(others).toEqual([5_000, 5_000]);
   expect(future).toBeWithin(beganMs - 1, Date.now() + 1);
+});
+
+test.if(LONG)("an import with times restarts the window only if it stores something", async () => {
+  const runtime = realRuntime("warn");
+  const windows = new Windows(s3.client, runtime);
+  for (const path of ["/dated", "/dated/a", "/windowed"]) await s3.send("PUT", path);
+  await windows.setKeep("windowed", 3_600_000, "");
+  const startMs = async () => (await windows.facts("windowed")).keep.sinceMs;
+  const options = { prefix: "", runtime, directory: "/windowed", keep: { times: true } };
+  const report = { failed: 0, attempt: (_, work) => work() };
+  const context = { output: { row() {}, notice() {} }, report, progress: { advance() {} } };
+  const run = (source: RemoteBucket) => copyBucket(s3.client, { ...options, remote: source }, context);
+  const firstMs = await startMs();
+  await expect(run(bucketOf("mistyped"))).rejects.toMatchObject({ code: "NOT_FOUND" });
+  const unreadable = Object.assign(bucketOf("dated"), { read: () => Promise.reject(new Error("denied")) });
+  await expect(run(unreadable)).rejects.toThrow("denied");
+  expect(await startMs()).toBe(firstMs);
+  await run(bucketOf("dated"));
+  const secondMs = await startMs();
+  expect(secondMs).toBeGreaterThan(firstMs);
+  expect([(await run(bucketOf("dated"))).same, await startMs()]).toEqual([1, secondMs]);
+  await windows.close("windowed", "");
+  await run(bucketOf("dated"));
+  expect(await startMs()).toBeGreaterThan(secondMs);
 });
