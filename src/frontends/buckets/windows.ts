@@ -8,6 +8,7 @@ import type { Client } from "../../client/client.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { isoTime } from "../../core/base/units.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { isLocked } from "../../core/cluster/retention/locks.ts";
@@ -163,7 +164,10 @@ export class Windows {
   async discard(path: string, version: FileVersion, by: string, say: (text: string) => void): Promise<void> {
     const client = this.#client;
     const name = bucketOf(path) ?? "";
-    const keep = await this.#keepOf(name);
+    let isUnknown = false;
+    const keep = await this.#keepOf(name, () => {
+      isUnknown = hasFeature(client.map, "mirrorKeep");
+    });
     // The DataNodes refuse to delete a locked version, and that must not cost the window.
     const isHarmless =
       !keep?.forMs ||
@@ -172,10 +176,13 @@ export class Windows {
       (await isSupersededAt({ client }, path, version, Math.max(keep.sinceMs ?? 0, client.timeMs() - keep.forMs)));
     const remove = async (): Promise<void> => void (await client.removeVersion(path, storedId(version), { by }));
     await (isHarmless ? remove() : this.rewriting(name, by, say, (beforeRewrite) => beforeRewrite().then(remove)));
+    if (!isUnknown) return;
+    const command = shellCommand`qdfs bucket set ${name} --restart-window`;
+    say(`this token cannot move the bucket's window. If the bucket has --keep, ask an administrator to run: ${command}`);
   }
 
   /** Undefined also outside the buckets, and for a token that covers only a part of the bucket and cannot read its settings. */
-  async #keepOf(name: string): Promise<Keep | undefined> {
+  async #keepOf(name: string, onDenied?: () => void): Promise<Keep | undefined> {
     if (name === "") return undefined;
     try {
       // Older DataNodes do not know the register. Any read brings the client's map up to date if a level has risen.
@@ -183,6 +190,7 @@ export class Windows {
       return hasFeature(this.#client.map, "mirrorKeep") ? (await this.#buckets.readSettings(name))?.keep : undefined;
     } catch (error) {
       if (codeOf(error) !== "ACCESS_DENIED") throw error;
+      onDenied?.();
       return undefined;
     }
   }

@@ -1,6 +1,7 @@
 /** `qdfs bucket set --keep`: the window, what it keeps, and how that is counted. The simulator's recipe `window` adds faults. */
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { exactnessAt, windowOf } from "../../../src/core/cluster/retention/window.ts";
 import { NO_STEPS } from "../../../src/core/cluster/time/steps.ts";
@@ -147,6 +148,16 @@ test.if(LONG)("only a discard or purge that reaches into the window moves it", a
   expect(await findings()).toMatchObject([{ kind: "window-closed", fix: [expect.stringContaining("kept --keep 2d ")] }]);
   await setKeep(2 * DAY_MS);
   expect(await window()).toBeDefined();
+});
+
+test("a discard with a token that cannot read the bucket's settings says that the window has not moved", async () => {
+  const { client, buckets, windows, until, setKeep, write, numbers } = await open();
+  await setKeep(DAY_MS);
+  await write(2);
+  buckets.readSettings = () => Promise.reject(new QdfsError("ACCESS_DENIED", "no access"));
+  const said: string[] = [];
+  await until(windows.discard(PATH, (await until(client.versions(PATH)))[1], "", (text) => said.push(text)));
+  expect([said, await numbers()]).toEqual([[expect.stringContaining("qdfs bucket set kept --restart-window")], [2]]);
 });
 
 test.if(LONG)("a search by time finds every archived version, also beside gaps", async () => {
