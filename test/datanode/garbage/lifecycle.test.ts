@@ -26,7 +26,7 @@ const RULES: readonly LifecycleRule[] = [
 
 test("a bucket's rules delete files, discard old versions that are not locked, and abort uploads in time", async () => {
   await warmUpChecksums(8);
-  const cluster = new MemoryCluster(LONG ? { n: 3, w: 2, r: 2 } : { n: 1, w: 1, r: 1 });
+  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2 });
   const client = await cluster.client();
   const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
   const settings = { versioned: [{ fromMs: 0 }], lifecycle: RULES };

@@ -315,7 +315,7 @@ describe("Ctrl-C in a transfer", () => {
     return text.replaceAll("\u001b", "ESC");
   }
 
-  test.if(LONG)("leaves the terminal as it was, with the message on a line of its own", async () => {
+  test("leaves the terminal as it was, with the message on a line of its own", async () => {
     using dir = scratch();
     const file = join(dir.path, "big");
     writeFileSync(file, large);
@@ -331,7 +331,7 @@ describe("Ctrl-C in a transfer", () => {
     );
   });
 
-  test("leaves what it got of a large file, and the next get goes on there", async () => {
+  test.if(LONG)("leaves what it got of a large file, and the next get goes on there", async () => {
     using dir = scratch();
     const target = join(dir.path, "got");
     const part = async () => {
