@@ -10,7 +10,7 @@ import type { Reporter } from "../../core/base/reporter.ts";
 import { type Column, tableLines } from "../../core/base/table.ts";
 import { harmless } from "../../core/base/text.ts";
 import { localFailure, systemCodeOf } from "../../host/local/local-failure.ts";
-import { printAside } from "./stderr.ts";
+import { hideProgress, printAside } from "./stderr.ts";
 
 /** Text is written when the buffer has this many characters. A write per line would take most of the time of a long listing. */
 const BUFFER_CHARACTERS = 32 * 1024;
@@ -137,6 +137,7 @@ export class Output implements Reporter {
 
   #write(piece: string | Uint8Array): Promise<void> {
     if (this.#closed) return Promise.resolve();
+    if (process.stdout.isTTY) hideProgress();
     return new Promise((resolve) => {
       process.stdout.write(piece, (error) => {
         if (error) this.#failed(error);

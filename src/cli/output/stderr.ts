@@ -24,6 +24,11 @@ export function printAside(lines: string): void {
   process.stderr.write(`${line === "" ? "" : CLEAR_LINE}${harmless(lines)}\n${line}`);
 }
 
+/** Makes room for results on the same terminal. The progress line returns below them when it is next renewed. */
+export function hideProgress(): void {
+  draw("");
+}
+
 /** Removes the progress line, if there is one. */
 export function stopProgress(): void {
   clearInterval(drawing);
