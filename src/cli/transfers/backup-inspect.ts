@@ -5,7 +5,7 @@ import { oneLine } from "../../core/base/text.ts";
 import { formatCount, formatFiles, formatMany, formatSize, formatTime } from "../../core/base/units.ts";
 import type { Backup } from "../../host/backup/format/backup.ts";
 import { type Generation, numberOf, type Pin } from "../../host/backup/format/records.ts";
-import { type Expired, expireOnly } from "../../host/backup/save/expire.ts";
+import { type Expired, expireOnly, GENERATIONS_MIN } from "../../host/backup/save/expire.ts";
 import { BackupLock } from "../../host/backup/save/lock.ts";
 import { type Damage, verifyBackup } from "../../host/backup/save/verify.ts";
 import { type Output, table } from "../output/output.ts";
@@ -90,6 +90,10 @@ export async function expireGenerations(output: Output, backup: Backup, keepMs: 
   cleanUpIfInterrupted(() => lock.release());
   const expired = await expireOnly(backup, lock, keepMs);
   output.row({ event: "done", ...expired }, formatExpired(expired));
+  if (expired.expiredGenerations === 0 && !output.options.json)
+    output.notice(
+      `the last ${GENERATIONS_MIN} complete generations and pinned ones stay, whatever --keep says. To give one up, delete its file in ${backup.target.address}/generations, and run this command again`,
+    );
   return Exit.DONE;
 }
 

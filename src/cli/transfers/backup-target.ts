@@ -16,6 +16,11 @@ export async function locateTarget(typed: string, flags: BucketFlags, output: Ou
       onRetry: retryReporter(output),
     });
   if (typed === "") throw new QdfsError("BAD_USAGE", "the name of the backup's directory is empty");
+  // Other programs name remote places like this. A local directory of that name would be lost with the machine.
+  if (/^[^/]{2,}:/.test(typed))
+    throw new QdfsError("BAD_USAGE", `${JSON.stringify(typed)} looks like a remote place, but is not the URL of a bucket`, {
+      hint: "give s3://BUCKET, https://HOST/BUCKET or a mounted directory. For a local directory of this name, begin with ./",
+    });
   if (flags.endpointUrl !== undefined || flags.profile !== undefined)
     throw new QdfsError("BAD_USAGE", "--endpoint-url and --profile apply only to a bucket, such as s3://BUCKET");
   return new DirectoryTarget(typed);

@@ -10,7 +10,7 @@ import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
-import { systemCodeOf } from "../../local/local-failure.ts";
+import { concernsAllFiles, systemCodeOf } from "../../local/local-failure.ts";
 import { LOCKS } from "../format/records.ts";
 import type { Target, TargetFile } from "../target/target.ts";
 
@@ -107,7 +107,11 @@ export class BackupLock {
   }
 
   async #write(): Promise<{ readonly nowMs: number; readonly others: readonly TargetFile[] }> {
-    await this.#target.put(this.name, Buffer.from(JSON.stringify(this.#holder)));
+    await this.#target.put(this.name, Buffer.from(JSON.stringify(this.#holder))).catch((error: unknown) => {
+      if (!(error instanceof QdfsError && concernsAllFiles(error))) throw error;
+      // Making room needs the lock, too, and a full disk usually still takes an empty file.
+      return this.#target.put(this.name, new Uint8Array());
+    });
     const locks = await Array.fromAsync(this.#target.list(LOCKS));
     const nowMs = locks.find(({ name }) => name === this.name)?.modifiedAtMs;
     if (nowMs === undefined || Number.isNaN(nowMs))

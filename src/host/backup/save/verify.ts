@@ -3,7 +3,7 @@
  * packs are marked, so that the next run saves their content again.
  */
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { codeOf, messageOf } from "../../../core/base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
@@ -149,8 +149,9 @@ function piecesOf({ versions }: Line): readonly Piece[] {
   return versions.flatMap(({ pieces }) => pieces);
 }
 
-/** A file that the disk cannot read counts as damaged. Any other failure, such as an unreachable service, is thrown again. */
+/** A file that the disk cannot read counts as damaged. Any other failure, such as a missing permission, is thrown again. */
 function damageIn(error: unknown): string {
+  if (error instanceof QdfsError && error.details.denied === true) throw error;
   if (codeOf(error) !== "CORRUPT" && codeOf(error) !== "LOCAL_FILE") throw error;
   return messageOf(error);
 }

@@ -4,8 +4,10 @@ import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from "node:fs/p
 import { dirname, join, resolve } from "node:path";
 import { DirectorySync } from "../../../adapters/storage/files/directory-sync.ts";
 import { NewFile } from "../../../adapters/storage/files/new-file.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError, withDetails } from "../../../core/base/errors.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
 import { asLocalFailure, systemCodeOf } from "../../local/local-failure.ts";
+import { HEADER_FILE } from "../format/records.ts";
 import { type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile } from "./target.ts";
 
 /** The root of a newly formatted disk has this directory, which only root can read. */
@@ -16,6 +18,7 @@ export class DirectoryTarget implements Target {
   readonly #sync = new DirectorySync();
   /** The device on which a file was first found. After an unmount, the same path leads to another one. */
   #device: number | undefined;
+  #isOwnerChecked = false;
 
   constructor(directory: string) {
     this.address = resolve(directory);
@@ -30,12 +33,14 @@ export class DirectoryTarget implements Target {
     await this.#at(name, async (path) => {
       if (this.#device !== undefined && (await stat(this.address)).dev !== this.#device)
         throw new QdfsError("LOCAL_FILE", `${this.address} is no longer on the same disk; was it unmounted?`);
+      if (!this.#isOwnerChecked) await this.#requireOwner();
+      this.#isOwnerChecked = true;
       let directory = this.address;
       for (const folder of name.split("/").slice(0, -1)) {
         directory = join(directory, folder);
         await this.#makeDirectory(directory);
       }
-      const temporary = `${path}.${randomBytes(4).toString("hex")}.part`;
+      const temporary = temporaryFor(path);
       try {
         await writeNewFile(temporary, bytes);
         await rename(temporary, path);
@@ -88,6 +93,24 @@ export class DirectoryTarget implements Target {
     });
   }
 
+  /**
+   * The owner of a backup could not read what root adds to it, so all of the owner's later runs would fail. Root does not hand
+   * its files over instead, because the owner could redirect them with a symbolic link.
+   */
+  async #requireOwner(): Promise<void> {
+    if (process.geteuid?.() !== 0) return;
+    const header = join(this.address, HEADER_FILE);
+    const owner = (await stat(header).catch(ignoring("ENOENT")))?.uid ?? 0;
+    if (owner === 0) return;
+    // Some file systems, such as exFAT and many network shares, give all files the same owner.
+    const probe = temporaryFor(header);
+    await writeNewFile(probe, new Uint8Array());
+    if ((await stat(probe).finally(() => unlink(probe))).uid === owner) return;
+    throw new QdfsError("LOCAL_FILE", `${this.address} belongs to user ${owner}, who could not read what root adds to it`, {
+      hint: `run the command as that user. If only root will use this backup: ${shellCommand`chown -R 0 ${`${this.address}/`}`}`,
+    });
+  }
+
   async #makeDirectory(path: string): Promise<void> {
     await mkdir(path, { mode: 0o700 }).then(() => this.#flush(dirname(path)), ignoring("EEXIST"));
   }
@@ -102,9 +125,15 @@ export class DirectoryTarget implements Target {
     try {
       return await work(path);
     } catch (error) {
-      throw asLocalFailure(error, path);
+      const failure = asLocalFailure(error, path);
+      if (systemCodeOf(error) !== "EACCES") throw failure;
+      throw withDetails(failure, { denied: true, hint: "the user who runs this command must own the backup and all its files" });
     }
   }
+}
+
+function temporaryFor(path: string): string {
+  return `${path}.${randomBytes(4).toString("hex")}.part`;
 }
 
 async function writeNewFile(path: string, bytes: Uint8Array): Promise<void> {
