@@ -81,7 +81,9 @@ export async function verifyGenerations(output: Output, backup: Backup, percent:
   );
   if (damaged.length === 0) return Exit.DONE;
   throw new QdfsError("CORRUPT", `the backup is damaged in generation${damaged.length > 1 ? "s" : ""} ${damaged.join(", ")}`, {
-    hint: "the next `qdfs backup --to` writes an intact generation, and a restore returns everything that is not damaged",
+    hint: found.isRecorded
+      ? "the next `qdfs backup --to` writes an intact generation, and a restore returns everything that is not damaged"
+      : "repeat this check as the backup's owner and with write access, so that the next backup saves that content again",
   });
 }
 

@@ -36,6 +36,8 @@ export interface Verified {
   /** The generations that lacked files when they were written. */
   readonly incomplete: readonly string[];
   readonly readBytes: number;
+  /** False if damaged packs could not be marked, so that the next run would use them again. */
+  readonly isRecorded: boolean;
 }
 
 export async function verifyBackup(backup: Backup, options: VerifyOptions): Promise<Verified> {
@@ -58,9 +60,9 @@ export async function verifyBackup(backup: Backup, options: VerifyOptions): Prom
       for (const damage of await pieces.check(lines)) await report(damage);
     }
   }
-  await pieces.markDamagedPacks();
+  const isRecorded = await pieces.markDamagedPacks();
   const generations = names.length - expired.size;
-  return { generations, damaged: [...damaged], incomplete: [...incomplete], readBytes: pieces.readBytes };
+  return { generations, damaged: [...damaged], incomplete: [...incomplete], readBytes: pieces.readBytes, isRecorded };
 }
 
 class PieceChecker {
@@ -102,12 +104,14 @@ class PieceChecker {
     });
   }
 
-  async markDamagedPacks(): Promise<void> {
+  async markDamagedPacks(): Promise<boolean> {
     try {
       for (const id of this.#damaged.keys()) await this.#backup.target.put(DAMAGED + id, new Uint8Array());
+      return true;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
       this.#options.warn(`the damage could not be recorded, so the next backup will not repair it: ${messageOf(error)}`);
+      return false;
     }
   }
 

@@ -73,6 +73,17 @@ describe.if(LONG)("qdfs backup --to", () => {
     expect(await store.rows(["backup", "--verify", to], { env })).toMatchObject([{ generations: 2, damaged: [] }]);
   });
 
+  test("on a terminal, no result is appended to the progress line", async () => {
+    const to = temporary();
+    await backup("--to", to, "--init", "--plain");
+    let screen = "";
+    await using terminal = new Bun.Terminal({ data: (_, bytes) => (screen += Buffer.from(bytes).toString()) });
+    const command = [builtBinary(), "restore-backup", "--from", to, "--dry-run", "--supernode", store.address];
+    await Bun.spawn(command, { terminal, env: { ...process.env, TERM: "xterm" } }).exited;
+    await until(() => screen.includes("would restore"), "the summary");
+    expect(screen).toContain("\u001b[2Kgeneration 1");
+  });
+
   test("SIGTERM releases the lock", async () => {
     const to = temporary();
     await backup("--to", to, "--init", "--plain");

@@ -37,7 +37,7 @@ test("a disk without a free block can be locked, by one run at a time", async ()
   });
 });
 
-test("a missing permission is not reported as damage", async () => {
+test("a missing permission is not reported as damage, nor unmarked damage as recorded", async () => {
   const site = await openSite();
   await site.put("/photos/a", "a");
   await site.save();
@@ -45,6 +45,9 @@ test("a missing permission is not reported as damage", async () => {
   site.target.around = async (what, operation) => (what.startsWith("get packs/") ? Promise.reject(denied) : operation());
   await expect(site.verify()).rejects.toThrow("permission denied");
   expect(site.target.names(DAMAGED)).toEqual([]);
+  site.target.files.get(site.target.names("packs/")[0]).bytes.fill(7);
+  site.target.around = async (what, operation) => (what.startsWith("put ") ? Promise.reject(denied) : operation());
+  expect(await site.verify()).toMatchObject({ isRecorded: false, found: [{ path: "/photos/a" }] });
 });
 
 test("the remote addresses of other programs do not become local directories", async () => {
