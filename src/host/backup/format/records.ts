@@ -5,7 +5,7 @@
 import * as v from "valibot";
 
 export const FORMAT = 1;
-export const HEADER_FILE = "qdfs-backup.json";
+export { HEADER_FILE } from "../target/target.ts";
 export const HEADER_COPY_FILE = "qdfs-backup-copy.json";
 export const SCRIPT_FILE = "read.py";
 export const GENERATIONS = "generations/";

@@ -7,8 +7,7 @@ import { NewFile } from "../../../adapters/storage/files/new-file.ts";
 import { QdfsError, withDetails } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { asLocalFailure, systemCodeOf } from "../../local/local-failure.ts";
-import { HEADER_FILE } from "../format/records.ts";
-import { type ByteRange, FILE_BYTES_MAX, type Target, type TargetFile } from "./target.ts";
+import { type ByteRange, FILE_BYTES_MAX, HEADER_FILE, type Target, type TargetFile } from "./target.ts";
 
 /** The root of a newly formatted disk has this directory, which only root can read. */
 const LOST_AND_FOUND = "lost+found";

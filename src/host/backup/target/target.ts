@@ -33,3 +33,6 @@ export interface Target {
   /** Deletes a file durably, if it exists. */
   delete(name: string): Promise<void>;
 }
+
+/** The file that makes a target a backup. */
+export const HEADER_FILE = "qdfs-backup.json";
