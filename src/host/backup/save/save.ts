@@ -1,5 +1,6 @@
 /** One run of a backup. It writes packs and lists, and last the generation, so an interruption never leaves half of one. */
 import { randomBytes } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -13,6 +14,7 @@ import type { Progress } from "../../sync/progress.ts";
 import type { Backup } from "../format/backup.ts";
 import { GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Pin, type Problem, padded } from "../format/records.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
+import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
 import { type Expired, expire } from "./expire.ts";
 import { requirePlainAllowed } from "./init.ts";
@@ -26,6 +28,7 @@ import { epochOf, listStore } from "./store-listing.ts";
 import { readStoredPacks, sizesIn } from "./stored-packs.ts";
 
 const PROBLEMS_RECORDED = 1_000;
+const PASSES_MAX = 3;
 const NOTHING_EXPIRED: Expired = { expiredGenerations: 0, freedBytes: 0 };
 /** The reason of the pin that `qdfs confirm-restore` ends. It is stored, so it must not change. */
 export const UNCONFIRMED_RESTORE = "the store was started from an older copy of its directory after it";
@@ -65,7 +68,7 @@ export async function saveStore(options: SaveOptions): Promise<Saved> {
     const names = await backup.generationNames();
     const previous = await previousGeneration(options, names);
     await writeRescueFiles(backup.target);
-    const written = await writeFiles(options, numberOf(names.at(-1) ?? "0") + 1, previous);
+    const written = await writeUntilSettled(options, numberOf(names.at(-1) ?? "0") + 1, previous);
     await commit(options, written.generation);
     if (written.generation.problemCount > 0) return { ...written, ...NOTHING_EXPIRED };
     try {
@@ -100,8 +103,41 @@ async function previousGeneration(options: SaveOptions, names: readonly string[]
   return undefined;
 }
 
+/**
+ * A file that is written during the run may rely on settings that are made during the run, such as a Deny or object lock. So if a
+ * bucket is new or has changed, another pass follows. It continues from the lists of the last one, as after an interruption.
+ */
+async function writeUntilSettled(options: SaveOptions, number: number, previous: Generation | undefined): Promise<Written> {
+  const { client, runtime, warn } = options;
+  const startedAtMs = Math.floor(runtime.clock.wallMs());
+  let { settings } = await readStoreSettings(client, runtime);
+  let addedBytes = 0;
+  for (let pass = 1; ; pass++) {
+    const written = await writeFiles(options, number, previous, settings);
+    addedBytes += written.addedBytes;
+    // A bucket that was deleted during the pass stays in this map, because some of its files may have been saved.
+    const buckets = new Map(settings.buckets.map((bucket) => [bucket.name, bucket]));
+    const latest = await readStoreSettings(client, runtime);
+    settings = latest.settings;
+    const changed = settings.buckets.filter((bucket) => !isDeepStrictEqual(bucket, buckets.get(bucket.name)));
+    if (changed.length > 0 && pass < PASSES_MAX && written.generation.problemCount === 0) continue;
+    for (const warning of latest.warnings) warn(warning);
+    for (const bucket of changed) {
+      buckets.set(bucket.name, bucket);
+      warn(`the settings of the bucket ${JSON.stringify(bucket.name)} changed while its files were read; the latest are saved`);
+    }
+    const generation = { ...written.generation, startedAtMs, settings: { ...settings, buckets: [...buckets.values()] } };
+    return { ...written, generation, addedBytes };
+  }
+}
+
 /** Writes everything but the generation itself. */
-async function writeFiles(options: SaveOptions, number: number, previous: Generation | undefined): Promise<Written> {
+async function writeFiles(
+  options: SaveOptions,
+  number: number,
+  previous: Generation | undefined,
+  settings: SavedSettings,
+): Promise<Written> {
   const { client, runtime, backup, lock, progress, warn } = options;
   const name = `${padded(number)}-${randomBytes(8).toString("hex")}`;
   const [startedAtMs, epoch] = [Math.floor(runtime.clock.wallMs()), epochOf(client.map)];
@@ -111,8 +147,6 @@ async function writeFiles(options: SaveOptions, number: number, previous: Genera
     if (++problemCount <= PROBLEMS_RECORDED) problems.push(problem);
     options.onProblem(problem);
   };
-  const { settings, warnings } = await readStoreSettings(client, runtime);
-  for (const warning of warnings) warn(warning);
   await forEachConcurrently(settings.buckets, 4, (bucket) => reportLeftOut({ ...options, onProblem }, bucket.name));
   progress.expect((await client.usage("/")).sizeBytes);
 

@@ -34,7 +34,8 @@ export async function* listStore(client: Client, buckets: readonly SavedBucket[]
   const listed = (entry: NameEntry): ListedFile => {
     const directory = topDirectoryOf(entry.name);
     const { periods, hash } = (directory !== entry.name && scopes.get(directory)) || unversioned;
-    return { entry, periods, stamp: entry.stamp ? `${hash} ${entry.stamp}` : "" };
+    // A server that starts from a disk snapshot does not know it, and uses ballots again within its epoch.
+    return { entry, periods, stamp: entry.stamp ? `${hash} ${entry.stamp} ${entry.writtenAtMs} ${entry.checksum}` : "" };
   };
   const pageAfter = (after = ""): Promise<NamePage> =>
     client.names("/", { after, limit: PAGE_NAMES, deleted: true, stamps: true });

@@ -196,3 +196,40 @@ test.if(LONG)("a store with several lists merges across their ends", async () =>
   expect(await site.save()).toMatchObject({ changedFiles: 1, addedBytes: 1, generation: { files: 999, pins: [] } });
   expect((await site.contents())[lists[1].first]).toEqual(["b"]);
 });
+
+test("a ballot that a store uses again after a disk snapshot was rolled back does not hide new content", async () => {
+  const site = await openSite();
+  site.intercept("names", async (names, ...request) => {
+    const page = await names(...request);
+    return { ...page, entries: page.entries.map((entry) => ({ ...entry, stamp: "5.14.1" })) };
+  });
+  for (const text of ["old", "new"]) {
+    await site.put("/a", text);
+    await site.save();
+  }
+  expect(await site.contents()).toEqual({ "/a": ["new"] });
+});
+
+test("files are saved with the bucket settings that were made for them during the run", async () => {
+  const site = await openSite();
+  await site.until(site.buckets.create("closed", "", false, { publicRead: true }));
+  const stop = site.intercept("usage", async (usage, path) => {
+    stop();
+    await site.buckets.setPublicRead("closed", false, "");
+    await site.buckets.create("locked", "", false, { objectLock: {}, versioned: [{ fromMs: 0 }] });
+    for (const name of ["/closed/secret", "/locked/a", "/locked/a"]) await site.client.put(name, Buffer.from("x"));
+    return await usage(path);
+  });
+  const { generation, addedBytes } = await site.save();
+  expect(generation.settings.buckets).toMatchObject([{ settings: { publicRead: false } }, { settings: { objectLock: {} } }]);
+  expect(await site.contents()).toMatchObject({ "/closed/secret": ["x"], "/locked/a": ["x", "x"] });
+  expect([addedBytes, site.warnings, site.target.names("lists/").length]).toEqual([3, [], 1]);
+});
+
+test("a store whose buckets never stop changing is still saved, with the latest settings and a warning", async () => {
+  const site = await openSite();
+  let count = 0;
+  site.intercept("usage", (usage, path) => site.buckets.create(`bucket-${++count}`, "", false).then(() => usage(path)));
+  expect((await site.save()).generation.settings.buckets).toHaveLength(3);
+  expect(site.warnings).toEqual([expect.stringContaining('"bucket-3"')]);
+});
