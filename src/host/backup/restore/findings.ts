@@ -6,6 +6,7 @@ import { SecurityMode } from "../../../core/wire/messages.ts";
 import { parsePolicy } from "../../../frontends/iam/policy/parse.ts";
 import { type Generation, numberOf } from "../format/records.ts";
 import { type IdentityPlan, secretsByName } from "../settings/identities.ts";
+import { newReaders } from "../settings/new-readers.ts";
 import type { Placement } from "../settings/placement.ts";
 import type { BucketPlan, Stores } from "../settings/plan-buckets.ts";
 import type { FileEvents } from "./restore-files.ts";
@@ -13,14 +14,28 @@ import { selects } from "./selection.ts";
 
 const NAMES_SHOWN_MAX = 5;
 
+type Situation = Readonly<Record<"withUsers" | "isSameStore", boolean>>;
+
 /** The reasons for which a restore is refused without --accept-wider-access. */
-export function lostProtection(stores: Stores, plans: readonly BucketPlan[], isSameStore: boolean): readonly string[] {
+export function lostProtection(
+  stores: Stores,
+  plans: readonly BucketPlan[],
+  placement: Placement,
+  { withUsers, isSameStore }: Situation,
+): readonly string[] {
   const { client, saved, present } = stores;
   const losses = plans.flatMap((plan) => plan.losses);
   if (saved.isSecure && client.map.security?.mode !== SecurityMode.SECURE)
     losses.push("the saved store was secure, and this one admits clients without a token (see --secure)");
   if (saved.isEncrypted && !present.isEncrypted)
     losses.push("the saved store was encrypted, and this one is not (see --encrypt)");
+  const readers = new Set(
+    (withUsers ? [present, saved] : [present]).flatMap((one) => newReaders(one, placement, client.timeMs())),
+  );
+  if (readers.size > 0)
+    losses.push(
+      `the rights of ${someOf([...readers])} let them read files in ${JSON.stringify(placement.to)} that they may not read in ${JSON.stringify(placement.from)}`,
+    );
   const strangers = isSameStore ? [] : strangersIn(stores);
   for (const { name, isNew, policy } of plans) {
     if (!isNew || policy === undefined) continue;
@@ -53,7 +68,7 @@ export function bucketWarnings(plans: readonly BucketPlan[], { from, to }: Place
 export function identityWarnings(
   stores: Stores,
   { keys, added, leftOut }: IdentityPlan,
-  { withUsers, isSameStore }: Readonly<Record<"withUsers" | "isSameStore", boolean>>,
+  { withUsers, isSameStore }: Situation,
 ): readonly string[] {
   const { saved, present } = stores;
   const areMissing = keys.length > 0 || Object.values(added).some(Boolean);

@@ -73,7 +73,7 @@ export async function restoreStore(
   const plans = await planBuckets(stores, source, placement);
   const identities = await planIdentities(admin, saved, present);
   const withUsers = options.users ?? (!isSameStore && (await isUnused(stores)));
-  const losses = lostProtection(stores, plans, isSameStore);
+  const losses = lostProtection(stores, plans, placement, { withUsers, isSameStore });
   if (losses.length > 0 && !options.acceptWiderAccess)
     throw new QdfsError(
       "WRONG_STATE",

@@ -122,3 +122,34 @@ test("a saved setting that this version would ignore is refused", () => {
   const known = { isSecure: false, isEncrypted: false, rootKeys: [], keys: [], users: {}, buckets: [] };
   expect(() => parseSavedSettings({ ...known, roles: [] })).toThrow('"roles"');
 });
+
+test.if(LONG)("a copy under another name is refused if a user or a key could read only the copy", async () => {
+  await using old = await startStore({ isSecure: true });
+  await using store = await startStore({ isSecure: true });
+  const about = (Effect, resource, more = {}) => ({ Effect, Action: "s3:*", Resource: `arn:aws:s3:::${resource}`, ...more });
+  const statements = {
+    intern: [about("Allow", "*"), about("Deny", "wages/*")],
+    guest: [about("Allow", "shared/*")],
+    both: [about("Allow", "shared/*"), about("Allow", "wages/*"), about("Allow", "docs/*")],
+    office: [about("Allow", "*"), about("Deny", "*", { Condition: { NotIpAddress: { "aws:SourceIp": "127.0.0.0/8" } } })],
+    homely: [about("Allow", `docs/\${aws:username}/*`)],
+  };
+  for (const [name, Statement] of Object.entries(statements)) {
+    await old.users.putPolicy(name, JSON.stringify({ Version: "2012-10-17", Statement }));
+    await old.users.add(name, { policies: [name] });
+  }
+  await old.keys.create({ name: "viewer", role: "reader", prefixes: ["/shared"], untilMs: 0 });
+  for (const path of ["/wages/a", "/docs/anna/a"]) await old.client.put(path, Buffer.from("a"));
+  const source = await old.save();
+  const gainers = (path, into, destination = old) =>
+    destination.restore(source, { path, into, dryRun: true }).then(
+      () => [],
+      ({ message }) => message.match(/(?<=")\w+(?=")/g).sort(),
+    );
+  for (const path of ["/", "/wages", "/wages/a"]) expect(await gainers(path, "/copy")).toEqual(["intern"]);
+  expect(await gainers("/wages", "/copy", store)).toEqual(["intern"]);
+  expect(await gainers("/docs", "/shared/docs")).toEqual(["guest", "viewer"]);
+  expect(await gainers("/docs/anna", "/docs/homely")).toEqual(["homely"]);
+  for (const [path, into] of [["/docs", "/copy"], ["/wages", "/wages/old"], ["/docs/anna", "/docs/anna/old"], ["/wages"]])
+    expect(await gainers(path, into)).toEqual([]);
+});
