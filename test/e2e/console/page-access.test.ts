@@ -34,10 +34,12 @@ test.if(LONG && BROWSER !== undefined)(
     const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
     const go = (place: string) => page.goto(`${served.link}/#/${place}`);
     await signIn(page, ROOT_KEY.accessKey);
+    await press("New user");
     await page.getByLabel("Name", { exact: true }).fill("anna");
     await page.getByLabel("Secret key").fill(secretOf("anna"));
     await page.getByLabel("Bucket or folder").fill("s3://team/plans/2030/*");
     await press("Create user");
+    await press("Done");
     await page.getByRole("link", { name: "anna" }).click();
     await page.getByText("team/plans/2030").waitFor();
     await inspect(page);
@@ -81,6 +83,7 @@ test.if(LONG && BROWSER !== undefined)(
     await press("Remove");
     await page.getByText("is removed").waitFor();
     await press("Close");
+    await press("Change your secret key");
     await page.getByLabel("Current secret").fill(secretOf("anna"));
     for (const field of await page.getByLabel("New secret").all()) await field.fill("a-new-secret");
     await inspect(page);

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import type { Page } from "playwright-core";
 import { recordBackupRun } from "../../../src/frontends/buckets/backup-runs.ts";
 import { mirrorRegister } from "../../../src/frontends/buckets/mirrors.ts";
+import { addServiceAccount, ensureRootUser, ROOT_USER } from "../../../src/frontends/iam/users/changes.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
 import { LONG } from "../../support/long.ts";
@@ -26,6 +27,8 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await served.buckets.change("photos", () => ({ notifications: [hook] }), "test");
     const reads = ["ListBucket", "GetObject", "GetBucketCORS", "GetBucketPolicy", "GetBucketNotification"];
     await served.changeUsers(
+      ensureRootUser(),
+      addServiceAccount(ROOT_USER, "made-with-mc", { secretKey: "its-secret" }),
       userWith(
         "reader",
         allow([...reads, "GetBucketVersioning", "PutBucketVersioning"], ["photos", "photos/*"]),
@@ -95,6 +98,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await press("Cancel");
     await follow("site");
 
+    await press("Edit Lifecycle rules");
     await press("Add lifecycle rule");
     await page.locator("[name=id]:focus").waitFor();
     await page.keyboard.type("old logs");
@@ -107,13 +111,15 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await press("Save rule");
     await confirm("anywhere in site", "Save and apply");
     await told("The lifecycle rule is saved.");
-    await page.getByText("Deletes objects after 30 days.").waitFor();
+    await page.locator(".some").getByText("Deletes objects after 30 days.").waitFor();
     await press("Edit old logs");
     await page.getByLabel("Status").selectOption("off");
     await press("Save rule");
     await told("The lifecycle rule is saved.");
     expect(await setting("lifecycle")).toContain("<Status>Disabled</Status><Expiration><Days>30<");
 
+    await press("Close");
+    await press("Edit CORS rules");
     await press("Add CORS rule");
     await fill("Allowed origins", "https://example.com");
     await fill("Allowed methods", "GET, FETCH");
@@ -123,26 +129,35 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await press("Save rule");
     await told("The CORS rule is saved.");
 
-    await page.getByLabel("Versioning").selectOption("on");
+    await press("Close");
+    await press("Edit Versioning");
+    await page.getByLabel("Status").selectOption("on");
+    await press("Save");
+    await told("Saved.");
+    await press("Edit Public access");
     await page.getByLabel("Access", { exact: true }).selectOption("read");
-    await fill("Quota", "plenty");
     await press("Save");
     await press("Make public");
-    await blamed("Quota", "plenty");
-    await fill("Quota", "5 GiB");
+    await told("Saved.");
+    await press("Edit Quota");
+    await fill("Largest size", "plenty");
     await press("Save");
-    await press("Make public");
+    await blamed("Largest size", "plenty");
+    await fill("Largest size", "5 GiB");
+    await press("Save");
     await told("Gateways apply it");
     expect((await served.buckets.requireCurrent("site")).quotaBytes).toBe(5 * 2 ** 30);
+    await press("Edit Default retention");
     await page.getByLabel("Mode").selectOption("COMPLIANCE");
     await fill("Period", "3");
-    await press("Save retention");
+    await press("Save");
     await page.getByRole("dialog").getByText("Nobody, not even an administrator").waitFor();
     await expectUsable("retention");
     await confirm("This cannot be undone.", "Lock new versions");
     await told("New versions are locked");
     expect(await setting("object-lock")).toContain("<Mode>COMPLIANCE</Mode><Days>3<");
 
+    await press("Edit Bucket policy");
     const shown = await page.getByLabel("Policy document").inputValue();
     await fill("Policy document (JSON)", shown.replace("s3:GetObject", "s3:GetObjects"));
     await press("Save policy");
@@ -152,14 +167,17 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await press("Save policy");
     await confirm("is not kept", "Replace");
     await told("The policy is saved");
-    await page.getByRole("option", { name: /^Custom/, selected: true }).waitFor({ state: "attached" });
+    await page.getByText(/^Custom/).waitFor();
     expect(await setting("policy")).toContain("site/www/*");
     await expectUsable("bucket");
+    expect(await page.evaluate(() => document.querySelector(".cards")?.getBoundingClientRect().bottom)).toBeLessThan(800);
 
+    await press("Edit CORS rules");
     await press("Delete https://example.com");
     await confirm("enter the rule again", "Delete rule");
     await told("The CORS rule https://example.com is deleted.");
     expect(await setting("cors")).toContain("NoSuchCORSConfiguration");
+    await press("Close");
     await press("Delete site");
     await confirm("This cannot be undone.", "Delete permanently");
     await told("The bucket site is deleted.");
@@ -169,6 +187,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await using one = await visit("users/policies", PHONE);
     const { page, fill, press, follow, confirm, told, blamed, expectUsable } = one;
     const group = "<b>staff/é";
+    await press("New policy");
     await fill("Name", "photo readers");
     await expectUsable("policies");
     await press("Create policy");
@@ -176,14 +195,14 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await expectUsable("policy");
     await follow("All policies");
     await follow("Groups");
-    await page.getByRole("heading", { name: "New group" }).waitFor();
+    await press("New group");
     await fill("Name", group);
     await page.getByLabel("Policy", { exact: true }).selectOption("photo readers");
     await press("Create group");
     await page.getByRole("heading", { name: group }).waitFor();
 
     await page.keyboard.type("gu");
-    await page.getByRole("heading", { name: "New user" }).waitFor();
+    await press("New user");
     await fill("Name", "reader");
     await press("Create user");
     await blamed("Name", "already a user");
@@ -194,21 +213,26 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     expect(program).toContain(`aws_secret_access_key="${secretAccessKey}"`);
     const url = new Bun.S3Client({ endpoint, accessKeyId, secretAccessKey, bucket: "photos" }).presign("a");
     await expectUsable("users");
+    await press("Done");
     await follow("anna");
     const check = async (answer: string, status: number) => {
+      await press("Check access");
       await fill("S3 action", "GetObject");
       await fill("Bucket and key", "photos/a");
       await press("Check");
       await told(answer);
+      await press("Close");
       expect((await fetch(url)).status).toBe(status);
     };
     await check("Denied", 403);
+    await press("Edit Groups");
     await fill("Name of a group", "stuff");
     await press("Add group");
     await blamed("Name of a group", "no group called");
     await fill("Name of a group", group);
     await press("Add group");
-    await page.getByRole("link", { name: group }).waitFor();
+    await told("is added.");
+    await press("Close");
 
     await press("Add service account");
     await fill("Name", "backup");
@@ -226,10 +250,14 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await check("Denied", 403);
 
     await follow(group);
-    await page.getByText("Remove its members first.").waitFor();
+    await press(`Delete ${group}`);
+    await confirm("Remove its members first.", "Close");
     await expectUsable("group");
+    await press("Edit Members");
     await press("Remove anna");
     await confirm("add it again", "Remove");
+    await page.getByText("Group with 0 members").waitFor();
+    await press("Close");
     await press(`Delete ${group}`);
     await confirm("This cannot be undone.", "Delete permanently");
     await told(`The group ${group} is deleted.`);
@@ -261,6 +289,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await press("Create service account");
     await page.getByText("export AWS_ENDPOINT_URL=https://s3.example.com").waitFor();
     await expectUsable("own-keys");
+    await press("Done");
     await press("Delete laptop");
     await confirm("This cannot be undone.", "Delete permanently");
     await told("is deleted.");
@@ -272,20 +301,14 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     expect(await buttons()).toEqual([]);
     await expectUsable("limited-buckets");
     await follow("photos");
-    await page.getByText("There are no CORS rules.").waitFor();
+    await page.locator(".property", { hasText: "CORS rules" }).getByText("None").waitFor();
     await page.getByText("s3:ObjectCreated:* for the keys new/*.jpg").waitFor();
-    const editable = ["Access", "Versioning", "Policy document (JSON)"].map((label) =>
-      page.getByLabel(label, { exact: true }).isEditable(),
-    );
-    expect(await Promise.all(editable)).toEqual([false, true, false]);
-    const sections = await page.getByRole("main").getByRole("heading", { level: 2 }).allInnerTexts();
-    expect([sections, await buttons()]).toEqual([
-      ["Space", "Settings", "CORS rules", "Bucket policy", "Notifications"],
-      ["Save"],
-    ]);
-    expect(await page.getByLabel("Quota").count()).toBe(0);
+    const settings = await page.locator(".property > h3").allInnerTexts();
+    expect(settings).toEqual(["Public access", "Bucket policy", "CORS rules", "Notifications", "Versioning"]);
+    expect(await buttons()).toEqual(["Show", "Edit"]);
     await expectUsable("limited-bucket");
-    await page.getByLabel("Versioning").selectOption("on");
+    await press("Edit Versioning");
+    await page.getByLabel("Status").selectOption("on");
     await press("Save");
     await told("Saved.");
   });
@@ -322,13 +345,16 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await using one = await visit("keys", DESKTOP);
     const { page, fill, press, confirm, told, expectUsable } = one;
     await page.getByRole("listitem").filter({ hasText: "s3-users" }).getByText("used by gateways for all users").waitFor();
+    await press("New key");
     await fill("Name", "backup-job");
     await press("Create");
     await page.getByText(`export AWS_ENDPOINT_URL=${served.s3.gateway.endpoint}`).waitFor();
     await expectUsable("new-key");
+    await press("Done");
     await press("Revoke backup-job");
     await confirm("This cannot be undone.", "Revoke permanently");
     await told("backup-job is revoked.");
+    await page.getByRole("region", { name: "Service accounts of the root key" }).getByText("made-with-mc").waitFor();
   });
 
   test("one machine is described by its capacity, mirrors and backup, without partitions and quorums", async () => {

@@ -166,6 +166,7 @@ for (const engine of ["Chromium", "Firefox"] as const)
 
     test("creates a user who can sign in", async () => {
       await go("users");
+      await press("New user");
       await field("Name").fill("anna");
       await press("Create user");
       await shows("It is not shown again");

@@ -261,6 +261,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
       await page.getByText("anna is not an admin").waitFor();
       await page.getByRole("link", { name: "Buckets" }).click();
       await page.getByRole("link", { name: "notes", exact: true }).click();
+      await page.getByRole("button", { name: "Edit Public access" }).click();
       await page.getByLabel("Access", { exact: true }).selectOption("read");
       await page.getByRole("button", { name: "Save", exact: true }).click();
       await page.getByRole("button", { name: "Make public" }).click();
@@ -334,13 +335,18 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await page.getByRole("alert").getByText("3 to 63 lower-case letters").waitFor();
       await page.getByLabel("Name").fill(" photos ");
       await press("Create");
-      await page.getByLabel("Quota").fill("much");
+      await press("Edit Quota");
+      await page.getByLabel("Largest size").fill("much");
       await press("Save");
       await page.getByRole("alert").getByText("is not a size").waitFor();
-      await page.getByLabel("Quota").fill("1234567 B");
+      await page.getByLabel("Largest size").fill("1234567 B");
+      await save();
+      await press("Edit Public access");
       await page.getByLabel("Access", { exact: true }).selectOption("read");
       await page.getByRole("button", { name: "Save", exact: true }).click();
       await page.getByRole("button", { name: "Make public" }).click();
+      await page.getByText("Saved.").waitFor();
+      await press("Edit Public access");
       await page.getByText("Anybody can download").waitFor();
       await expectUsable();
       const name = "<img src=x> (1)+é.txt";
@@ -350,7 +356,11 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await until(async () => (await anonymous()) === 200, "the bucket is public");
 
       await page.getByLabel("Access", { exact: true }).selectOption("none");
-      await page.getByLabel("Versioning").selectOption("on");
+      await save();
+      await press("Edit Quota");
+      await press("Save");
+      await press("Edit Versioning");
+      await page.getByLabel("Status").selectOption("on");
       await save();
       await until(async () => (await anonymous()) === 403, "the bucket is private");
       expect((await s3.send("GET", "/photos?versioning")).text).toContain("Enabled");
@@ -396,6 +406,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     await using one = await signedIn(false, "keys", { width: 390, colours: "dark" });
     const { s3, page, press, expectUsable, createKey } = one;
     await s3.send("PUT", "/photos");
+    await press("New key");
     await page.getByText("may read, change and delete all buckets").waitFor();
     expect(await page.locator("main select").count()).toBe(0);
     const { secretKey, statusOf } = await createKey("camera");
@@ -416,6 +427,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     const { s3, page, press, expectUsable, createKey } = one;
     for (const path of ["/photos/a", "/other/a"]) await s3.client.put(path, Buffer.from("a"));
     await page.getByRole("link", { name: "S3 keys" }).click();
+    await press("New key");
     await page.getByLabel("Bucket").selectOption("photos");
     await page.getByLabel("Expires after").selectOption("30d");
     await expectUsable();
@@ -427,6 +439,7 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
     expect([await revocable("anna"), await revocable("s3-of-up")]).toEqual([1, 0]);
 
     await press("Done");
+    await press("New key");
     await new S3Keys(s3.client, runtime).revoke("s3-of-up");
     await page.getByLabel("Name").fill("late");
     await press("Create");

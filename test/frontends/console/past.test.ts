@@ -125,8 +125,9 @@ test.if(LONG && findBrowser("Chromium") !== undefined)("the page keeps, shows an
   await fill("Access key", ROOT_KEY.accessKey);
   await fill("Secret key", ROOT_KEY.secretKey);
   await press("Sign in");
+  await press("Edit History");
   await fill("Keep the past for", "30d");
-  await press("Save period");
+  await press("Save");
   await shows("The past is exact since");
   await Bun.sleep(1_000); // The field has whole seconds, and begins with the present time.
   await page.getByRole("link", { name: "Browse the past" }).click();

@@ -10,6 +10,7 @@ import { Recent } from "../../buckets/recent.ts";
 import { type ListedKey, S3Keys } from "../../iam/keys/s3-keys.ts";
 import { shareLink } from "../../iam/keys/share-link.ts";
 import { createS3Key, requireKeepsUserSecrets } from "../../iam/users/account.ts";
+import { ROOT_USER } from "../../iam/users/changes.ts";
 import { validateBucket } from "../buckets/buckets.ts";
 import type { Keys, Link, NewKey, Sharing } from "../models/model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
@@ -30,7 +31,7 @@ export async function listKeys(request: ConsoleRequest): Promise<Keys> {
     isOfGateway,
     isOfUsers: isUsersAccount(name, accessKey),
   }));
-  return { canLimit: await openKeyStore(request).canLimit(), keys };
+  return { canLimit: await openKeyStore(request).canLimit(), keys, rootUser: ROOT_USER };
 }
 
 export async function createKey(request: ConsoleRequest, name: string, role: string): Promise<NewKey> {

@@ -288,6 +288,8 @@ export interface Keys {
   /** Whether keys can be restricted. False in a cluster without authentication, where every key may do everything. */
   readonly canLimit: boolean;
   readonly keys: readonly Key[];
+  /** The user that owns the service accounts of the root key. */
+  readonly rootUser: string;
 }
 
 export interface Key {

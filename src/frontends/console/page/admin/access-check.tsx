@@ -4,7 +4,6 @@ import { useEffect, useState } from "preact/hooks";
 import type { AccessDecision, UserListing } from "../../models/admin-model.ts";
 import { Choice, type Fields, Form, Input } from "../common/form.tsx";
 import { State } from "../common/parts.tsx";
-import { Section } from "../common/section.tsx";
 import { ask } from "../common/server.ts";
 
 const COMMON_ACTIONS = [
@@ -29,10 +28,8 @@ export function AccessCheck({ all, user }: { readonly all: UserListing; readonly
   };
   const keys = [...all.users.map(({ name }) => name), ...all.serviceAccounts.map(({ accessKey }) => accessKey)];
   return (
-    <Section
-      heading="Can this user do that?"
-      about="The check considers the policies of the user, its groups and the bucket, and public access."
-    >
+    <>
+      <p class="soft">The check considers the policies of the user, its groups and the bucket, and public access.</p>
       <Form action="Check" onSubmit={check} onInput={() => show(undefined)}>
         <Input label="User or service account" name="accessKey" first={user} isRequired suggestions={keys} />
         <Input
@@ -70,6 +67,6 @@ export function AccessCheck({ all, user }: { readonly all: UserListing; readonly
           </>
         )}
       </div>
-    </Section>
+    </>
   );
 }

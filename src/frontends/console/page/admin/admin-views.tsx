@@ -2,7 +2,8 @@
 
 import type { ViewProps } from "../common/view-props.ts";
 import { ConnectView } from "../sharing/connect.tsx";
-import { Buckets, OneBucket } from "./buckets.tsx";
+import { OneBucket } from "./bucket-page.tsx";
+import { Buckets } from "./buckets.tsx";
 import { KeysView } from "./keys.tsx";
 import { UsersView } from "./users.tsx";
 

@@ -1,11 +1,10 @@
 /** How long a bucket keeps its exact past. Only operators see this. */
 import { DAY_MS } from "../../../../core/base/units.ts";
 import type { KeptPast } from "../../models/past-model.ts";
-import { type Fields, Form, Input } from "../common/form.tsx";
-import { Failure, useNotice } from "../common/notice.tsx";
+import { type Fields, Input } from "../common/form.tsx";
 import { pastRoute } from "../common/routes.ts";
-import { Section } from "../common/section.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
+import { FormSetting } from "../common/summary.tsx";
 import { when } from "../common/times.ts";
 
 const UNITS = Object.entries({ d: DAY_MS, h: 3_600_000, m: 60_000, s: 1_000 });
@@ -16,41 +15,40 @@ function periodText(keepMs: number): string {
   return keepMs === 0 ? "off" : `${keepMs / unitMs}${unit}`;
 }
 
-export function PastSection({ name, onChange }: { readonly name: string; readonly onChange: () => void }) {
+export function PastSetting({ name, onChange }: { readonly name: string; readonly onChange: () => void }) {
   const { answer, failure, again } = useAnswer(name, () => ask<KeptPast>("bucket-keep", { name }));
-  const [notice, say] = useNotice();
   const period = periodText(answer?.keepMs ?? 0);
-  const save = async (fields: Fields): Promise<void> => {
-    say("");
-    if (fields.keep === period) return say("Nothing was changed.");
+  const save = async (fields: Fields): Promise<string> => {
+    if (fields.keep === period) return "Nothing was changed.";
     await post("bucket-keep", { name }, fields).finally(again);
     onChange();
-    say("The period is saved.");
+    return "The period is saved.";
   };
+  const value = answer && (
+    <>
+      {period === "off" ? "Off" : `Kept for ${period}`}
+      <small>
+        {answer.exactFromMs === null ? "The past may have gaps." : `The past is exact since ${when(answer.exactFromMs)}.`}{" "}
+        <a href={pastRoute(`/${name}`)}>Browse the past</a>
+      </small>
+    </>
+  );
   return (
-    <Section
-      heading="History"
+    <FormSetting
+      label="History"
+      value={value}
+      failure={failure}
       about="The bucket can keep everything that is deleted or overwritten. No S3 request can remove it."
+      mayChange
+      onSave={save}
     >
-      <Failure>{failure}</Failure>
-      {answer !== undefined && (
-        <>
-          <p>
-            {answer.exactFromMs === null ? "The past may have gaps." : `The past is exact since ${when(answer.exactFromMs)}.`}{" "}
-            <a href={pastRoute(`/${name}`)}>Browse the past</a>
-          </p>
-          <Form key={period} action="Save period" onSubmit={save}>
-            <Input
-              label="Keep the past for"
-              name="keep"
-              first={period}
-              hint="A period such as 30d. What is kept counts toward the quota. Only the command line can shorten or end it."
-              isRequired
-            />
-          </Form>
-        </>
-      )}
-      {notice}
-    </Section>
+      <Input
+        label="Keep the past for"
+        name="keep"
+        first={period}
+        hint="A period such as 30d. What is kept counts toward the quota. Only the command line can shorten or end it."
+        isRequired
+      />
+    </FormSetting>
   );
 }

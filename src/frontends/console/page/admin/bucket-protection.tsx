@@ -1,67 +1,65 @@
 /** The default retention and the policy of a bucket. */
 
 import { useEffect } from "preact/hooks";
+import { formatMany } from "../../../../core/base/units.ts";
 import type { BucketPolicy, Retention } from "../../models/admin-model.ts";
+import { capital } from "../../models/capital.ts";
 import type { MeasuredBucket } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input, type Question, TextArea } from "../common/form.tsx";
-import { Failure, useNotice, Warnings } from "../common/notice.tsx";
+import { Warnings } from "../common/notice.tsx";
 import { indented, replacementOf } from "../common/policy-text.ts";
-import { Section } from "../common/section.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
+import { DialogButton, FormSetting, Setting, useSay } from "../common/summary.tsx";
 
-export function RetentionSection({ bucket: { name, versions, allowed } }: { readonly bucket: MeasuredBucket }) {
+export function RetentionSetting({ bucket: { name, versions, allowed } }: { readonly bucket: MeasuredBucket }) {
   const { answer, failure, again } = useAnswer(name, () => ask<Retention>("retention", { name }));
-  const [notice, say] = useNotice();
-  const save = async (fields: Fields): Promise<void> => {
-    say("");
+  if (answer === undefined) return <Setting label="Default retention" value={undefined} failure={failure} />;
+  const save = async (fields: Fields): Promise<string> => {
     await post("retention", { name }, fields);
     again();
-    say(fields.mode ? "Saved. New versions are locked from now on." : "Saved. New versions are not locked by default.");
+    return fields.mode ? "Saved. New versions are locked from now on." : "Saved. New versions are not locked by default.";
   };
+  const { mode, period, unit } = answer.fields;
+  const value = (
+    <>
+      {mode === "" ? "None" : `${capital(mode.toLowerCase())}, ${formatMany(Number(period), unit.slice(0, -1))}`}
+      <small>Object lock {versions === "off" ? "needs versioning" : answer.hasObjectLock ? "is on" : "is off"}.</small>
+    </>
+  );
   return (
-    <Section heading="Default retention" about="Object lock keeps each new version from being deleted for some time.">
-      {answer && (
-        <p>
-          Object lock is {answer.hasObjectLock ? "on" : "off"}.
-          {versions === "off" && " It needs versioning, so turn that on first."}
-        </p>
-      )}
-      <Failure>{failure}</Failure>
-      {answer !== undefined && versions !== "off" && (
-        <Form
-          key={JSON.stringify(answer)}
-          action="Save retention"
-          isReadOnly={!allowed.includes("PutBucketObjectLockConfiguration")}
-          onSubmit={save}
-          question={(sent) => questionAbout(answer, sent)}
-        >
-          <Choice
-            label="Mode"
-            name="mode"
-            first={answer.fields.mode}
-            options={[
-              ["", "None"],
-              ["GOVERNANCE", "Governance: a special right can bypass it"],
-              ["COMPLIANCE", "Compliance: nobody can bypass it"],
-            ]}
-          />
-          <div class="pair">
-            <Input label="Period" name="period" first={answer.fields.period} isNumber />
-            <Choice
-              label="Unit"
-              name="unit"
-              first={answer.fields.unit}
-              options={[
-                ["days", "Days"],
-                ["years", "Years"],
-              ]}
-            />
-          </div>
-        </Form>
-      )}
-      {notice}
-    </Section>
+    <FormSetting
+      label="Default retention"
+      value={value}
+      failure={failure}
+      about="Object lock keeps each new version from being deleted for some time."
+      mayChange={versions !== "off" && allowed.includes("PutBucketObjectLockConfiguration")}
+      onSave={save}
+      question={(sent) => questionAbout(answer, sent)}
+    >
+      <Choice
+        label="Mode"
+        name="mode"
+        first={answer.fields.mode}
+        options={[
+          ["", "None"],
+          ["GOVERNANCE", "Governance: a special right can bypass it"],
+          ["COMPLIANCE", "Compliance: nobody can bypass it"],
+        ]}
+      />
+      <div class="pair">
+        <Input label="Period" name="period" first={answer.fields.period} isNumber />
+        <Choice
+          label="Unit"
+          name="unit"
+          first={answer.fields.unit}
+          options={[
+            ["days", "Days"],
+            ["years", "Years"],
+          ]}
+        />
+      </div>
+    </FormSetting>
   );
 }
 
@@ -92,57 +90,74 @@ interface PolicyProps {
   readonly onChange: () => void;
 }
 
-export function PolicySection({ bucket: { name, allowed }, changedAtMs, onChange }: PolicyProps) {
+export function PolicySetting({ bucket: { name, allowed }, changedAtMs, onChange }: PolicyProps) {
   const { answer: policy, failure, again } = useAnswer(name, () => ask<BucketPolicy>("bucket-policy", { name }));
   useEffect(again, [changedAtMs]);
-  const [notice, say] = useNotice();
-  const change = async (call: string, fields: Fields, done: string): Promise<void> => {
-    say("");
-    await post(call, { name, seen: policy?.seen ?? "" }, fields);
-    onChange();
-    say(done);
-  };
-  return (
-    <Section heading="Bucket policy" about="The policy allows or denies S3 actions on this bucket to keys, users or everybody.">
-      <Failure>{failure}</Failure>
-      <Warnings texts={policy?.warnings} />
-      {policy?.hasLapsed && (
-        <p class="banner warning">
-          The key that stored this policy is no longer valid, so only its Deny statements apply. Save it to put it in force again.
-        </p>
-      )}
-      {policy !== undefined && (
+  const say = useSay();
+  if (policy === undefined) return <Setting label="Bucket policy" value={undefined} failure={failure} />;
+  const { text, seen, hasLapsed, warnings = [] } = policy;
+  const mayChange = allowed.includes("PutBucketPolicy");
+  const editor = (close: () => void) => {
+    const change = async (call: string, fields: Fields, done: string): Promise<void> => {
+      await post(call, { name, seen }, fields);
+      onChange();
+      close();
+      say(done);
+    };
+    const removal = text !== "" && allowed.includes("DeleteBucketPolicy") && (
+      <ConfirmButton
+        label="Delete policy"
+        subject={`of ${name}`}
+        title={`Delete the policy of ${name}?`}
+        action="Delete permanently"
+        undo={null}
+        onConfirm={() => change("remove-bucket-policy", {}, "The policy is deleted.")}
+      >
+        <p>What it allows ends, including public access, and what it denies is no longer denied.</p>
+      </ConfirmButton>
+    );
+    return (
+      <>
+        <Warnings texts={warnings} />
+        {hasLapsed && (
+          <p class="banner warning">
+            The key that stored this policy is no longer valid, so only its Deny statements apply. Save it to put it in force
+            again.
+          </p>
+        )}
         <Form
-          key={policy.seen}
+          key={seen}
           action="Save policy"
-          isReadOnly={!allowed.includes("PutBucketPolicy")}
+          isReadOnly={!mayChange}
           onSubmit={(fields) => change("bucket-policy", fields, "The policy is saved and in force.")}
-          question={() => (policy.text === "" ? undefined : replacementOf(`the policy of ${name}`))}
+          question={() => (text === "" ? undefined : replacementOf(`the policy of ${name}`))}
+          onCancel={close}
         >
-          <TextArea
-            label="Policy document (JSON)"
-            name="text"
-            first={indented(policy.text)}
-            rows={policy.text ? 14 : 5}
-            hint={policy.text === "" && "The bucket has no policy."}
-          />
+          <TextArea label="Policy document (JSON)" name="text" first={indented(text)} rows={14} />
+          {removal}
         </Form>
+      </>
+    );
+  };
+  const value = (
+    <>
+      {text === "" ? "None" : formatMany([JSON.parse(text).Statement ?? []].flat().length, "statement")}
+      {hasLapsed && <small class="warning">Only its Deny statements apply.</small>}
+      {warnings.length > 0 && <small class="warning">{formatMany(warnings.length, "warning")}</small>}
+    </>
+  );
+  return (
+    <Setting label="Bucket policy" value={value} failure={failure}>
+      {(mayChange || text !== "") && (
+        <DialogButton
+          label={mayChange ? "Edit" : "Show"}
+          title="Bucket policy"
+          kind="bare"
+          about="The policy allows or denies S3 actions on this bucket to keys, users or everybody."
+        >
+          {editor}
+        </DialogButton>
       )}
-      {policy?.text && allowed.includes("DeleteBucketPolicy") && (
-        <p>
-          <ConfirmButton
-            label="Delete policy"
-            subject={`of ${name}`}
-            title={`Delete the policy of ${name}?`}
-            action="Delete permanently"
-            undo={null}
-            onConfirm={() => change("remove-bucket-policy", {}, "The policy is deleted.")}
-          >
-            <p>What it allows ends, including public access, and what it denies is no longer denied.</p>
-          </ConfirmButton>
-        </p>
-      )}
-      {notice}
-    </Section>
+    </Setting>
   );
 }

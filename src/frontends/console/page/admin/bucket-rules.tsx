@@ -1,13 +1,13 @@
 /** The lifecycle rules, the CORS rules and the notifications of a bucket. */
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { Notification, ShownRule } from "../../models/admin-model.ts";
-import { ConfirmButton } from "../common/dialog.tsx";
+import { ConfirmButton, Dialog } from "../common/dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, type Question } from "../common/form.tsx";
-import { Failure, useNotice } from "../common/notice.tsx";
-import { Section } from "../common/section.tsx";
+import { useNotice } from "../common/notice.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
+import { DialogButton, Setting, Some } from "../common/summary.tsx";
 
 interface BucketProps {
   readonly name: string;
@@ -24,12 +24,30 @@ interface RulesProps extends BucketProps {
   readonly question?: (fields: Fields) => Question | undefined;
 }
 
-function Rules({ name, mayChange, call, noun, heading, about, fields, question }: RulesProps) {
+function Rules(props: RulesProps) {
+  const { name, mayChange, call, heading, about } = props;
   const { answer: rules, failure, again } = useAnswer(name, () => ask<readonly ShownRule[]>(call, { name }));
+  const items = rules?.map(({ seen, title, summary }) => (
+    <p key={seen}>
+      {title}
+      <small>{summary}</small>
+    </p>
+  ));
+  return (
+    <Setting label={heading} value={items && <Some items={items} max={1} />} failure={failure}>
+      {rules && (mayChange || rules.length > 1) && (
+        <DialogButton label={mayChange ? "Edit" : "Show"} title={heading} kind="bare" about={about}>
+          <RuleList {...props} rules={rules} again={again} />
+        </DialogButton>
+      )}
+    </Setting>
+  );
+}
+
+function RuleList(props: RulesProps & { readonly rules: readonly ShownRule[]; readonly again: () => void }) {
+  const { name, mayChange, call, noun, fields, question, rules, again } = props;
   const [edited, edit] = useState<Partial<ShownRule>>();
   const [notice, say] = useNotice();
-  const editor = useRef<HTMLDivElement>(null);
-  useEffect(() => editor.current?.querySelector("input")?.focus(), [edited]);
   const open = (rule: Partial<ShownRule>): void => {
     say("");
     edit(rule);
@@ -48,10 +66,8 @@ function Rules({ name, mayChange, call, noun, heading, about, fields, question }
     close(`The ${noun} ${title} is deleted.`);
   };
   return (
-    <Section heading={heading} about={about}>
-      <Failure>{failure}</Failure>
-      {rules?.length === 0 && !mayChange && <p>There are no {noun}s.</p>}
-      {rules?.length ? (
+    <>
+      {rules.length > 0 && (
         <ul class="list">
           {rules.map((rule, index) => (
             <li key={`${index} ${rule.seen}`}>
@@ -79,30 +95,27 @@ function Rules({ name, mayChange, call, noun, heading, about, fields, question }
             </li>
           ))}
         </ul>
-      ) : null}
-      {edited !== undefined ? (
-        <div ref={editor} class="editor" key={edited.seen ?? ""}>
-          <h3>{edited.title === undefined ? `New ${noun}` : `Edit ${edited.title}`}</h3>
-          <Form action="Save rule" onSubmit={save} question={question} onCancel={() => close("Nothing was changed.")}>
+      )}
+      {mayChange && (
+        <p>
+          <button type="button" class="main" onClick={() => open({})}>
+            Add {noun}
+          </button>
+        </p>
+      )}
+      {edited !== undefined && (
+        <Dialog title={edited.title === undefined ? `New ${noun}` : `Edit ${edited.title}`} onClose={() => close("")}>
+          <Form action="Save rule" onSubmit={save} question={question} onCancel={() => close("")}>
             {fields(edited.fields ?? {})}
           </Form>
-        </div>
-      ) : (
-        rules !== undefined &&
-        mayChange && (
-          <p>
-            <button type="button" onClick={() => open({})}>
-              Add {noun}
-            </button>
-          </p>
-        )
+        </Dialog>
       )}
       {notice}
-    </Section>
+    </>
   );
 }
 
-export function LifecycleSection({ name, mayChange }: BucketProps) {
+export function LifecycleSetting({ name, mayChange }: BucketProps) {
   const question = (fields: Fields): Question | undefined => {
     const { status, prefix, expireDays, expireDate, oldDays, keepOld } = fields;
     const deleted = [(expireDays || expireDate) && "objects", (oldDays || keepOld) && "old versions"].filter(Boolean);
@@ -173,7 +186,7 @@ function lifecycleFields(first: Fields) {
   );
 }
 
-export function CorsSection({ name, mayChange }: BucketProps) {
+export function CorsSetting({ name, mayChange }: BucketProps) {
   return (
     <Rules
       name={name}
@@ -205,31 +218,26 @@ function corsFields(first: Fields) {
   );
 }
 
-export function NotificationSection({ name }: { readonly name: string }) {
+export function NotificationSetting({ name }: { readonly name: string }) {
   const { answer: rules, failure } = useAnswer(name, () => ask<readonly Notification[]>("notifications", { name }));
   const about = (
     <>
       Webhooks that are told about changes. Set them with an S3 client, for example with <code>mc event add</code>.
     </>
   );
+  const items = rules?.map(({ arn, events, prefix, suffix }, index) => (
+    <p key={index}>
+      {arn}
+      <small>
+        {events.join(", ")} for {prefix || suffix ? `the keys ${prefix}*${suffix}` : "all keys"}
+      </small>
+    </p>
+  ));
   return (
-    <Section heading="Notifications" about={about}>
-      <Failure>{failure}</Failure>
-      {rules?.length === 0 && <p>No webhook is notified.</p>}
-      {rules?.length ? (
-        <ul class="list">
-          {rules.map(({ arn, events, prefix, suffix }, index) => (
-            <li key={index}>
-              <span>
-                {arn}
-                <small>
-                  {events.join(", ")} for {prefix || suffix ? `the keys ${prefix}*${suffix}` : "all keys"}
-                </small>
-              </span>
-            </li>
-          ))}
-        </ul>
-      ) : null}
-    </Section>
+    <Setting label="Notifications" value={items && <Some items={items} max={1} />} failure={failure}>
+      <DialogButton label="Show" title="Notifications" kind="bare" about={about}>
+        {items?.length ? <Some items={items} max={items.length} /> : <p>No webhook is notified.</p>}
+      </DialogButton>
+    </Setting>
   );
 }

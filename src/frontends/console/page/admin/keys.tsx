@@ -1,15 +1,14 @@
 /** The access keys of S3 clients. A user sees its own service accounts instead. */
 
-import { useState } from "preact/hooks";
 import type { Bucket, Key, Keys, NewKey } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input } from "../common/form.tsx";
 import { Failure, useNotice } from "../common/notice.tsx";
-import { Section } from "../common/section.tsx";
 import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
+import { Card, DialogButton } from "../common/summary.tsx";
 import { when } from "../common/times.ts";
-import { NewSecret } from "../sharing/connect.tsx";
+import { useSecretDialog } from "./secret-dialog.tsx";
 import { LIFETIMES, ServiceAccounts } from "./service-accounts.tsx";
 
 export function KeysView() {
@@ -17,19 +16,19 @@ export function KeysView() {
   return (
     <>
       <header>
-        <h1>S3 keys</h1>
+        <div class="row apart">
+          <h1>S3 keys</h1>
+          {mayChangeOwnSecret && <OwnSecret />}
+        </div>
         <p class="soft">Give each program its own key, so that you can revoke each one separately.</p>
       </header>
       {isOperator ? (
         <ClusterKeys />
       ) : isManager || mayManageOwnServiceAccounts ? (
-        <div class="sections">
-          <ServiceAccounts user={user} />
-        </div>
+        <ServiceAccounts user={user} />
       ) : (
         <p>You may not create keys. Ask an administrator for one.</p>
       )}
-      {mayChangeOwnSecret && <OwnSecret />}
     </>
   );
 }
@@ -41,22 +40,24 @@ function OwnSecret() {
     location.reload();
   };
   return (
-    <Section
-      heading="Your secret key"
+    <DialogButton
+      label="Change your secret key"
       about="After a change, you sign in again, and clients need the new secret key. Your service accounts keep working."
     >
-      <Form action="Change secret key" onSubmit={change}>
-        <Input label="Current secret" name="current" isSecret isRequired />
-        <Input label="New secret" name="secretKey" isSecret isRequired />
-        <Input label="New secret again" name="repeated" isSecret isRequired />
-      </Form>
-    </Section>
+      {(close: () => void) => (
+        <Form action="Change secret key" onSubmit={change} onCancel={close}>
+          <Input label="Current secret" name="current" isSecret isRequired />
+          <Input label="New secret" name="secretKey" isSecret isRequired />
+          <Input label="New secret again" name="repeated" isSecret isRequired />
+        </Form>
+      )}
+    </DialogButton>
   );
 }
 
 function ClusterKeys() {
   const { answer, failure, again } = useAnswer("keys", () => ask<Keys>("keys"));
-  const [made, show] = useState<NewKey>();
+  const [secret, show] = useSecretDialog();
   const [notice, say] = useNotice();
   const create = async ({ name = "", ...limits }: Fields): Promise<void> => {
     show(await post<NewKey>("create-key", { name: name.trim(), role: "writer", ...limits }));
@@ -65,37 +66,43 @@ function ClusterKeys() {
   };
   const revoke = async (name: string): Promise<void> => {
     await post("revoke-key", { name });
-    if (made?.name === name) show(undefined);
     say(`${name} is revoked. Gateways refuse it within a second.`);
     again();
   };
   if (answer === undefined) return <Failure>{failure}</Failure>;
+  const form = (close: () => void) => (
+    <Form action="Create" onSubmit={(fields) => create(fields).then(close)} onCancel={close}>
+      <Input label="Name" name="name" isRequired hint="The user or program that will use the key, in one word." />
+      {answer.canLimit ? (
+        <Limits />
+      ) : (
+        <p class="banner">
+          The key may read, change and delete all buckets until you revoke it. For a key with fewer permissions, create a{" "}
+          <a href="#/users">user</a>, or start a secure cluster with <code>--secure</code>.
+        </p>
+      )}
+    </Form>
+  );
   return (
     <>
       <Failure>{failure}</Failure>
       {notice}
-      <ul class="list">
-        {answer.keys.map((key) => (
-          <OneKey key={key.accessKey} listed={key} onRevoke={() => revoke(key.name)} />
-        ))}
-      </ul>
-      <Section heading="New key">
-        {made !== undefined ? (
-          <NewSecret name={made.name} credentials={made} onDone={() => show(undefined)} />
-        ) : (
-          <Form action="Create" onSubmit={create}>
-            <Input label="Name" name="name" isRequired hint="The user or program that will use the key, in one word." />
-            {answer.canLimit ? (
-              <Limits />
-            ) : (
-              <p class="banner">
-                The key may read, change and delete all buckets until you revoke it. For a key with fewer permissions, create a{" "}
-                <a href="#/users">user</a>, or start a secure cluster with <code>--secure</code>.
-              </p>
-            )}
-          </Form>
-        )}
-      </Section>
+      <Card
+        heading="Access keys"
+        action={
+          <DialogButton label="New key" kind="main">
+            {form}
+          </DialogButton>
+        }
+      >
+        <ul class="list">
+          {answer.keys.map((key) => (
+            <OneKey key={key.accessKey} listed={key} onRevoke={() => revoke(key.name)} />
+          ))}
+        </ul>
+      </Card>
+      <ServiceAccounts user={answer.rootUser} isOfRoot />
+      {secret}
     </>
   );
 }
@@ -116,7 +123,7 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
     <li>
       <span>
         {name}
-        {accessKey !== name && <small>{accessKey}</small>}
+        {accessKey !== name && <code>{accessKey}</code>}
         <small>{details.filter(Boolean).join(". ")}.</small>
       </span>
       {use ? (

@@ -1,17 +1,17 @@
 /** The service accounts of one user. */
 
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { ServiceAccountSummary, UserCredentials } from "../../models/admin-model.ts";
-import { ConfirmButton } from "../common/dialog.tsx";
+import { ConfirmButton, Dialog } from "../common/dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, TextArea } from "../common/form.tsx";
 import { Failure, useNotice, Warnings } from "../common/notice.tsx";
 import { indented, replacementOf } from "../common/policy-text.ts";
-import { Section } from "../common/section.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
+import { Card } from "../common/summary.tsx";
 import { when } from "../common/times.ts";
 import { AccessButton } from "../sharing/access.tsx";
-import { NewSecret } from "../sharing/connect.tsx";
 import { GrantFields, Grants, withTypedPath } from "../sharing/grants.tsx";
+import { useSecretDialog } from "./secret-dialog.tsx";
 
 export const LIFETIMES = [
   ["", "Never"],
@@ -20,10 +20,11 @@ export const LIFETIMES = [
   ["1y", "1 year"],
 ] as const;
 
-export function ServiceAccounts({ user }: { readonly user: string }) {
+/** Clients such as `mc` create the service accounts of the root key. They are shown only if there are any. */
+export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: string; readonly isOfRoot?: boolean }) {
   const { answer, failure, again } = useAnswer(user, () => ask<readonly ServiceAccountSummary[]>("service-accounts", { user }));
   const [edited, edit] = useState<Partial<ServiceAccountSummary>>();
-  const [made, show] = useState<UserCredentials>();
+  const [secret, show] = useSecretDialog();
   const [notice, say] = useNotice();
   const open = (account: Partial<ServiceAccountSummary>): void => {
     say("");
@@ -42,14 +43,19 @@ export function ServiceAccounts({ user }: { readonly user: string }) {
   };
   const remove = async (accessKey: string): Promise<void> => {
     await post("remove-service-account", { accessKey });
-    if (made?.accessKey === accessKey) show(undefined);
     close(`The service account ${accessKey} is deleted.`);
   };
+  if (isOfRoot && !answer?.length && failure === undefined) return notice;
+  const add = answer && !isOfRoot && (
+    <button type="button" aria-haspopup="dialog" onClick={() => open({})}>
+      Add service account
+    </button>
+  );
   return (
-    <Section
-      heading="Service accounts"
-      about={<>A service account is a separate key for one program. It has at most the permissions of {user}.</>}
-    >
+    <Card heading={isOfRoot ? "Service accounts of the root key" : "Service accounts"} action={add}>
+      {answer?.length === 0 && (
+        <p class="soft">A service account is a separate key for one program. It has at most the permissions of {user}.</p>
+      )}
       <Failure>{failure}</Failure>
       {answer?.length ? (
         <ul class="list">
@@ -59,17 +65,10 @@ export function ServiceAccounts({ user }: { readonly user: string }) {
         </ul>
       ) : null}
       <Warnings texts={answer?.flatMap(({ accessKey, warnings = [] }) => warnings.map((text) => `for ${accessKey}, ${text}`))} />
-      {made && <NewSecret name={made.accessKey} credentials={made} onDone={() => show(undefined)} />}
-      {edited && <Editor key={edited.accessKey} account={edited} onSave={save} onCancel={() => close("Nothing was changed.")} />}
-      {answer && !made && !edited && (
-        <p>
-          <button type="button" onClick={() => open({})}>
-            Add service account
-          </button>
-        </p>
-      )}
+      {secret}
+      {edited && <Editor key={edited.accessKey} account={edited} onSave={save} onCancel={() => close("")} />}
       {notice}
-    </Section>
+    </Card>
   );
 }
 
@@ -93,7 +92,7 @@ function OneAccount({ account, onEdit, onChange, onRemove }: AccountProps) {
     <li>
       <span>
         {title}
-        {name !== "" && <small>{accessKey}</small>}
+        {name !== "" && <code>{accessKey}</code>}
         {description !== "" && <small>{description}</small>}
         <small>{details.filter(Boolean).join(". ")}.</small>
       </span>
@@ -129,16 +128,13 @@ interface EditorProps {
 
 function Editor({ account, onSave, onCancel }: EditorProps) {
   const { accessKey, name = "", description = "", isEnabled = true, expiresAtMs = 0, policy = "" } = account;
-  const editor = useRef<HTMLDivElement>(null);
-  useEffect(() => editor.current?.querySelector("input")?.focus(), []);
   const ttl = expiresAtMs === 0 ? "" : "same";
   const shown = { name, description, status: isEnabled ? "on" : "off", ttl, policy: indented(policy) };
   const same = expiresAtMs === 0 ? [] : [["same", `As before: ${when(expiresAtMs)}`] as const];
   const question = (fields: Fields) =>
     policy !== "" && "policy" in changedFields(fields, shown) ? replacementOf(`the policy of ${name || accessKey}`) : undefined;
   return (
-    <div class="editor" ref={editor}>
-      <h3>{accessKey === undefined ? "New service account" : `Edit ${name || accessKey}`}</h3>
+    <Dialog title={accessKey === undefined ? "New service account" : `Edit ${name || accessKey}`} onClose={onCancel}>
       <Form
         action={accessKey === undefined ? "Create service account" : "Save service account"}
         onSubmit={(fields) => onSave(changedFields(fields, shown))}
@@ -166,6 +162,6 @@ function Editor({ account, onSave, onCancel }: EditorProps) {
           hint="Without any limit, the service account has all permissions of its user."
         />
       </Form>
-    </div>
+    </Dialog>
   );
 }

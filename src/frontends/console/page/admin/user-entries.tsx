@@ -1,18 +1,20 @@
 /** The views of one user, one group and one policy. */
 
-import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { formatMany } from "../../../../core/base/units.ts";
 import type { UserCredentials, UserListing } from "../../models/admin-model.ts";
+import type { GranteeAccess } from "../../models/grant-model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { type Fields, Form, Input, type Question, TextArea } from "../common/form.tsx";
 import { leaveWith, useNotice, Warnings } from "../common/notice.tsx";
+import { State } from "../common/parts.tsx";
 import { indented, replacementOf } from "../common/policy-text.ts";
-import { Section } from "../common/section.tsx";
-import { post } from "../common/server.ts";
-import { NewSecret } from "../sharing/connect.tsx";
+import { routeOf } from "../common/routes.ts";
+import { ask, post, useAnswer } from "../common/server.ts";
+import { Card, Cards, DialogButton, Setting, Some, SummaryHeader, useSay } from "../common/summary.tsx";
 import { Grants } from "../sharing/grants.tsx";
 import { AccessCheck } from "./access-check.tsx";
+import { useSecretDialog } from "./secret-dialog.tsx";
 import { ServiceAccounts } from "./service-accounts.tsx";
 
 export type Kind = "user" | "group" | "policy";
@@ -44,83 +46,106 @@ function namesOf(entries: readonly { readonly name: string }[]): readonly string
   return entries.map(({ name }) => name);
 }
 
-interface PageProps {
-  readonly kind: Kind;
-  readonly name: string;
-  readonly about?: string;
-  /** Without sections, the entry does not exist. */
-  readonly children?: ComponentChildren;
+function Missing({ kind, name }: { readonly kind: Kind; readonly name: string }) {
+  return <SummaryHeader list={LISTS[kind]} icon="user" name={`There is no ${kind} called ${name}.`} />;
 }
 
-function EntryPage({ kind, name, about, children }: PageProps) {
-  const [route, title] = LISTS[kind];
+function Chip({ kind, name }: { readonly kind: Kind; readonly name: string }) {
   return (
-    <>
-      <header>
-        <nav aria-label="Breadcrumb">
-          <a href={route}>{title}</a>
-        </nav>
-        <h1>{children === undefined ? `There is no ${kind} called ${name}.` : name}</h1>
-        {about && <p class="soft">{about}</p>}
-      </header>
-      <div class="sections">{children}</div>
-    </>
+    <a class="chip" href={entryRoute(kind, name)}>
+      {name}
+    </a>
   );
 }
 
 export function OneUser({ all, name, onChange }: EntryProps) {
   const user = all.users.find((one) => one.name === name);
-  if (user === undefined) return <EntryPage kind="user" name={name} />;
+  if (user === undefined) return <Missing kind="user" name={name} />;
   const change = (fields: Fields) => post("change-user", { name }, fields).then(onChange);
-  const about = user.needsSecret ? "This user cannot sign in until it gets a secret key." : "A user. Its name is its access key.";
   return (
-    <EntryPage kind="user" name={name} about={about}>
-      <Section heading="Buckets and folders" about={ABOUT_GRANTS}>
-        <Grants of={{ kind: "user", name }} revision={user.policies.join()} onChange={onChange} />
-      </Section>
-      <Links of={name} heading="Policies" kind="policy" names={user.policies} all={namesOf(all.policies)} onChange={change} />
-      <Links of={name} heading="Groups" kind="group" names={user.groups} all={namesOf(all.groups)} onChange={change} />
+    <>
+      <SummaryHeader list={LISTS.user} icon="user" name={name} about="User">
+        <Removal kind="user" name={name}>
+          Its secret key, its service accounts and its memberships are deleted with it. The objects that it has stored stay.
+        </Removal>
+        <DialogButton label="Check access" kind="main">
+          <AccessCheck all={all} user={name} />
+        </DialogButton>
+      </SummaryHeader>
+      <Cards>
+        <Card heading="Permissions">
+          <Folders kind="user" name={name} groups={user.groups} revision={user.policies.join()} onChange={onChange} />
+          <Links of={name} heading="Policies" kind="policy" names={user.policies} all={namesOf(all.policies)} onChange={change} />
+          <Links of={name} heading="Groups" kind="group" names={user.groups} all={namesOf(all.groups)} onChange={change} />
+        </Card>
+        <Card heading="Sign-in">
+          <Switch kind="user" name={name} isEnabled={user.isEnabled} onChange={change}>
+            Its key, its service accounts and its presigned URLs stop working, and its sessions end.
+          </Switch>
+          {all.groups
+            .filter((group) => !group.isEnabled && user.groups.includes(group.name))
+            .map((group) => (
+              <p key={group.name} class="banner warning">
+                The user is locked out, because its group {group.name} is disabled.
+              </p>
+            ))}
+          <Setting label="Access key" value={name} />
+          <Secret name={name} isMissing={user.needsSecret === true} onChange={onChange} />
+        </Card>
+      </Cards>
       <ServiceAccounts user={name} />
-      <AccessCheck all={all} user={name} />
-      <Secret name={name} onChange={onChange} />
-      <Switch kind="user" name={name} isEnabled={user.isEnabled} onChange={change}>
-        Its key, its service accounts and its presigned URLs stop working, and its sessions end.
-      </Switch>
-      <Removal kind="user" name={name}>
-        Its secret key, its service accounts and its memberships are deleted with it. The objects that it has stored stay.
-      </Removal>
-    </EntryPage>
+    </>
   );
 }
 
 export function OneGroup({ all, name, onChange }: EntryProps) {
   const group = all.groups.find((one) => one.name === name);
-  if (group === undefined) return <EntryPage kind="group" name={name} />;
+  if (group === undefined) return <Missing kind="group" name={name} />;
   const change = (fields: Fields) => post("change-group", { name }, fields).then(onChange);
   return (
-    <EntryPage kind="group" name={name} about={`A group with ${formatMany(group.members.length, "member")}.`}>
-      <Links of={name} heading="Members" kind="user" names={group.members} all={namesOf(all.users)} onChange={change} />
-      <Section heading="Buckets and folders" about={ABOUT_GRANTS}>
-        <Grants of={{ kind: "group", name }} revision={group.policies.join()} onChange={onChange} />
-      </Section>
-      <Links of={name} heading="Policies" kind="policy" names={group.policies} all={namesOf(all.policies)} onChange={change} />
-      <Switch kind="group" name={name} isEnabled={group.isEnabled} onChange={change}>
-        Its members are locked out of everything, including what their own policies and other groups allow. To take away only the
-        rights of this group, remove its members instead.
-      </Switch>
-      <Removal kind="group" name={name} obstacle={group.members.length > 0 && "Remove its members first."}>
-        Its policies stay.
-      </Removal>
-    </EntryPage>
+    <>
+      <SummaryHeader
+        list={LISTS.group}
+        icon="user"
+        name={name}
+        about={`Group with ${formatMany(group.members.length, "member")}`}
+      >
+        <Removal kind="group" name={name} obstacle={group.members.length > 0 && "Remove its members first."}>
+          Its policies stay.
+        </Removal>
+      </SummaryHeader>
+      <Cards>
+        <Card heading="Permissions">
+          <Folders kind="group" name={name} groups={[]} revision={group.policies.join()} onChange={onChange} />
+          <Links
+            of={name}
+            heading="Policies"
+            kind="policy"
+            names={group.policies}
+            all={namesOf(all.policies)}
+            onChange={change}
+          />
+        </Card>
+        <Card heading="Membership">
+          <Links of={name} heading="Members" kind="user" names={group.members} all={namesOf(all.users)} onChange={change} />
+          <Switch kind="group" name={name} isEnabled={group.isEnabled} onChange={change}>
+            Its members are locked out of everything, including what their own policies and other groups allow. To take away only
+            the rights of this group, remove its members instead.
+          </Switch>
+        </Card>
+      </Cards>
+    </>
   );
 }
 
 export function OnePolicy({ all, name, onChange }: EntryProps) {
   const [notice, say] = useNotice();
   const policy = all.policies.find((one) => one.name === name);
-  if (policy === undefined) return <EntryPage kind="policy" name={name} />;
+  if (policy === undefined) return <Missing kind="policy" name={name} />;
   const { text, isBuiltIn, updatedAtMs } = policy;
-  const holders = (["user", "group"] as const).flatMap((kind) => holdersOf(all[`${kind}s`], name).map((one) => ({ kind, one })));
+  const chips = (kind: "user" | "group") =>
+    holdersOf(all[`${kind}s`], name).map((one) => <Chip key={one} kind={kind} name={one} />);
+  const [users, groups] = [chips("user"), chips("group")];
   const save = async (fields: Fields): Promise<void> => {
     say("");
     await post("change-policy", { name, seen: updatedAtMs }, fields);
@@ -128,34 +153,71 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
     say(`The policy ${name} is saved and in force.`);
   };
   return (
-    <EntryPage
-      kind="policy"
-      name={name}
-      about={isBuiltIn ? "A built-in policy. Saving it stores your own version." : "A policy."}
-    >
-      <Section heading="Document">
-        <Warnings texts={policy.warnings} />
-        <Form key={updatedAtMs} action="Save policy" onSubmit={save} question={() => replacementOf(`the policy ${name}`)}>
-          <TextArea label="Policy document (JSON)" name="text" first={indented(text)} rows={14} />
-        </Form>
-        {notice}
-      </Section>
-      <Section heading="Attached to">
-        <p class="row">
-          {holders.length === 0 && "Nobody. Attach it on the page of a user or a group."}
-          {holders.map(({ kind, one }) => (
-            <a key={`${kind} ${one}`} href={entryRoute(kind, one)}>
-              {kind === "group" ? `${one} (group)` : one}
-            </a>
-          ))}
+    <>
+      <SummaryHeader
+        list={LISTS.policy}
+        icon="document"
+        name={name}
+        about={isBuiltIn ? "Built-in policy. Saving it stores your own version." : "Policy"}
+      >
+        {!isBuiltIn && (
+          <Removal
+            kind="policy"
+            name={name}
+            obstacle={users.length + groups.length > 0 && "Remove it from its users and groups first."}
+          >
+            Its document is not kept.
+          </Removal>
+        )}
+      </SummaryHeader>
+      <Cards>
+        <Card heading="Document">
+          <Warnings texts={policy.warnings} />
+          <Form key={updatedAtMs} action="Save policy" onSubmit={save} question={() => replacementOf(`the policy ${name}`)}>
+            <TextArea label="Policy document (JSON)" name="text" first={indented(text)} rows={14} />
+          </Form>
+          {notice}
+        </Card>
+        <Card heading="Attached to">
+          <Setting label="Users" value={<Some items={users} max={users.length} />} />
+          <Setting label="Groups" value={<Some items={groups} max={groups.length} />} />
+          <p class="soft">Attach the policy on the page of a user or a group.</p>
+        </Card>
+      </Cards>
+    </>
+  );
+}
+
+interface FoldersProps extends Omit<EntryProps, "all"> {
+  readonly kind: "user" | "group";
+  readonly groups: readonly string[];
+  /** The grants are read again when this changes. */
+  readonly revision: string;
+}
+
+/** Lists what was given, and not what is in force: only the authorizer knows that. */
+function Folders({ kind, name, groups, revision, onChange }: FoldersProps) {
+  const { answer, failure, again } = useAnswer(name, () => ask<readonly GranteeAccess[]>("grants"));
+  useEffect(again, [revision]);
+  const items = answer
+    ?.filter((one) => (one.kind === kind ? one.name === name : one.kind === "group" && groups.includes(one.name)))
+    .flatMap((holder) =>
+      holder.grants.map(({ path, level }) => (
+        <p key={holder.title + path}>
+          <a href={routeOf("files", path.slice(0, -1))}>{path.slice(1, -1)}</a>
+          <small>
+            Given for {level === "write" ? "reading and writing" : "reading"}
+            {holder.kind !== kind && ` to the group ${holder.name}`}
+          </small>
         </p>
-      </Section>
-      {!isBuiltIn && (
-        <Removal kind="policy" name={name} obstacle={holders.length > 0 && "Remove it from its users and groups first."}>
-          Its document is not kept.
-        </Removal>
-      )}
-    </EntryPage>
+      )),
+    );
+  return (
+    <Setting label="Shared folders" value={items && <Some items={items} max={4} />} failure={failure}>
+      <DialogButton label="Edit" title="Shared folders" kind="bare" about={ABOUT_GRANTS}>
+        <Grants of={{ kind, name }} revision={revision} onChange={onChange} />
+      </DialogButton>
+    </Setting>
   );
 }
 
@@ -177,8 +239,20 @@ const ABOUT_LINKS: Readonly<Record<Kind, string>> = {
   user: "Each member gets the policies of the group.",
 };
 
-/** The policies, groups or members of an entry. Each change adds or removes one name, so it cannot undo that of somebody else. */
-function Links({ of, heading, kind, names, all, onChange }: LinksProps) {
+/** The policies, groups or members of an entry. */
+function Links(props: LinksProps) {
+  const { heading, kind, names } = props;
+  return (
+    <Setting label={heading} value={<Some items={names.map((name) => <Chip key={name} kind={kind} name={name} />)} max={8} />}>
+      <DialogButton label="Edit" title={heading} kind="bare" about={ABOUT_LINKS[kind]}>
+        <LinkEditor {...props} />
+      </DialogButton>
+    </Setting>
+  );
+}
+
+/** Each change adds or removes one name, so it cannot undo that of somebody else. */
+function LinkEditor({ of, kind, names, all, onChange }: LinksProps) {
   const [notice, say] = useNotice();
   const field = `add-${kind}`;
   const add = async (fields: Fields, form: HTMLFormElement): Promise<void> => {
@@ -193,7 +267,7 @@ function Links({ of, heading, kind, names, all, onChange }: LinksProps) {
     say(`The ${kind} ${name} is removed from ${of}.`);
   };
   return (
-    <Section heading={heading} about={ABOUT_LINKS[kind]}>
+    <>
       {names.length > 0 && (
         <ul class="list">
           {names.map((name) => (
@@ -223,12 +297,12 @@ function Links({ of, heading, kind, names, all, onChange }: LinksProps) {
         />
       </Form>
       {notice}
-    </Section>
+    </>
   );
 }
 
-function Secret({ name, onChange }: Omit<EntryProps, "all">) {
-  const [made, show] = useState<UserCredentials>();
+function Secret({ name, isMissing, onChange }: Omit<EntryProps, "all"> & { readonly isMissing: boolean }) {
+  const [secret, show] = useSecretDialog();
   const replace = async (fields: Fields): Promise<void> => {
     show(await post<UserCredentials>("user-secret", { name }, fields));
     onChange();
@@ -240,15 +314,21 @@ function Secret({ name, onChange }: Omit<EntryProps, "all">) {
     children: <p>The old secret key stops working, and the user's sessions end. Its service accounts keep working.</p>,
   });
   return (
-    <Section heading="Secret key" about="The secret key cannot be shown, but you can replace it.">
-      {made ? (
-        <NewSecret name={name} credentials={made} onDone={() => show(undefined)} />
-      ) : (
-        <Form action="Replace secret key" onSubmit={replace} question={question}>
-          <Input label="New secret key" name="secretKey" hint="Leave it empty to get a random one." />
-        </Form>
-      )}
-    </Section>
+    <Setting label="Secret key" value={isMissing ? "None, so the user cannot sign in" : "Set, and never shown again"}>
+      <DialogButton label="Replace" title="Secret key" kind="bare">
+        {(close: () => void) => (
+          <Form
+            action="Replace secret key"
+            onSubmit={(fields) => replace(fields).then(close)}
+            question={question}
+            onCancel={close}
+          >
+            <Input label="New secret key" name="secretKey" hint="Leave it empty to get a random one." />
+          </Form>
+        )}
+      </DialogButton>
+      {secret}
+    </Setting>
   );
 }
 
@@ -261,29 +341,26 @@ interface ActionProps {
 
 function Switch(props: ActionProps & Pick<LinksProps, "onChange"> & { readonly isEnabled: boolean }) {
   const { kind, name, isEnabled, onChange, children } = props;
-  const [notice, say] = useNotice();
+  const say = useSay();
   const verb = isEnabled ? "Disable" : "Enable";
   const toggle = async (): Promise<void> => {
     await onChange({ status: isEnabled ? "off" : "on" });
     say(`The ${kind} ${name} is now ${isEnabled ? "disabled" : "enabled"}.`);
   };
   return (
-    <Section heading="Status">
-      <p class="row">
-        The {kind} is {isEnabled ? "enabled" : "disabled"}.
-        <ConfirmButton
-          label={verb}
-          subject={name}
-          title={`${verb} the ${kind} ${name}?`}
-          action={verb}
-          undo={`You can ${isEnabled ? "enable" : "disable"} it again at any time.`}
-          onConfirm={toggle}
-        >
-          {isEnabled && <p>{children}</p>}
-        </ConfirmButton>
-      </p>
-      {notice}
-    </Section>
+    <Setting label="Status" value={<State severity={isEnabled ? "note" : "warning"}>{isEnabled ? "Enabled" : "Disabled"}</State>}>
+      <ConfirmButton
+        kind="bare"
+        label={verb}
+        subject={name}
+        title={`${verb} the ${kind} ${name}?`}
+        action={verb}
+        undo={`You can ${isEnabled ? "enable" : "disable"} it again at any time.`}
+        onConfirm={toggle}
+      >
+        {isEnabled && <p>{children}</p>}
+      </ConfirmButton>
+    </Setting>
   );
 }
 
@@ -293,22 +370,24 @@ function Removal({ kind, name, obstacle, children }: ActionProps & { readonly ob
     await post(`remove-${kind}`, { name });
     leaveWith(LISTS[kind][0], `The ${kind} ${name} is deleted.`);
   };
+  if (obstacle)
+    return (
+      <DialogButton label="Delete" title={name}>
+        <p>
+          This {kind} cannot be deleted yet. {obstacle}
+        </p>
+      </DialogButton>
+    );
   return (
-    <Section heading={`Delete the ${kind}`}>
-      <p class={obstacle ? "soft" : ""}>
-        {obstacle || (
-          <ConfirmButton
-            label="Delete"
-            subject={name}
-            title={`Delete the ${kind} ${name}?`}
-            action="Delete permanently"
-            undo={null}
-            onConfirm={remove}
-          >
-            <p>{children}</p>
-          </ConfirmButton>
-        )}
-      </p>
-    </Section>
+    <ConfirmButton
+      label="Delete"
+      subject={name}
+      title={`Delete the ${kind} ${name}?`}
+      action="Delete permanently"
+      undo={null}
+      onConfirm={remove}
+    >
+      <p>{children}</p>
+    </ConfirmButton>
   );
 }

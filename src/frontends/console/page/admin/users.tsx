@@ -5,13 +5,14 @@ import { useState } from "preact/hooks";
 import { formatCount } from "../../../../core/base/units.ts";
 import type { UserCredentials, UserListing } from "../../models/admin-model.ts";
 import { Choice, type Fields, Form, Input, TextArea } from "../common/form.tsx";
+import { Icon } from "../common/icons.tsx";
 import { Failure, useNotice } from "../common/notice.tsx";
 import { indented } from "../common/policy-text.ts";
-import { GoToForm, Section } from "../common/section.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
-import { NewSecret } from "../sharing/connect.tsx";
+import { DialogButton } from "../common/summary.tsx";
 import { GrantFields, withTypedPath } from "../sharing/grants.tsx";
 import { AccessCheck } from "./access-check.tsx";
+import { useSecretDialog } from "./secret-dialog.tsx";
 import { type EntryProps, entryRoute, holdersOf, type Kind, OneGroup, OnePolicy, OneUser } from "./user-entries.tsx";
 
 const TABS = [
@@ -50,7 +51,12 @@ export function UsersView({ about }: { readonly about: string }) {
   return (
     <>
       <header>
-        <h1>Users and policies</h1>
+        <div class="row apart">
+          <h1>Users and policies</h1>
+          {all && tab === "" && <NewUser all={all} onChange={again} />}
+          {all && tab === "groups" && <NewGroup all={all} />}
+          {all && tab === "policies" && <NewPolicy />}
+        </div>
         <nav class="tabs" aria-label="Users and policies">
           {TABS.map(([id, title]) => (
             <a key={id} href={`#/users/${id}`} aria-current={id === tab ? "page" : undefined}>
@@ -61,7 +67,7 @@ export function UsersView({ about }: { readonly about: string }) {
       </header>
       {notice}
       <Failure>{failure}</Failure>
-      {all && tab === "" && <Users all={all} onChange={again} />}
+      {all && tab === "" && <Users all={all} />}
       {all && tab === "groups" && <Groups all={all} />}
       {all && tab === "policies" && <Policies all={all} />}
       {all && tab === "check" && <AccessCheck all={all} />}
@@ -81,7 +87,7 @@ interface TableProps<Row> {
 function Table<Row extends { readonly name: string }>({ kind, rows, headings, cells, remark }: TableProps<Row>) {
   const [filter, setFilter] = useState("");
   const found = rows.filter(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase()));
-  if (rows.length === 0) return <p>There are no {kind}s yet.</p>;
+  if (rows.length === 0) return <p class="empty">There are no {kind}s yet.</p>;
   return (
     <section>
       {rows.length > 10 && (
@@ -92,7 +98,6 @@ function Table<Row extends { readonly name: string }>({ kind, rows, headings, ce
             placeholder="Filter by name"
             onInput={(event) => setFilter(event.currentTarget.value)}
           />
-          <GoToForm heading={`New ${kind}`} />
         </div>
       )}
       <table class="records">
@@ -110,8 +115,13 @@ function Table<Row extends { readonly name: string }>({ kind, rows, headings, ce
           {found.slice(0, ROWS_MAX).map((row) => (
             <tr key={row.name}>
               <td>
-                <a href={entryRoute(kind, row.name)}>{row.name}</a>
-                <small>{remark(row)}</small>
+                <span class="state">
+                  <Icon name={kind === "policy" ? "document" : "user"} />
+                  <span>
+                    <a href={entryRoute(kind, row.name)}>{row.name}</a>
+                    {remark(row) && <span class="badge">{remark(row)}</span>}
+                  </span>
+                </span>
               </td>
               {cells(row).map((cell, index) => (
                 <td key={headings[index]} class={index > 0 ? "names wide" : "names"}>
@@ -136,27 +146,54 @@ function optionsOf(entries: readonly { readonly name: string }[]): readonly (rea
   return [["", "None"], ...entries.map(({ name }) => [name, name] as const)];
 }
 
-function Users({ all, onChange }: ListProps) {
-  const [made, show] = useState<UserCredentials>();
+function Users({ all }: Pick<ListProps, "all">) {
   const accounts = Map.groupBy(all.serviceAccounts, ({ user }) => user);
+  return (
+    <Table
+      kind="user"
+      rows={all.users}
+      headings={["Policies", "Groups", "Service accounts"]}
+      cells={({ name, policies, groups }) => [someOf(policies), someOf(groups), formatCount(accounts.get(name)?.length ?? 0)]}
+      remark={({ isEnabled, needsSecret }) => (isEnabled ? needsSecret && "has no secret key" : "disabled")}
+    />
+  );
+}
+
+function Groups({ all }: Pick<ListProps, "all">) {
+  return (
+    <Table
+      kind="group"
+      rows={all.groups}
+      headings={["Members", "Policies"]}
+      cells={({ members, policies }) => [someOf(members), someOf(policies)]}
+      remark={({ isEnabled }) => !isEnabled && "disabled"}
+    />
+  );
+}
+
+function Policies({ all }: Pick<ListProps, "all">) {
+  return (
+    <Table
+      kind="policy"
+      rows={all.policies}
+      headings={["Users", "Groups"]}
+      cells={({ name }) => [someOf(holdersOf(all.users, name)), someOf(holdersOf(all.groups, name))]}
+      remark={({ isBuiltIn }) => isBuiltIn && "built in"}
+    />
+  );
+}
+
+function NewUser({ all, onChange }: ListProps) {
+  const [secret, show] = useSecretDialog();
   const create = async ({ name = "", ...fields }: Fields): Promise<void> => {
     show(await post<UserCredentials>("create-user", { name: name.trim() }, withTypedPath(fields)));
     onChange();
   };
   return (
     <>
-      <Table
-        kind="user"
-        rows={all.users}
-        headings={["Policies", "Groups", "Service accounts"]}
-        cells={({ name, policies, groups }) => [someOf(policies), someOf(groups), formatCount(accounts.get(name)?.length ?? 0)]}
-        remark={({ isEnabled, needsSecret }) => (isEnabled ? needsSecret && "has no secret key" : "disabled")}
-      />
-      <Section heading="New user" about="A user has its own key for S3 and for this console.">
-        {made ? (
-          <NewSecret name={made.accessKey} credentials={made} onDone={() => show(undefined)} />
-        ) : (
-          <Form action="Create user" onSubmit={create}>
+      <DialogButton kind="main" label="New user" about="A user has its own key for S3 and for this console.">
+        {(close: () => void) => (
+          <Form action="Create user" onSubmit={(fields) => create(fields).then(close)} onCancel={close}>
             <Input label="Name" name="name" isRequired hint="The name is also the user's access key." />
             <Input label="Secret key" name="secretKey" hint="Leave it empty to get a random one." />
             <GrantFields hint="The user gets access to it. You can add more later." />
@@ -164,32 +201,26 @@ function Users({ all, onChange }: ListProps) {
             {all.groups.length > 0 && <Choice label="Group" name="group" options={optionsOf(all.groups)} />}
           </Form>
         )}
-      </Section>
+      </DialogButton>
+      {secret}
     </>
   );
 }
 
-function Groups({ all }: Pick<ListProps, "all">) {
+function NewGroup({ all }: Pick<ListProps, "all">) {
   const create = async ({ name = "", ...fields }: Fields): Promise<void> => {
     await post("create-group", { name: name.trim() }, fields);
     location.hash = entryRoute("group", name.trim());
   };
   return (
-    <>
-      <Table
-        kind="group"
-        rows={all.groups}
-        headings={["Members", "Policies"]}
-        cells={({ members, policies }) => [someOf(members), someOf(policies)]}
-        remark={({ isEnabled }) => !isEnabled && "disabled"}
-      />
-      <Section heading="New group" about="A group gives its policies to all of its members.">
-        <Form action="Create group" onSubmit={create}>
+    <DialogButton kind="main" label="New group" about="A group gives its policies to all of its members.">
+      {(close: () => void) => (
+        <Form action="Create group" onSubmit={(fields) => create(fields).then(close)} onCancel={close}>
           <Input label="Name" name="name" isRequired />
           <Choice label="Policy" name="policy" options={optionsOf(all.policies)} hint={POLICY_HINT} />
         </Form>
-      </Section>
-    </>
+      )}
+    </DialogButton>
   );
 }
 
@@ -200,25 +231,19 @@ const EXAMPLE = JSON.stringify({
   ],
 });
 
-function Policies({ all }: Pick<ListProps, "all">) {
+function NewPolicy() {
   const create = async ({ name = "", ...fields }: Fields): Promise<void> => {
     await post("create-policy", { name: name.trim() }, fields);
     location.hash = entryRoute("policy", name.trim());
   };
   return (
-    <>
-      <Table
-        kind="policy"
-        rows={all.policies}
-        headings={["Users", "Groups"]}
-        cells={({ name }) => [someOf(holdersOf(all.users, name)), someOf(holdersOf(all.groups, name))]}
-        remark={({ isBuiltIn }) => isBuiltIn && "built in"}
-      />
-      <Section
-        heading="New policy"
-        about="A policy allows or denies S3 actions. It takes effect when you attach it to a user or a group."
-      >
-        <Form action="Create policy" onSubmit={create}>
+    <DialogButton
+      kind="main"
+      label="New policy"
+      about="A policy allows or denies S3 actions. It takes effect when you attach it to a user or a group."
+    >
+      {(close: () => void) => (
+        <Form action="Create policy" onSubmit={(fields) => create(fields).then(close)} onCancel={close}>
           <Input label="Name" name="name" isRequired />
           <TextArea
             label="Policy document (JSON)"
@@ -228,7 +253,7 @@ function Policies({ all }: Pick<ListProps, "all">) {
             hint="This example allows reading the bucket photos."
           />
         </Form>
-      </Section>
-    </>
+      )}
+    </DialogButton>
   );
 }

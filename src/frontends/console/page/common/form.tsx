@@ -58,20 +58,19 @@ export function Form({ action, onSubmit, question, onInput, onCancel, isReadOnly
     <>
       <form class="fields" onSubmit={submit} onInput={onInput}>
         <FormState.Provider value={{ failure, isReadOnly }}>{children}</FormState.Provider>
-        {isReadOnly ? (
-          <small>You may see this, but not change it.</small>
-        ) : (
-          <p class="row">
+        {isReadOnly && <small>You may see this, but not change it.</small>}
+        <p class="row">
+          {!isReadOnly && (
             <button type="submit" class="main" aria-disabled={isBusy}>
               {isBusy ? `${action} …` : action}
             </button>
-            {onCancel && (
-              <button type="button" onClick={onCancel}>
-                Cancel
-              </button>
-            )}
-          </p>
-        )}
+          )}
+          {onCancel && (
+            <button type="button" onClick={onCancel}>
+              {isReadOnly ? "Close" : "Cancel"}
+            </button>
+          )}
+        </p>
         <p role="alert">{failure?.field === undefined && failure?.message}</p>
       </form>
       {pendingQuestion && <Confirmation {...pendingQuestion} onClose={() => askFirst(undefined)} />}

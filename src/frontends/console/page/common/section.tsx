@@ -19,13 +19,3 @@ export function Section({ heading, about, children }: SectionProps) {
     </section>
   );
 }
-
-/** A button above a long list. It moves the focus to the form in the section with this heading, which is below the list. */
-export function GoToForm({ heading }: { readonly heading: string }) {
-  const go = (): void => document.querySelector<HTMLElement>(`section[aria-label="${heading}"] :is(input, button)`)?.focus();
-  return (
-    <button type="button" onClick={go}>
-      {heading}
-    </button>
-  );
-}
