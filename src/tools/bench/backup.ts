@@ -16,7 +16,7 @@ import { markdownTable } from "../markdown.ts";
 import { BINARY } from "../repository.ts";
 import { runCommand } from "../run-command.ts";
 import { timed } from "../show.ts";
-import { describeMachine, diskBytes, flushFileSystem, processorMs } from "./machine.ts";
+import { describeMachine, diskBytes, evictFromCache, flushFileSystem, processorMs, readBytes, writtenBytes } from "./machine.ts";
 import { executableOf, versionOf } from "./programs.ts";
 import { inScratch, type Scratch } from "./scratch.ts";
 import { eventually, type Program, type Setup } from "./store.ts";
@@ -38,7 +38,9 @@ const MIX = [
 const FILLING = { count: 512, weight: 128 * 2 ** 20 };
 const BUCKET = "files";
 const COMMAND_MS = 3_600_000;
-const TITLES = ["step", "program", "seconds", "peak memory, MiB", "CPU seconds", "of the server", "size of the backup"];
+const TITLES = ["step", "program", "seconds", "peak memory, MiB", "CPU seconds", "of the server", "read", "written", "size of the backup"];
+/** The unit in which GNU time counts reads and writes. */
+const BLOCK_BYTES = 512;
 
 interface Programs {
   readonly time: string;
@@ -143,15 +145,20 @@ async function compare(
     const command = name === "qdfs" ? [BINARY, ...args, "--backup-key", at("key")] : restic && [restic, ...args];
     if (!command) return;
     await flushFileSystem(setup.dataDir);
-    const beforeMs = processorMs(server.pids());
+    // qdfs writes large files past the page cache. Without this, only restic would find its input in memory.
+    if (second === "restore") evictFromCache(setup.dataDir);
+    const pids = name === "qdfs" ? server.pids() : [];
+    const [beforeMs, readBefore, writtenBefore] = [processorMs(pids), readBytes(pids), writtenBytes(pids)];
     const { tookMs } = await timed(async () => {
-      await run(time, "-o", at("usage"), "-f", "%M %U %S", ...command);
+      await run(time, "-o", at("usage"), "-f", "%M %U %S %I %O", ...command);
       await flushFileSystem(setup.dataDir);
     });
-    const serverSeconds = name === "qdfs" ? ((processorMs(server.pids()) - beforeMs) / 1_000).toFixed(1) : "";
-    const [peakKib = 0, user = 0, system = 0] = readFileSync(at("usage"), "utf8").split(" ").map(Number);
+    const serverSeconds = name === "qdfs" ? ((processorMs(pids) - beforeMs) / 1_000).toFixed(1) : "";
+    const [peakKib = 0, user = 0, system = 0, reads = 0, writes = 0] = readFileSync(at("usage"), "utf8").split(" ").map(Number);
     const figures = [(tookMs / 1_000).toFixed(1), (peakKib / 1_024).toFixed(0), (user + system).toFixed(1), serverSeconds];
-    rows.push([step, name, ...figures, formatSize(await diskBytes(at(name)))]);
+    const read = formatSize(reads * BLOCK_BYTES + readBytes(pids) - readBefore);
+    const written = formatSize(writes * BLOCK_BYTES + writtenBytes(pids) - writtenBefore);
+    rows.push([step, name, ...figures, read, written, formatSize(await diskBytes(at(name)))]);
     say(`${step} with ${name}: ${figures[0]} s, ${figures[1]} MiB`);
   };
 
@@ -180,7 +187,8 @@ await inScratch(async (scratch) => {
   const { cores, processor, memoryBytes, fileSystem } = await describeMachine(scratch.data);
   const other = programs.restic === undefined ? "" : ` and restic ${await versionOf(RESTIC, programs.restic)}`;
   process.stdout.write(`qdfs ${VERSION}${other} ran on ${cores} cores (${processor}) with ${formatSize(memoryBytes)} and ${fileSystem}.
-Each time includes flushing the file system. The memory is that of the command, without the server.\n`);
+Each time includes flushing the file system. The memory is that of the command, without the server.
+Reads and writes are those of the disk, with the server. The mixed files are removed from the page cache before each step.\n`);
   if (mixedBytes > 0) await compare(scratch, programs, mixedSizes(mixedBytes), "restore");
   if (objects > 0) await compare(scratch, programs, new Array<number>(objects).fill(objectBytes), "change");
 });

@@ -1,11 +1,14 @@
 /** Describes the machine and measures the servers' resource usage. Some figures are only available on Linux. */
+import { dlopen } from "bun:ffi";
 import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
+import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { runCommand } from "../run-command.ts";
 import { median } from "./load.ts";
 
 const FLUSHES = 200;
+const POSIX_FADV_DONTNEED = 4;
 
 export interface Machine {
   readonly cores: number;
@@ -67,6 +70,11 @@ export function writtenBytes(pids: readonly number[]): number {
   return sumOf(pids, "io", "write_bytes");
 }
 
+/** Bytes that the processes have read from disks, not from the page cache. */
+export function readBytes(pids: readonly number[]): number {
+  return sumOf(pids, "io", "read_bytes");
+}
+
 /** The unit of times in /proc. */
 const TICK_MS = 10;
 
@@ -90,4 +98,21 @@ export async function diskBytes(dir: string): Promise<number> {
 /** Writes what waits in the page cache, so that the next store does not pay for the one before. */
 export async function flushFileSystem(dir: string): Promise<void> {
   await runCommand("sync", ["--file-system", dir]);
+}
+
+/** Removes a directory's files from the page cache, except for pages that are mapped or not yet flushed. */
+export function evictFromCache(dir: string): void {
+  const libc = dlopen("libc.so.6", { posix_fadvise: { args: ["i32", "i64", "i64", "i32"], returns: "i32" } });
+  for (const entry of readdirSync(dir, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    try {
+      const file = openSync(join(entry.parentPath, entry.name), "r");
+      const errno = libc.symbols.posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+      closeSync(file);
+      if (errno !== 0) throw new Error(`${entry.name} could not be removed from the page cache: error ${errno}`);
+    } catch (error) {
+      if (systemCodeOf(error) !== "ENOENT") throw error; // a running server may delete files
+    }
+  }
+  libc.close();
 }
