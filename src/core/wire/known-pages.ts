@@ -22,6 +22,8 @@ interface TaggedPage extends Entries {
 interface PageRequest {
   /** The tag of the page that the client has. */
   readonly known?: string;
+  /** A backup asks for stamps. It reads each page once, so its pages get no tag, and the client does not keep them. */
+  readonly stamps?: boolean;
 }
 
 /** Both sides of a call whose answers are tagged pages. */
@@ -39,7 +41,8 @@ export function taggedPages<Request extends PageRequest, Page extends TaggedPage
 export function pageEncoder<Page extends TaggedPage>(codec: Codec<Page>): (page: Page, request: PageRequest) => Buffer {
   const alone: Codec<Entries> = codec; // a writer skips the fields that are left out
   const encoded = new WeakMap<Entries["entries"], { readonly bytes: Buffer; readonly tag: string }>();
-  return (page, { known }) => {
+  return (page, { known, stamps }) => {
+    if (stamps) return codec.encode(page);
     const { entries } = page;
     let all = encoded.get(entries);
     if (all === undefined) {

@@ -38,7 +38,17 @@ const MIX = [
 const FILLING = { count: 512, weight: 128 * 2 ** 20 };
 const BUCKET = "files";
 const COMMAND_MS = 3_600_000;
-const TITLES = ["step", "program", "seconds", "peak memory, MiB", "CPU seconds", "of the server", "read", "written", "size of the backup"];
+const TITLES = [
+  "step",
+  "program",
+  "seconds",
+  "peak memory, MiB",
+  "CPU seconds",
+  "of the server",
+  "read",
+  "written",
+  "size of the backup",
+];
 /** The unit in which GNU time counts reads and writes. */
 const BLOCK_BYTES = 512;
 

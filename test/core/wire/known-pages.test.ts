@@ -51,3 +51,9 @@ test("the answers of a server that sends no tags are taken as they are", async (
     expect(await known.ask(REQUEST, async () => page)).toEqual(page);
   }
 });
+
+test("the pages of a backup have no tag, so that the client does not keep them", () => {
+  const page: NamePage = { entries: [entry("/a")], more: true, incomplete: "" };
+  const bytes = pageEncoder(codecOf("NamePage"))(page, { stamps: true });
+  expect(codecOf("NamePage").decode(bytes)).toMatchObject({ ...page, tag: "" });
+});

@@ -176,6 +176,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   }
 
   names(query: NamesQuery): FoundNames {
+    if (query.stamps) return this.#readNames(query); // a backup reads each page once, and would displace all others
     return cached(this.#names, query, () => this.#readNames(query));
   }
 

@@ -2,6 +2,7 @@
  * Merges the store's listing with the lines of earlier runs. A line with an unchanged stamp is copied. The other files are saved
  * concurrently, in batches that bound both the memory and the work that an interruption loses.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
@@ -18,6 +19,7 @@ import { insideStore } from "./outside-store.ts";
 import type { PackWriter } from "./pack-writer.ts";
 import type { ListedFile } from "./store-listing.ts";
 import type { StoredPacks } from "./stored-packs.ts";
+import { WriteQueue } from "./write-queue.ts";
 
 const BATCH_VERSIONS = 1_000;
 /** A batch and a list end after this much new content. */
@@ -62,12 +64,19 @@ export class Merge {
   /** When this resolves, all packs and lists are durable. After a failure, the finished ones remain for the next run. */
   async run(pages: AsyncIterable<readonly ListedFile[]>): Promise<void> {
     const { previous, packs, lists } = this.#parts;
+    const saving = new WriteQueue();
     try {
-      for await (const page of pages) await this.#mergePage(page);
+      for await (const batch of this.#batches(pages)) {
+        await saving.untilAtMost(0);
+        saving.start(this.#saveBatch(batch));
+        await nextTurn(); // sends its requests, so that the store answers while the next batch is matched
+      }
+      await saving.untilAtMost(0);
       await previous.seek(undefined, this.#onGone);
       await packs.finish();
       await lists.finish();
     } catch (error) {
+      await saving.untilAtMost(0).catch(ignoreFailure);
       await packs.finish().catch(ignoreFailure);
       await lists.finish().catch(ignoreFailure);
       throw error;
@@ -76,19 +85,22 @@ export class Merge {
 
   readonly #onGone = (line: Line): void => this.losses.compare(line.path, line, undefined);
 
-  async #mergePage(page: readonly ListedFile[]): Promise<void> {
-    let batch: Item[] = [];
-    let fullness = 0;
-    for (const file of page) {
-      const item = await this.#match(file);
-      batch.push(item);
-      const versionsMax = item.line?.versions.length ?? (file.periods.length === 0 ? 1 : file.entry.version);
-      fullness += versionsMax / BATCH_VERSIONS + (item.line ? 0 : file.entry.sizeBytes / CHECKPOINT_BYTES);
-      if (fullness < 1) continue;
-      await this.#saveBatch(batch);
-      [batch, fullness] = [[], 0];
+  async *#batches(pages: AsyncIterable<readonly ListedFile[]>): AsyncGenerator<readonly Item[]> {
+    for await (const page of pages) {
+      await nextTurn(); // sends the request for the next page
+      let batch: Item[] = [];
+      let fullness = 0;
+      for (const file of page) {
+        const item = await this.#match(file);
+        batch.push(item);
+        const versionsMax = item.line?.versions.length ?? (file.periods.length === 0 ? 1 : file.entry.version);
+        fullness += versionsMax / BATCH_VERSIONS + (item.line ? 0 : file.entry.sizeBytes / CHECKPOINT_BYTES);
+        if (fullness < 1) continue;
+        yield batch;
+        [batch, fullness] = [[], 0];
+      }
+      if (batch.length > 0) yield batch;
     }
-    await this.#saveBatch(batch);
   }
 
   async #match(file: ListedFile): Promise<Item> {
