@@ -71,6 +71,8 @@ gateway:
   tlsSecret: ""
   # Write a JSON line for each request to the log of the pod.
   accessLog: false
+  # The most disk space for the unfinished chunks of slow uploads. Kubernetes replaces a pod that uses more.
+  uploadsSizeLimit: 20Gi
   resources:
     requests: { cpu: 100m, memory: 256Mi }
   env: []

@@ -27,9 +27,8 @@ spec:
   template:
     metadata:
       labels: {{- include "qdfs.labels" $own | nindent 8 }}
-      {{- with .Values.gateway.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
+      {{- $evictable := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "uploads" }}
+      annotations: {{ toJson (mergeOverwrite $evictable (default dict .Values.gateway.podAnnotations)) }}
     spec:
       {{- include "qdfs.pod" $own | nindent 6 }}
       automountServiceAccountToken: false
@@ -91,7 +90,7 @@ spec:
       volumes:
         - { name: config, configMap: { name: {{ $name }}-config } }
         # Slow uploads keep their unfinished chunks here.
-        - { name: uploads, emptyDir: {} }
+        - { name: uploads, emptyDir: { sizeLimit: {{ quote (default "20Gi" .Values.gateway.uploadsSizeLimit) }} } }
         {{- if $tls }}
         - { name: tls, secret: { secretName: {{ quote $tls }} } }
         {{- end }}
