@@ -3,7 +3,7 @@
  * a second copy would bring back objects and users that have been deleted since.
  */
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, statfsSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { QdfsError, withDetails } from "../../core/base/errors.ts";
@@ -138,7 +138,7 @@ export class MinioVolume {
     await move.requireRoom(
       survey,
       target.client,
-      this.#roomBytes(),
+      await this.#roomBytes(),
       `enlarge the volume, or start qdfs on another and run: ${elsewhere}`,
     );
     if (!earlier.isAllVerified || parts.leavesOut) survey = await move.verify(survey);
@@ -161,9 +161,9 @@ export class MinioVolume {
     return { survey, leftOut: move.obstacles };
   }
 
-  #roomBytes(): number {
-    const { bavail, bsize } = statfsSync(this.clusterDir);
-    return Math.max(0, bavail * bsize - FREE_BYTES_MIN);
+  async #roomBytes(): Promise<number> {
+    const { diskSpace } = await import("../../adapters/storage/files/disk-space.ts");
+    return Math.max(0, diskSpace(this.clusterDir).freeBytes - FREE_BYTES_MIN);
   }
 
   /** @throws QdfsError WRONG_STATE; and as `removeCopied` */
