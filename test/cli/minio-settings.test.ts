@@ -89,8 +89,8 @@ test("MINIO_API_ROOT_ACCESS=off is refused wherever MinIO's root key would be va
 
 test("a user may have any character that does not delimit it in a signature", () => {
   const read = (MINIO_ROOT_USER) => minioKey({ MINIO_ROOT_USER, MINIO_ROOT_PASSWORD: "some-secret" })?.accessKey;
-  expect(read("team:admin!")).toBe("team:admin!");
-  for (const user of ["a/b", "a,b", "a=b", "a b"]) expect(() => read(user)).toThrow("an access key has");
+  expect(read("team:a/b!")).toBe("team:a/b!");
+  for (const user of ["a,b", "a=b", "a b"]) expect(() => read(user)).toThrow("an access key has");
 });
 
 test("MINIO_DOMAIN may be a list, and in Kubernetes minio.DOMAIN is not a bucket", () => {

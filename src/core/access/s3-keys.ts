@@ -19,7 +19,7 @@ const PAST_DAYS = 7;
 const FUTURE_DAYS = 1;
 
 /** Visible ASCII, except the characters that delimit the key in a signature. */
-const ACCESS_KEY = /^(?!.*[/,=])[!-~]{3,128}$/;
+const ACCESS_KEY = /^(?!.*[,=])[!-~]{3,128}$/;
 const SECRET = /^(?!\s)\P{C}{8,128}(?<!\s)$/u;
 
 /** Why the access key or its secret is invalid. Undefined if both are valid. */
@@ -29,7 +29,7 @@ export function validateS3Key(accessKey: string, secretKey: string): string | un
 
 export function validateAccessKey(accessKey: string): string | undefined {
   if (ACCESS_KEY.test(accessKey)) return undefined;
-  return "an access key has 3 to 128 ASCII characters, without spaces, slashes, commas and =";
+  return "an access key has 3 to 128 ASCII characters, without spaces, commas and =";
 }
 
 export function validateSecretKey(secretKey: string): string | undefined {

@@ -40,7 +40,9 @@ export function secretOf(accessKey: string, secrets: Secrets, token?: string): S
 }
 
 export function noSuchKey(accessKey: string): S3Error {
-  return new S3Error("InvalidAccessKeyId", "There is no such access key.", { AWSAccessKeyId: accessKey });
+  const hint =
+    accessKey === "minioadmin" ? " qdfs has no default key: start the server with MINIO_ROOT_USER and MINIO_ROOT_PASSWORD." : "";
+  return new S3Error("InvalidAccessKeyId", `There is no such access key.${hint}`, { AWSAccessKeyId: accessKey });
 }
 
 /** @throws S3Error SignatureDoesNotMatch, with these details */

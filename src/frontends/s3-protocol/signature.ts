@@ -149,8 +149,11 @@ export function signerOf(
   secrets: Secrets,
   region?: string,
 ): Signer {
-  const [accessKey = "", day = "", itsRegion = "", service, end, ...rest] = credential.split("/");
-  if (service !== wanted || end !== "aws4_request" || rest.length > 0 || !date.startsWith(`${day}T`)) {
+  // The access key may have slashes, so the scope is counted from the end.
+  const fields = credential.split("/");
+  const [day = "", itsRegion = "", service, end] = fields.splice(-4);
+  const accessKey = fields.join("/");
+  if (service !== wanted || end !== "aws4_request" || fields.length === 0 || !date.startsWith(`${day}T`)) {
     throw new S3Error(fault, `The credential must be KEY/DATE/REGION/${wanted}/aws4_request, with the date of the request.`);
   }
   // MinIO's libraries ask STS without a region.

@@ -312,8 +312,9 @@ function changeGroup(name: string, change: (group: Group, all: Users) => Group):
 
 export function requireUnusedAccessKey({ users, serviceAccounts }: Users, accessKey: string, { isS3Key }: ChangeContext): void {
   // In the principals of bucket policies, these characters are wildcards or begin reserved names.
-  const reserved = /^:|^arn:|[*?]/.test(accessKey)
-    ? 'an access key has no "*" or "?", and does not begin with ":" or "arn:"'
+  // With a slash, the folder that a policy gives to each user by name could lie inside that of another.
+  const reserved = /^:|^arn:|[*?/]/.test(accessKey)
+    ? 'an access key has no "/", "*" or "?", and does not begin with ":" or "arn:"'
     : undefined;
   const problem = validateAccessKey(accessKey) ?? reserved;
   if (problem !== undefined) refuse("InvalidAccessKey", `${JSON.stringify(accessKey)} cannot be used: ${problem}`);

@@ -36,7 +36,7 @@ const PATH = /^\/minio\/admin\/v(\d+)\/(.*)$/;
 const CLIENT_VERSIONS: readonly string[] = ["3", "4"];
 /** The form of the name of a call. A file name with an extension does not have it. */
 const CALL_NAME = /^[a-z][\w/-]*$/;
-const WITHOUT_REGION = /Credential=[^/]*\/\d{8}\/\/s3\//;
+const WITHOUT_REGION = /Credential=[^,=]*\/\d{8}\/\/s3\//;
 /** Size limits of a body. That of managers leaves room for a group with thousands of members. */
 const BODY_BYTES_MAX = { manager: 1024 * 1024, user: 64 * 1024 } as const;
 /** A call with an encrypted body is refused while this many are in progress. So other users cannot crowd managers out. */
