@@ -39,4 +39,5 @@ VOLUME /data
 EXPOSE 9000 9001
 HEALTHCHECK --interval=10s --timeout=10s --start-period=1m CMD ["qdfs", "health"]
 ENTRYPOINT ["/usr/bin/docker-entrypoint.sh"]
-CMD ["server", "/data"]
+# MINIO_VOLUMES, MINIO_DATA_DIR and a volume at Bitnami's path take precedence over this directory.
+CMD ["server", "--default-data=/data"]

@@ -42,6 +42,8 @@ test("a server can get each of its flags from a parent process", () => {
     const hidden = [
       "--listed",
       "--supervised-nodes",
+      "--served-data",
+      "--unserved-data",
       ...(Server === SuperNodeCommand ? ["--existing", "--grow-to", "--lost-node", "--moved", "--server-defaults"] : []),
     ];
     expect([...flagsFor(Server, { ...fields, nodes: "3" })].sort()).toEqual([...flags, ...hidden].sort());

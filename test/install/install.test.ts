@@ -461,8 +461,52 @@ describe.if(LONG)("installation", () => {
       await eventually(() => container.run("mc ready local"));
       await container.exec(minio.healthcheck.test.slice(1)).ok();
       await container.run("mc alias set own http://localhost:9000 key secret && mc ready own");
-      expect(await container.exec(["mc", "mb", "local/photos"]).ended).toBe(2);
+      expect(await container.exec(["mc", "rb", "local/uploads"]).ended).toBe(2);
       expect(await network.run("curl -sS -i --noproxy '*' --compressed http://10.0.0.1:9001")).toContain("text/html");
+    });
+
+    test("runs the examples for development and CI", async () => {
+      const page = "docs/start/development.md";
+      const [composeFile, workflow] = [...readFileSync(join(ROOT, page), "utf8").matchAll(/^```yaml\n(.*?)^```$/gms)].map(
+        ([, text]) => {
+          const file = join(directory(), "example.yaml");
+          writeFileSync(file, text);
+          return file;
+        },
+      );
+      run([join(tools, "actionlint"), workflow]);
+      const { s3 } = JSON.parse(
+        run([join(tools, "docker-compose"), "-p", "app", "-f", composeFile, "config", "--format=json"]),
+      ).services;
+      expect(s3.image).toBe(`qdfs:${VERSION}`);
+      expect(Bun.YAML.parse(readFileSync(workflow, "utf8"))).toMatchObject({
+        jobs: { test: { services: { s3: { env: s3.environment } } } },
+      });
+      using network = new Network(1);
+      await using container = await start(network, { environment: s3.environment, volumes: { "/data": await namedVolume() } });
+      await eventually(() => container.exec(s3.healthcheck.test.slice(1)).ok());
+      for (const _ of ["first", "repeated"]) expect(await container.run(block(page, "set-up"))).toContain("uploads/");
+      expect(container.process.stdout).toContain("\nAPI: http://127.0.0.1:9000\n");
+      const curl = "curl -s --noproxy '*' -o /dev/null -w '%{http_code} ' http://10.0.0.1:9000/site";
+      const putGetList = { public: "200 200 200 ", download: "403 200 200 ", upload: "200 403 403 ", none: "403 403 403 " };
+      for (const [access, statuses] of Object.entries(putGetList)) {
+        await container.run(`mc anonymous set ${access} local/site`);
+        await eventually(async () => expect(await network.run(`${curl}/a -T /etc/passwd; ${curl}/a; ${curl}`)).toBe(statuses));
+      }
+    });
+
+    test("serves Bitnami's volume without a command", async () => {
+      const volumes = { "/data": await namedVolume(), "/bitnami/minio/data": hostDirectory() };
+      await expectServes({ volumes });
+      expect(readdirSync(volumes["/data"])).toEqual([]);
+    });
+
+    test("serves a relative directory on root's volume, and warns about a directory on no volume", async () => {
+      await expectServes({ command: ["server", "data"], volumes: { "/data": hostDirectory() } });
+      using network = new Network(1);
+      await using container = await start(network, { command: ["server", "/unmounted"] });
+      await healthy(container);
+      expect(container.process.stderr).toContain("/unmounted is on no volume");
     });
 
     test("runs the three services of deploy/compose-cluster.yaml, of which one may fail", async () => {

@@ -21,7 +21,7 @@ test.if(isLinux)("claim-volume runs no program from its caller's PATH", async ()
 });
 
 test.if(isLinux && process.getuid() === 0 && LONG)(
-  "on root's volume of MinIO, claim-volume only adds .qdfs for the user",
+  "on root's volume of MinIO, claim-volume only adds new directories for the user",
   async () => {
     using dir = scratch();
     const minio = new MinioWriter(join(dir.path, "data"));
@@ -29,9 +29,11 @@ test.if(isLinux && process.getuid() === 0 && LONG)(
     writeFileSync(join(dir.path, "passwd"), "qdfs:x:1000:1000::/:/bin/sh\n");
     writeFileSync(join(dir.path, "group"), "qdfs:x:1000:\n");
     // The image's user exists only in this mount namespace.
-    const script = `mount --bind passwd /etc/passwd && mount --bind group /etc/group && SUDO_UID=1000 bash "$0" data`;
-    const claim = () =>
-      Bun.spawnSync(["unshare", "-m", "sh", "-c", script, join(ROOT, "deploy/image/claim-volume")], { cwd: dir.path });
+    const script = `mount --bind passwd /etc/passwd && mount --bind group /etc/group && SUDO_UID=1000 bash "$0" "$@"`;
+    const claim = (path = "data", ...flags: string[]) =>
+      Bun.spawnSync(["unshare", "-m", "sh", "-c", script, join(ROOT, "deploy/image/claim-volume"), path, ...flags], {
+        cwd: dir.path,
+      });
     const notRoots = () => run(["find", "data", "!", "-uid", "0"], dir.path).trim();
     chmodSync(minio.root, 0o777);
     expect([claim().exitCode, notRoots()]).toEqual([1, ""]);
@@ -40,6 +42,9 @@ test.if(isLinux && process.getuid() === 0 && LONG)(
     expect([claim().exitCode, notRoots()]).toEqual([1, ""]);
     rmSync(join(minio.root, ".qdfs"));
     expect([claim().exitCode, notRoots()]).toEqual([0, "data/.qdfs"]);
+    for (const path of ["data/photos", "data/.minio.sys/new"]) expect(claim(path, "--create").exitCode).toBe(1);
+    expect(claim("data/new/folder", "--create").exitCode).toBe(0);
+    expect(notRoots().split("\n").sort()).toEqual(["data/.qdfs", "data/new"]);
   },
 );
 
@@ -60,6 +65,47 @@ test.if(isLinux)("the image's entry point prepares each volume of a list, and no
   const list = ["http://node{1...3}/data{1...2}/qdfs", "http://other:9000/etc"];
   expect(await start(list)).toEqual(["/data1/qdfs", "/data2/qdfs", `server ${list.join(" ")}`]);
   expect(await start([], { MINIO_VOLUMES: "/disk{09...10} /more" })).toEqual(["/disk09", "/disk10", "/more", "server"]);
+  expect((await start(["--region", "eu", "data", "--bucket", "app"])).slice(0, -1)).toEqual([join(process.cwd(), "data")]);
+});
+
+test.if(isLinux)("the image's mc runs commands of qdfs for its own server, and refuses all else", async () => {
+  using dir = scratch();
+  const programs = {
+    qdfs: 'case "$*" in health*) ;; *taken) exit 4 ;; *) echo "$@" ;; esac',
+    getent: "case $3 in minio) echo 192.0.2.1 STREAM ;; *) echo 192.0.2.11 STREAM ;; esac",
+    hostname: "echo 192.0.2.1",
+  };
+  for (const [name, text] of Object.entries(programs))
+    writeFileSync(join(dir.path, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  const env = {
+    PATH: `${dir.path}:/usr/bin:/bin`,
+    QDFS_HEALTH_FILE: join(dir.path, "health"),
+    MC_HOST_far: "http://k:s@far:9000",
+  };
+  writeFileSync(env.QDFS_HEALTH_FILE, "http://127.0.0.1:9000/minio/health/cluster\n");
+  const lines: readonly (readonly [string, number, string?])[] = [
+    ["alias set own http://minio:9000 key secret --api S3v4", 0],
+    ["mb own/one local/two/", 0, "bucket create one\nbucket create two"],
+    ["mb own/taken", 1],
+    ["mb -p own/taken", 0],
+    ["version enable own/one", 0, "bucket set one --versions on"],
+    ["ls -r own/one/a/", 0, "ls --long --recursive /one/a"],
+    ["ready undefined", 0],
+    ["mb undefined/one", 2],
+    ["mb far/one", 2],
+    ["mb --with-lock own/one", 2],
+    ["anonymous set download own/one/folder", 2],
+    ["rb own/one", 2],
+    ["config host add port http://localhost:9100 key secret", 0],
+    ["mb port/one", 2],
+    ["alias set local http://far:9000 key secret", 2],
+    ["mb local/one", 2],
+    ["ready local", 2],
+  ];
+  for (const [line, code, printed = ""] of lines) {
+    const { exit, stdout } = await runCommand("/bin/bash", [join(ROOT, "deploy/image/mc"), ...line.split(" ")], { env });
+    expect([line, exit, stdout.toString().trim()]).toEqual([line, code, printed]);
+  }
 });
 
 test("the man page has every command, and only ASCII", async () => {

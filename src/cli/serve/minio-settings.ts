@@ -44,7 +44,9 @@ const POLICIES: ReadonlyMap<string, string> = new Map([
 
 /** Flags of `qdfs up`, as people type them. */
 export interface MinioSettings {
-  readonly data: string | undefined;
+  readonly volumes: readonly string[] | undefined;
+  /** The directory that Bitnami's image would use. */
+  readonly dataDir: readonly string[] | undefined;
   readonly address: string | undefined;
   readonly consoleAddress: string | undefined;
   readonly noConsole: boolean;
@@ -90,7 +92,8 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     return undefined;
   };
   const settings = {
-    data: read("MINIO_VOLUMES", "MINIO_DATA_DIR"),
+    volumes: read("MINIO_ARGS", "MINIO_VOLUMES", "MINIO_ENDPOINTS")?.match(/\S+/g) ?? undefined,
+    dataDir: read("MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
     address: address("MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
     consoleAddress: address("MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
     noConsole: isOff(read("MINIO_BROWSER")),

@@ -111,5 +111,7 @@ export function formatAccess({ endpoint, accessKey, secretKey, region }: S3Acces
     shellCommand`  aws --endpoint-url ${local} s3 mb s3://photos`,
     shellCommand`  rclone copy . ${`:s3,provider=Other,env_auth,endpoint="${local}":photos`}`,
     shellCommand`  restic -r s3:${local}/backup init`,
+    // Scripts that were written for MinIO wait for this line.
+    `API: ${local}`,
   ];
 }

@@ -77,12 +77,16 @@ export abstract class ServerCommand extends ServiceCommand {
   readonly listed = Option.Boolean("--listed", false, { hidden: true });
   /** `qdfs up` and `qdfs server DIR` set this to the number of their DataNodes, if they restart servers that exit. */
   readonly supervisedNodes = Option.String("--supervised-nodes", { hidden: true });
+  /** `qdfs server` sets these if its settings name a second data directory. */
+  readonly servedData = Option.String("--served-data", { hidden: true });
+  readonly unservedData = Option.String("--unserved-data", { hidden: true });
   #page: ServedPage | undefined;
 
   /** How this server was started. The doctor chooses the commands that it suggests by this. @throws QdfsError BAD_USAGE */
   protected launch(): Launch {
     const supervisedNodes = parseCount(this.supervisedNodes ?? "0", "--supervised-nodes", 0, NODES_MAX);
-    return { listed: this.listed, unit: process.env.QDFS_SYSTEMD_UNIT ?? "", supervisedNodes };
+    const { servedData = "", unservedData = "" } = this;
+    return { listed: this.listed, unit: process.env.QDFS_SYSTEMD_UNIT ?? "", supervisedNodes, servedData, unservedData };
   }
 
   /** @throws QdfsError BAD_USAGE */

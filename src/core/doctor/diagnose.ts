@@ -19,6 +19,7 @@ import { shardFindings } from "./shards.ts";
 import { storageFindings } from "./storage.ts";
 import { backupFindings } from "./store-backups.ts";
 import { trashFindings } from "./trash.ts";
+import { unservedDirectoryFindings } from "./unserved-directory.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
 import { webhookFindings } from "./webhooks.ts";
 import { windowFindings } from "./windows.ts";
@@ -35,6 +36,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     changeFindings,
     accessFindings,
     httpsFindings,
+    unservedDirectoryFindings,
     grantFindings,
     policyFindings,
     movedBucketFindings,

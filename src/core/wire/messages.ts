@@ -1670,6 +1670,10 @@ export interface Launch {
   readonly unit: string;
   /** how many DataNodes its `qdfs up` or `qdfs server DIR` restarts when they exit */
   readonly supervisedNodes?: number;
+  /** a directory that the settings of `qdfs server` name, but that it does not serve */
+  readonly unservedData?: string;
+  /** the directory that it serves instead */
+  readonly servedData?: string;
 }
 
 /** When accounts were last used, to within about an hour. Nothing is known before `sinceMs`. */

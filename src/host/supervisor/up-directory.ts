@@ -1,5 +1,5 @@
 /** The data directory of `qdfs up`. It has a directory for each server. */
-import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
@@ -22,7 +22,19 @@ export const MACHINE_FILE = "machine.json";
 /** Where the servers' directories are. In a directory that was MinIO's, they are apart from its files. */
 export function clusterRootOf(dataDir: string): string {
   const inner = join(dataDir, ".qdfs");
-  return existsSync(inner) ? inner : dataDir;
+  if (!existsSync(inner) || [NODE_COUNT, MACHINE_FILE].some((name) => isFile(join(dataDir, name)))) return dataDir;
+  // Any folder can have this name. It counts only beside MinIO's files, or with the record of a move or of a machine.
+  const hasRecord = ["moved.json", MACHINE_FILE].some((name) => isFile(join(inner, name)) ?? true);
+  return hasRecord || existsSync(join(dataDir, ".minio.sys")) ? inner : dataDir;
+}
+
+/** Undefined if this cannot be found out, as in a directory of another user. */
+function isFile(path: string): boolean | undefined {
+  try {
+    return statSync(path).isFile();
+  } catch (error) {
+    return ["ENOENT", "ENOTDIR"].includes(systemCodeOf(error) ?? "") ? false : undefined;
+  }
 }
 
 /** Whether `qdfs server` has run on this directory with a list. */

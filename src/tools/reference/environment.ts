@@ -34,7 +34,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MINIO_KMS_AUTO_ENCRYPTION: "`on` is refused unless the cluster is encrypted",
     "MINIO_NOTIFY_WEBHOOK_ENABLE MINIO_NOTIFY_WEBHOOK_ENDPOINT": "define a [webhook](minio-variables.md#webhooks)",
     MINIO_CONFIG_ENV_FILE: "refused, unless it has the value of MinIO's image and names no file",
-    "MINIO_VOLUMES MINIO_DATA_DIR": "the data directory, or a [list](../start/cluster.md#the-list) of directories or URLs",
+    "MINIO_ARGS MINIO_VOLUMES MINIO_ENDPOINTS MINIO_DATA_DIR":
+      "[the data directory](server.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
     "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
     "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the web console",
     MINIO_BROWSER: "`off` turns the web console off",

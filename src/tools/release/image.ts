@@ -90,7 +90,7 @@ export class ImageStore {
 
 /**
  * Rearranges what `buildah push` wrote into an OCI layout, and returns the names in it. buildah's own conversion would drop the
- * health check. Here the configuration stays as it is, and Docker and Podman read the check from it.
+ * health check. Here the configuration stays as it is, and Docker reads the check from it. Podman does not.
  */
 function convertToOci(layout: string): readonly string[] {
   const pushed: { config: Descriptor; layers: Descriptor[] } = JSON.parse(readFileSync(join(layout, "manifest.json"), "utf8"));

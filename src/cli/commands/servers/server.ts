@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
+import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
 import { isMinioVolume } from "../../../host/minio/move-record.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
@@ -11,12 +12,18 @@ import {
   bucketDirectories,
   certificateIn,
   isDirectoryList,
+  type MinioSettings,
   minioSettingsOf,
   parseListenAddress,
 } from "../../serve/minio-settings.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
+import { givenKey, minioKey } from "../../serve/s3-access.ts";
+import { chooseVolumes } from "../../serve/server-volumes.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
 import { childArguments, UpCommand } from "./up.ts";
+
+const NO_DEFAULT_KEY =
+  "there is no default key such as minioadmin. To choose the root key, set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD";
 
 export class MinioServerCommand extends UpCommand {
   static override paths = [["server"]];
@@ -49,6 +56,8 @@ export class MinioServerCommand extends UpCommand {
   readonly volumes = Option.Array("--volumes", {
     description: "LIST the directories or URLs, if they are not given as arguments; may be repeated (default: MINIO_VOLUMES)",
   });
+  /** The image's default command gives this directory, which applies if nothing else names one. */
+  readonly defaultData = Option.String("--default-data", { hidden: true });
   readonly clusterSecretFile = Option.String("--cluster-secret-file", {
     description:
       "FILE with a list of URLs, the secret from `qdfs secret`; needed until this machine has joined (default: QDFS_CLUSTER_SECRET)",
@@ -81,6 +90,9 @@ export class MinioServerCommand extends UpCommand {
   });
   /** This is passed on to the SuperNode as a flag. If it founds a cluster, automatic purging is on by default. */
   readonly serverDefaults = true;
+  /** These are passed on to the servers as flags, so that the doctor learns of a directory that is not served. */
+  servedData: string | undefined;
+  unservedData: string | undefined;
   override readonly host = clusterOptions.host(DEFAULTS.server);
   override readonly s3Port = clusterOptions.s3Port(DEFAULTS.server);
   override readonly consolePort = clusterOptions.consolePort(DEFAULTS.server);
@@ -94,7 +106,8 @@ export class MinioServerCommand extends UpCommand {
     const minio = minioSettingsOf(process.env);
     const s3 = parseListenAddress(this.address ?? minio.address, "--address");
     const page = parseListenAddress(this.consoleAddress ?? minio.consoleAddress, "--console-address");
-    const volumes = this.volumesOf(minio.data);
+    const volumes = await this.volumesOf(minio, output);
+    const notices = [...minio.notices, ...(this.noS3 || (givenKey(this) ?? minioKey()) ? [] : [NO_DEFAULT_KEY])];
     const certsDir = this.certsDir ?? (this.configDir === undefined ? undefined : join(this.configDir, "certs"));
     const wildcard = await everyAddress();
     const host = s3.host ?? this.host ?? DEFAULTS.server.host;
@@ -123,7 +136,7 @@ export class MinioServerCommand extends UpCommand {
         volumes,
         front,
         wildcard,
-        notices: minio.notices,
+        notices,
         kms: minio.kms,
         childArguments,
         onEndpoint,
@@ -148,14 +161,27 @@ export class MinioServerCommand extends UpCommand {
       bucket: [...empty, ...front.bucket],
     };
     const unserved = filled.map((name) => `the files in ${data}/${name} are not served. \`qdfs sync\` copies them into a bucket`);
-    return await this.up(output, flags, [...minio.notices, ...unserved]);
+    return await this.up(output, flags, [...notices, ...unserved]);
   }
 
-  /** The directories or URLs from the first source that has any. One setting may hold several, separated by spaces. */
-  private volumesOf(ofMinio: string | undefined): readonly string[] {
-    if (this.directories.length > 0) return this.directories;
-    if (this.volumes !== undefined) return this.volumes.flatMap((text) => text.split(/\s+(?=\/|https?:\/\/)/));
-    return this.data === undefined ? (ofMinio?.trim().split(/\s+/) ?? []) : [this.data];
+  /** Chooses the directories or URLs, and reports those that are named but not served. */
+  private async volumesOf(minio: MinioSettings, output: Output): Promise<readonly string[]> {
+    const listOf = (path: string | undefined): readonly string[] | undefined => (path === undefined ? undefined : [path]);
+    const { volumes, unserved, notice } = await chooseVolumes({
+      args: this.directories.length > 0 ? this.directories : undefined,
+      flags: this.volumes?.flatMap((text) => text.split(/\s+(?=\/|https?:\/\/)/)) ?? listOf(this.data),
+      minio: minio.volumes,
+      bitnami: minio.dataDir,
+      fallback: listOf(this.defaultData),
+    });
+    if (notice !== undefined) output.notice(notice);
+    if (unserved !== undefined) {
+      [this.servedData, this.unservedData] = [volumes.join(" "), unserved.join(" ")];
+      const { what, fix } = unservedDirectory(this.servedData, this.unservedData);
+      output.warning(what, { served: volumes, unserved });
+      for (const command of fix) output.notice(`  ${command}`);
+    }
+    return volumes;
   }
 
   /** Undefined unless the directory is or was one of MinIO. */

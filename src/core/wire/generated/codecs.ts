@@ -3195,13 +3195,15 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.clock != null) { w.uint32(250).fork(); writeClockReport(w, m.clock); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
-  const m: Message = { listed: false, unit: "", supervisedNodes: 0 };
+  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.listed = r.bool(); break;
       case 18: m.unit = r.string(); break;
       case 24: m.supervisedNodes = r.uint32(); break;
+      case 34: m.unservedData = r.string(); break;
+      case 42: m.servedData = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3212,6 +3214,8 @@ function writeLaunch(w: DirectWriter, m: Message): void {
   if (m.listed != null) w.uint32(8).bool(m.listed);
   if (m.unit != null) w.uint32(18).string(m.unit);
   if (m.supervisedNodes != null) w.uint32(24).uint32(m.supervisedNodes);
+  if (m.unservedData != null) w.uint32(34).string(m.unservedData);
+  if (m.servedData != null) w.uint32(42).string(m.servedData);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };

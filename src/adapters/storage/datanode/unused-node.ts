@@ -1,0 +1,27 @@
+/** Looks into the database of a stopped DataNode, without changing it. */
+import { ACCESS_KEYS } from "../../../core/base/register-name.ts";
+import { type Connection, openConnection } from "../sqlite/driver.ts";
+import { lostItsLog } from "../sqlite/sqlite.ts";
+
+/** Finds a register that a start does not write by itself. A start writes buckets, their settings and the root key. */
+const FIND_USED = `
+  SELECT 1 FROM accepted WHERE NOT (
+    (path GLOB '/*/' AND path NOT GLOB '/*/*/')
+    OR path GLOB 'bucket /*'
+    OR (path = ? AND content IS NOT NULL AND instr(CAST(content AS TEXT), '"isAdded"') = 0)
+  ) LIMIT 1`;
+
+/** Whether it holds at most empty buckets and the root key. False if that is unknown, as for an encrypted or locked database. */
+export function isUnusedNode(file: string): boolean {
+  // Opening the database would create a new log, and hide the loss from the DataNode.
+  if (lostItsLog(file)) return false;
+  let connection: Connection | undefined;
+  try {
+    connection = openConnection(file, { timeout: 0, readonly: true, fileMustExist: true }, undefined);
+    return connection.prepare(FIND_USED).get(ACCESS_KEYS) === undefined;
+  } catch {
+    return false;
+  } finally {
+    connection?.close();
+  }
+}
