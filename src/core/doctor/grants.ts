@@ -1,9 +1,19 @@
-/** Findings about access that differs from what the policy of a bucket shows. */
+/** Findings about writing without a key, and about access that differs from what the policy of a bucket shows. */
+
 import { shellCommand } from "../base/shell.ts";
+import { formatReach } from "../views/reach.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
-export function grantFindings({ publicAcls = [], endedAllows = [] }: Observations): readonly DoctorFinding[] {
+export function grantFindings({ publicWrites = [], publicAcls = [], endedAllows = [] }: Observations): readonly DoctorFinding[] {
+  const writable = publicWrites.map(({ bucket, reach }) => {
+    const what = `the bucket ${bucket} is publicly writable: without a key, anybody can ${formatReach(reach)}`;
+    const fix = [
+      shellCommand`qdfs bucket access ${bucket}`,
+      `${shellCommand`qdfs bucket set ${bucket} --public none`}   # ends all anonymous access`,
+    ];
+    return finding("public-write", "warning", what, { fix });
+  });
   const opened = publicAcls.map(({ what, fix }) =>
     finding("public-by-acl", "note", what, { fix: [`${fix}   # ends all anonymous access`] }),
   );
@@ -14,5 +24,5 @@ export function grantFindings({ publicAcls = [], endedAllows = [] }: Observation
     const remark = isNameReused ? "without that name, or unchanged to allow the new user" : "without that name";
     return finding("allow-has-ended", "note", what, { fix: [`${store}   # ${remark}`] });
   });
-  return [...opened, ...ended];
+  return [...writable, ...opened, ...ended];
 }

@@ -24,6 +24,8 @@ export interface ShownOptions {
 /** Changes to a bucket's settings. An undefined field leaves its setting unchanged. */
 export interface BucketOptions {
   readonly publicRead: boolean | undefined;
+  /** Whether public read replaces the anonymous access that the policy and ACLs grant. */
+  readonly isExclusive?: boolean;
   readonly ignoresAcls?: boolean | undefined;
   readonly isVersioned: boolean | undefined;
   readonly hasTrash: boolean | undefined;
@@ -81,7 +83,7 @@ export async function applyOptions(buckets: Buckets, name: string, options: Buck
   const { publicRead, ignoresAcls, isVersioned, hasTrash, quotaBytes } = options;
   if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);
   if (isVersioned !== undefined) await buckets.setVersioning(name, isVersioned, by);
-  if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
+  if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by, options.isExclusive);
   if (ignoresAcls !== undefined) await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, ignoresAcls), by);
   if (quotaBytes !== undefined) await buckets.change(name, () => withQuota(quotaBytes ?? undefined), by);
 }

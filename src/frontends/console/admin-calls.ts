@@ -4,7 +4,7 @@ import type { Action } from "../iam/policy/actions.ts";
 import { bucketPolicy, putBucketPolicy, removeBucketPolicy, setPublic } from "./access/bucket-policy.ts";
 import { changeGrant, listGrants } from "./access/grants.ts";
 import { ownFolders } from "./access/own-folders.ts";
-import { publicPrefixes } from "./access/public-prefixes.ts";
+import { publicAccess, publicPrefixes, regionsAt } from "./access/public-prefixes.ts";
 import {
   changeServiceAccount,
   createServiceAccount,
@@ -27,7 +27,7 @@ import {
   s3Call,
   serviceAccountCall,
 } from "./requests/call.ts";
-import { onBucket, toPublish } from "./requests/needs.ts";
+import { onBucket, onFolder, toPublish } from "./requests/needs.ts";
 
 /** `name` is the query parameter that names the bucket, user, group or policy. */
 type Handler = (request: ConsoleRequest, name: string) => Promise<object>;
@@ -73,6 +73,14 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["POST bucket-policy", bucketCall("PutBucketPolicy", putBucketPolicy)],
   ["POST remove-bucket-policy", bucketCall("DeleteBucketPolicy", removeBucketPolicy)],
   ["GET public", perKeyCall((request) => publicPrefixes(request, path(request.query)))],
+  ["GET public-regions", perKeyCall((request) => regionsAt(request, path(request.query)))],
+  [
+    "GET public-access",
+    s3Call(
+      (query) => [onBucket("GetBucketPolicy", onFolder("ListBucket", path(query)).bucket)],
+      (request) => publicAccess(request, path(request.query)),
+    ),
+  ],
   ["POST public", s3Call((query) => toPublish(path(query)), setPublic)],
 
   ["GET grants", serviceAccountCall(listGrants)],

@@ -307,6 +307,7 @@ export class Authorizer {
       action: need.action,
       resource: need.key === "" ? need.bucket : `${need.bucket}/${need.key}`,
       valuesOf: (name) => conditionValues(name, this.#conditionContext, need, version),
+      isWorstCase: this.#conditionContext.isWorstCase,
     };
   }
 

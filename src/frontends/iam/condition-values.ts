@@ -32,6 +32,10 @@ export interface CallerContext extends Arrival {
   readonly nowMs: number;
   /** Asks whether any request of this caller could be allowed: only conditions on the caller's name are evaluated. */
   readonly isHypothetical?: boolean;
+  /** Makes a hypothetical question ask whether every such request is allowed. */
+  readonly isWorstCase?: boolean;
+  /** Further condition keys that a hypothetical question evaluates. */
+  readonly knownKeys?: readonly string[];
 }
 
 export interface ConditionContext extends CallerContext, OperationRequest {
@@ -136,7 +140,7 @@ export function conditionValues(
   version: FileVersion | undefined,
 ): readonly string[] | undefined {
   if (!appliesTo(key, need.action)) return [];
-  if (circumstances.isHypothetical && !NAME_KEYS.includes(key)) return undefined;
+  if (circumstances.isHypothetical && !NAME_KEYS.includes(key) && !circumstances.knownKeys?.includes(key)) return undefined;
   if (isCheckedElsewhere(key, circumstances)) return undefined;
   if (key.startsWith(EXISTING_TAG)) return valuesOfTag([...tagsOf(version?.headers[TAGGING] ?? "")], key, EXISTING_TAG);
   if (key.startsWith(REQUEST_TAG)) return valuesOfTag(requestTags(circumstances), key, REQUEST_TAG);

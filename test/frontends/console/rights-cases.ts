@@ -117,6 +117,8 @@ const BUCKET_CASES: Cases = {
   "GET retention": { needs: ["GetBucketObjectLockConfiguration"], query: settings },
   "POST retention": { needs: ["PutBucketObjectLockConfiguration"], query: settings, body: { mode: "GOVERNANCE", period: "1" } },
   "GET public": { needs: ["ListBucket"], query: folder },
+  "GET public-regions": { needs: ["ListBucket"], query: folder },
+  "GET public-access": { needs: ["GetBucketPolicy"], query: folder },
   "POST public": { needs: ["GetBucketPolicy", "PutBucketPolicy", "GetObject"], query: { ...folder, public: "on" } },
   "GET bucket-policy": { needs: ["GetBucketPolicy"], query: settings },
   "POST bucket-policy": { needs: ["PutBucketPolicy"], query: settings, body: { text: JSON.stringify({ Statement: denial }) } },

@@ -54,11 +54,7 @@ async function currentPolicy(request: ConsoleRequest, name: string): Promise<Cur
   return { shown, policy, lacksAuthor, publicRead: settings.publicRead };
 }
 
-export async function hasAuthor(
-  { authority, client, runtime }: ConsoleRequest,
-  name: string,
-  policy: StoredPolicy,
-): Promise<boolean> {
+async function hasAuthor({ authority, client, runtime }: ConsoleRequest, name: string, policy: StoredPolicy): Promise<boolean> {
   if (authority !== undefined) return authority.owners.authorOf(policy) !== undefined;
   return !(await lapsedPolicies(client, runtime))?.some(({ bucket }) => bucket === name);
 }

@@ -1,64 +1,86 @@
-/** Finds out which files everybody may download, so that the file browser can mark them. */
+/** Finds out what everybody may do without a key, so that the web console can mark buckets, folders and files. */
 
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../../core/base/errors.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
-import { aclsInForce } from "../../../core/bucket-settings/settings.ts";
+import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import { allowsAnonymous, bindsCaller, isPublic } from "../../iam/policy/decide.ts";
-import { fixedBeginning } from "../../iam/policy/pattern.ts";
-import { publicReadStatement, shownPolicy, statementsInForce } from "../../iam/policy/policies.ts";
-import { holdsAlways, mayHold } from "../../iam/policy/user-rights.ts";
-import type { PublicPrefix } from "../models/grant-model.ts";
+import { NO_REACH, type Reach, reachBy, reachIn, regionOf } from "../../../core/views/reach.ts";
+import { shownPolicy } from "../../iam/policy/policies.ts";
+import { obstacleAt, type Place, placeAt, publicSources, reachAt } from "../../iam/reach/places.ts";
+import { ownersFor, publicRegions } from "../../iam/reach/public.ts";
+import type { PublicAccess, PublicPrefix, PublicRegion } from "../models/grant-model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { onBucket, onFolder } from "../requests/needs.ts";
-import { hasAuthor } from "./bucket-policy.ts";
 import { grantsIn } from "./grant-statements.ts";
 
-/** No key contains this name, so a resource with `${aws:username}` matches nothing, as for an unsigned request. */
-const ANONYMOUS = { name: "\0", accessKey: "\0" };
+async function placeOf({ authority, client, runtime }: ConsoleRequest, folder: string): Promise<Place> {
+  const owners = authority?.owners ?? (await ownersFor(client, runtime, [onFolder("ListBucket", folder).bucket]));
+  return await placeAt(owners, folder, runtime.clock.wallMs());
+}
 
-/** The public prefixes of a folder's bucket, or for the root folder, those of all buckets that the caller may list. */
-export async function publicPrefixes(request: UncheckedRequest, path: string): Promise<readonly PublicPrefix[]> {
-  if (path !== ROOT) return await prefixesAround(await request.permit(onFolder("ListBucket", path)), markerOf(path));
-  const found: PublicPrefix[] = [];
+/** Every kind of access without a key depends on one of these two settings. */
+function mayBePublic(settings: BucketSettings | undefined): boolean {
+  return settings !== undefined && (settings.publicRead || settings.publicGrants !== undefined);
+}
+
+/** The folders that were made public with the web console. */
+function publishedFolders({ audited }: Place): readonly string[] {
+  if (audited === undefined) return [];
+  const { bucket, settings, policy, owners } = audited;
+  const shown = shownPolicy(bucket, settings, policy, policy !== undefined && owners.authorOf(policy) !== undefined);
+  return grantsIn(shown?.text ?? "").map(({ path }) => path);
+}
+
+export async function publicReach(request: UncheckedRequest, name: string, settings: BucketSettings): Promise<Reach> {
+  if (!mayBePublic(settings)) return NO_REACH;
+  return await reachAt(await placeOf(await request.permit(onBucket("GetBucketPolicy", name)), `/${name}/`), undefined);
+}
+
+export async function publicAccess(request: ConsoleRequest, path: string): Promise<PublicAccess> {
+  const place = await placeOf(request, markerOf(path));
+  const [reach, published] = [await reachAt(place, undefined), publishedFolders(place)];
+  const isMeantPublic = published.some((folder) => place.name.startsWith(folder));
+  return {
+    reach,
+    sources: publicSources(place, reach),
+    published: published.filter((folder) => place.name.startsWith(folder) || folder.startsWith(place.name)),
+    obstacle: isMeantPublic ? await obstacleAt(place, undefined, ["read"]) : undefined,
+  };
+}
+
+/** The regions of a folder's bucket, or for the root folder, those of all buckets that the caller may list. */
+export async function regionsAt(request: UncheckedRequest, path: string): Promise<readonly PublicRegion[]> {
+  if (path !== ROOT) return await regionsAround(await request.permit(onFolder("ListBucket", path)), markerOf(path));
+  const found: PublicRegion[] = [];
   await forEachConcurrently(await request.rights.visibleBuckets(), FILES_IN_FLIGHT, async ({ name }) => {
     const permitted = await request.permit(onFolder("ListBucket", `/${name}`)).catch(ignoreFailure);
-    if (permitted !== undefined) found.push(...(await prefixesAround(permitted, `/${name}/`)));
+    if (permitted !== undefined) found.push(...(await regionsAround(permitted, `/${name}/`)));
   });
   return found;
 }
 
-/** A caller that may not read the policy learns only whether this folder is public, as it could with an unsigned request. */
-async function prefixesAround(request: ConsoleRequest, folder: string): Promise<readonly PublicPrefix[]> {
+/** The regions in which something can be downloaded. */
+export async function publicPrefixes(request: UncheckedRequest, path: string): Promise<readonly PublicPrefix[]> {
+  const regions = await regionsAt(request, path);
+  const isWhole = (prefix: string): boolean =>
+    regions.every(({ path, reach }) => !path.startsWith(prefix) || reach.read === "all");
+  return regions
+    .filter(({ reach, isGrant }) => isGrant || reach.read !== "none")
+    .map(({ path, isGrant }) => ({ path, isWhole: isWhole(path), isGrant }));
+}
+
+/** A caller that may not read the policy learns only about this folder itself, as it could with unsigned requests. */
+async function regionsAround(request: ConsoleRequest, folder: string): Promise<readonly PublicRegion[]> {
   const { bucket } = onFolder("ListBucket", folder);
-  const top = `/${bucket}/`;
-  const settings = await request.buckets.settings(bucket);
-  if (settings === undefined || (!settings.publicRead && settings.publicGrants === undefined)) return [];
-  const policy = await request.policies.of(bucket);
-  const isInForce = policy !== undefined && (await hasAuthor(request, bucket, policy));
-  const all = [
-    ...(policy ? statementsInForce(policy, settings, isInForce) : []),
-    ...(settings.publicRead ? publicReadStatement(bucket) : []),
-  ];
-  const isRestricted = settings.publicAccessBlock?.restrictPublicBuckets && all.some(isPublic);
-  const statements = isRestricted ? [] : all.filter((one) => bindsCaller(one, undefined));
-  const holds = (check: typeof mayHold, path: string): boolean =>
-    check({ granting: [{ title: "", statements }], limiting: [] }, ANONYMOUS, {
-      action: "GetObject",
-      bucket,
-      prefix: path.slice(top.length),
-    });
-  const here = holds(holdsAlways, folder) ? [folder] : [];
-  if (!(await request.rights.allows(onBucket("GetBucketPolicy", bucket))))
-    return here.map((path) => ({ path, isWhole: true, isGrant: false }));
-  const named = statements
-    .filter((one) => allowsAnonymous(one) && one.actions.has("GetObject"))
-    .flatMap(({ resources, isNotResource }) => (isNotResource ? top : resources.map((one) => `/${fixedBeginning(one)}`)))
-    .map((path) => (path.startsWith(top) ? path : top))
-    .filter((path) => holds(mayHold, path));
-  const granted = grantsIn(shownPolicy(bucket, settings, policy, isInForce)?.text ?? "").map(({ path }) => path);
-  const paths = new Set([...here, ...named, ...granted, ...(aclsInForce(settings)?.byObjects ? [top] : [])]);
-  return [...paths].map((path) => ({ path, isWhole: holds(holdsAlways, path), isGrant: granted.includes(path) }));
+  if (!mayBePublic(await request.buckets.settings(bucket))) return [];
+  const place = await placeOf(request, folder);
+  const regions = place.audited ? await publicRegions(place.audited) : [];
+  if (await request.rights.allows(onBucket("GetBucketPolicy", bucket))) {
+    const published = publishedFolders(place);
+    return regions.map((region) => ({ ...region, isGrant: published.includes(region.path) }));
+  }
+  const [own, whole] = [regionOf(regions, folder)?.reach ?? NO_REACH, reachIn(regions, folder)];
+  return [{ path: folder, reach: reachBy((ability) => (own[ability] === "none" ? "none" : whole[ability])), isGrant: false }];
 }

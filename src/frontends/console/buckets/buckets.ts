@@ -6,9 +6,11 @@ import { applyOptions, optionsOf, parseOptions } from "../../buckets/bucket-opti
 import type { Bucket as StoredBucket } from "../../buckets/buckets.ts";
 import { openedByAcls } from "../../buckets/public-acls.ts";
 import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
+import { publicReach } from "../access/public-prefixes.ts";
 import { type BucketSize, SETTING_ACTIONS } from "../models/admin-model.ts";
 import type { Bucket, MeasuredBucket } from "../models/model.ts";
-import { type ConsoleRequest, notManager, type Rights, type UncheckedRequest } from "../requests/call.ts";
+import { type ConsoleRequest, notManager, type UncheckedRequest } from "../requests/call.ts";
+import { asConsoleError } from "../requests/failures.ts";
 import { atField, parseField } from "../requests/fields.ts";
 import { onBucket } from "../requests/needs.ts";
 import { removeLoneMarkers } from "./delete-markers.ts";
@@ -17,8 +19,8 @@ import { maySeeKeptSpace, spaceOf, toCount } from "./space.ts";
 /** Counting a bucket involves all servers. */
 const COUNTED_AT_ONCE = 4;
 
-export async function listBuckets({ rights }: UncheckedRequest): Promise<readonly Bucket[]> {
-  return await Promise.all((await rights.visibleBuckets()).map((bucket) => shownBucket(rights, bucket)));
+export async function listBuckets(request: UncheckedRequest): Promise<readonly Bucket[]> {
+  return await Promise.all((await request.rights.visibleBuckets()).map((bucket) => shownBucket(request, bucket)));
 }
 
 export async function bucketSizes({ rights, permit, signal }: UncheckedRequest): Promise<readonly BucketSize[]> {
@@ -32,11 +34,12 @@ export async function bucketSizes({ rights, permit, signal }: UncheckedRequest):
   return sizes;
 }
 
-export async function oneBucket({ buckets, rights }: ConsoleRequest, name: string): Promise<MeasuredBucket> {
+export async function oneBucket(request: ConsoleRequest, name: string): Promise<MeasuredBucket> {
+  const { buckets, rights } = request;
   const settings = await buckets.requireCurrent(name);
   const isAllowed = await Promise.all(SETTING_ACTIONS.map((action) => rights.allows(onBucket(action, name))));
   return {
-    ...(await shownBucket(rights, { ...settings, name })),
+    ...(await shownBucket(request, { ...settings, name })),
     usedBytes: (await maySeeKeptSpace(rights, `/${name}`)) ? ((await buckets.usedBytes(name)) ?? null) : null,
     allowed: SETTING_ACTIONS.filter((_, index) => isAllowed[index]),
   };
@@ -66,7 +69,8 @@ export async function changeBucket(request: UncheckedRequest, name: string): Pro
     ([field]) => [field, parseField(field, () => parseOptions({ [field]: query.get(field) ?? "" }))] as const,
   );
   try {
-    for (const [field, options] of changes) await atField(field, applyOptions(buckets, name, options, by));
+    for (const [field, options] of changes)
+      await atField(field, applyOptions(buckets, name, { ...options, isExclusive: query.has("exclusive") }, by));
   } finally {
     await request.settingsChanged();
   }
@@ -93,14 +97,19 @@ export function validateBucket(name: string): string {
   throw new QdfsError("BAD_USAGE", `${JSON.stringify(name)} is not the name of a bucket, such as photos`, { field: "name" });
 }
 
-async function shownBucket(rights: Rights, bucket: StoredBucket): Promise<Bucket> {
+async function shownBucket(request: UncheckedRequest, bucket: StoredBucket): Promise<Bucket> {
+  const { rights } = request;
   const { name, createdAtMs } = bucket;
   const { public: access, versions, trash, quotaBytes } = optionsOf(bucket);
   return {
     name,
     createdAtMs,
     trash,
-    ...((await rights.allows(onBucket("GetBucketPolicy", name))) && { public: access, openedByAcls: openedByAcls(bucket) }),
+    ...((await rights.allows(onBucket("GetBucketPolicy", name))) && {
+      public: access,
+      openedByAcls: openedByAcls(bucket),
+      everybody: await publicReach(request, name, bucket).catch((error: unknown) => ignoreFailure(asConsoleError(error))),
+    }),
     ...((await rights.allows(onBucket("GetBucketVersioning", name))) && { versions }),
     ...(rights.isManager && { quotaBytes }),
   };

@@ -1,4 +1,5 @@
 /** The JSON types of the web console's calls that give access to a bucket or a folder. Server and browser both use them. */
+import type { Reach, Region } from "../../../core/views/reach.ts";
 
 export interface FolderGrant {
   /** A bucket or a folder, with a slash at both ends, as in `/photos/2024/`. */
@@ -29,4 +30,18 @@ export interface PublicPrefix {
   readonly isWhole: boolean;
   /** Whether `POST /api/public` can take it back. */
   readonly isGrant: boolean;
+}
+
+/** An item of the answer to `GET /api/public-regions`. */
+export interface PublicRegion extends Region, Pick<PublicPrefix, "isGrant"> {}
+
+/** The answer to `GET /api/public-access`: what requests without a key may do in a folder. */
+export interface PublicAccess {
+  readonly reach: Reach;
+  /** What allows it, as in "the bucket's policy". */
+  readonly sources: readonly string[];
+  /** The folders that were made public, among this one and those above and below it. */
+  readonly published: readonly string[];
+  /** Why not all files can be read, although the folder was made public. */
+  readonly obstacle?: string | undefined;
 }

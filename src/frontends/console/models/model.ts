@@ -7,6 +7,7 @@
 export const PREVIEW_BYTES_MAX = 16 * 2 ** 20;
 
 /** `critical`: files cannot be read or written. `warning`: something is not as it should be. `note`: nothing is wrong. */
+import type { Reach } from "../../../core/views/reach.ts";
 import type { SettingAction } from "./admin-model.ts";
 
 export type Severity = "note" | "warning" | "critical";
@@ -267,6 +268,8 @@ export interface Bucket {
   readonly createdAtMs: number;
   /** `custom`: a policy or an ACL grants something to everybody. */
   readonly public?: "read" | "custom" | "none";
+  /** What requests without a key may do. It is also missing if the policy of the bucket cannot be read. */
+  readonly everybody?: Reach | undefined;
   /** What ACLs let everybody do, such as "list all objects". */
   readonly openedByAcls?: string | undefined;
   readonly versions?: "on" | "off";

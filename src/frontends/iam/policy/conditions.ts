@@ -5,7 +5,7 @@ import { parseAddressRange } from "../../../core/base/address-range.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { arnMatcher, inOwnAccount } from "./arn.ts";
 import { isConditionKey } from "./condition-keys.ts";
-import { isFixed, matches, parsePattern } from "./pattern.ts";
+import { isFixed, matches, type Pattern, parsePattern } from "./pattern.ts";
 
 export interface Condition {
   /** In lower case. */
@@ -14,6 +14,8 @@ export interface Condition {
   holds(values: readonly string[], userName: string | undefined): boolean;
   /** True if the condition admits only specific names or addresses, so that its statement does not count as public. */
   readonly isNarrow: boolean;
+  /** The texts with which a string condition compares. */
+  readonly patterns?: readonly Pattern[];
 }
 
 type Comparison = (value: string, userName: string | undefined) => boolean;
@@ -57,7 +59,9 @@ export function parseCondition(
     return needsAll ? values.every(fits) : values.some(fits);
   };
   const isStrict = !isNegated && ifExists === undefined && set !== "ForAllValues";
-  return { key, holds, isNarrow: isStrict && wanted.every((text) => namesFew(key, relation, text)) };
+  const patterns =
+    kind === "String" ? wanted.map((text) => parsePattern(text, { hasWildcards: relation === "Like", hasVariables })) : [];
+  return { key, holds, patterns, isNarrow: isStrict && wanted.every((text) => namesFew(key, relation, text)) };
 }
 
 /** Undefined: there is no such operator. */

@@ -22,6 +22,8 @@ export interface Question {
    * multipart upload, and let the request through now.
    */
   valuesOf(key: string): readonly string[] | undefined;
+  /** Conditions whose values are undefined stop the request instead. */
+  readonly isWorstCase?: boolean | undefined;
 }
 
 /** Undefined: no statement applies. */
@@ -73,7 +75,7 @@ export function coversResource(statement: Statement, { caller, action, resource 
 /** Where a key can be read in several ways, an Allow needs all readings to hold, and a Deny needs only one. */
 function isMet(condition: Condition, effect: Statement["effect"], question: Question): boolean {
   const values = question.valuesOf(condition.key);
-  if (values === undefined) return effect === "Allow";
+  if (values === undefined) return effect === (question.isWorstCase ? "Deny" : "Allow");
   const holds = (reading: readonly string[]): boolean => condition.holds(reading, question.caller?.name);
   const readings = readingsOf(condition.key, values, question);
   return effect === "Allow" ? readings.every(holds) : readings.some(holds);

@@ -22,16 +22,29 @@ export interface SampleKeys {
 }
 
 export function sampleKeys(bucket: string, patterns: readonly Pattern[], userName: string | undefined): SampleKeys {
+  return sampleEndings([{ beginning: `${bucket}/`, patterns }], userName);
+}
+
+/** Patterns, and the beginning of the resources to which they are applied. */
+interface Scope {
+  readonly beginning: string;
+  readonly patterns: readonly Pattern[];
+}
+
+/** Samples of the text that follows the beginning. With several scopes, they cover the combinations across all of them. */
+export function sampleEndings(scopes: readonly Scope[], userName: string | undefined): SampleKeys {
   const tokens: Token[] = [];
-  const starts: number[] = [];
-  for (const pattern of patterns) {
-    if (userName === undefined && pattern.includes(USER_NAME)) continue;
-    starts.push(tokens.length);
-    const parts = pattern.map((part) => (part === USER_NAME ? (userName ?? "") : part));
-    tokens.push(...parts.flatMap((part): Token[] => (typeof part === "string" ? [...part] : [part])), END);
-  }
-  const inBucket = [...`${bucket}/`].reduce((state, character) => advance(tokens, state, character), stateOf(tokens, starts));
-  const queue = [{ key: "", state: inBucket }];
+  const first = scopes.flatMap(({ beginning, patterns }) => {
+    const starts: number[] = [];
+    for (const pattern of patterns) {
+      if (userName === undefined && pattern.includes(USER_NAME)) continue;
+      starts.push(tokens.length);
+      const parts = pattern.map((part) => (part === USER_NAME ? (userName ?? "") : part));
+      tokens.push(...parts.flatMap((part): Token[] => (typeof part === "string" ? [...part] : [part])), END);
+    }
+    return [...beginning].reduce((state, character) => advance(tokens, state, character), stateOf(tokens, starts));
+  });
+  const queue: { key: string; state: State }[] = [{ key: "", state: first }];
   const seen = new Set<string>();
   const keyByMatches = new Map<string, string>();
   for (const { key, state } of queue) {

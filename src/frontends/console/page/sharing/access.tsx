@@ -2,20 +2,24 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { markerOf } from "../../../../core/base/register-name.ts";
-import { ConfirmButton, Dialog } from "../common/dialog.tsx";
-import { Failure } from "../common/notice.tsx";
-import { routeOf } from "../common/routes.ts";
-import { post } from "../common/server.ts";
+import { Dialog } from "../common/dialog.tsx";
 import { useSession } from "../common/session.ts";
+import { Everybody } from "./everybody.tsx";
 import { Grants } from "./grants.tsx";
-import { PublicUrl, publishingOf, usePublic } from "./public.tsx";
+import { usePublicRegions } from "./public.tsx";
 
-export function AccessButton({ title, children }: { readonly title: string; readonly children: ComponentChildren }) {
+interface AccessButtonProps {
+  readonly title: string;
+  readonly label?: string | undefined;
+  readonly children: ComponentChildren;
+}
+
+export function AccessButton({ title, label, children }: AccessButtonProps) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <button type="button" aria-haspopup="dialog" aria-label={title} onClick={() => setOpen(true)}>
-        Access
+      <button type="button" aria-haspopup="dialog" aria-label={label ?? title} onClick={() => setOpen(true)}>
+        {label ?? "Access"}
       </button>
       {isOpen && (
         <Dialog title={title} onClose={() => setOpen(false)}>
@@ -31,55 +35,26 @@ export function AccessButton({ title, children }: { readonly title: string; read
   );
 }
 
-export function FolderAccess({ directory, mayPublish }: { readonly directory: string; readonly mayPublish: boolean }) {
-  const { isManager } = useSession();
-  const marker = markerOf(directory);
-  if (!isManager && !mayPublish) return null;
-  return (
-    <AccessButton title={`Access to ${directory.slice(1)}`}>
-      {mayPublish && <Publishing marker={marker} />}
-      {isManager && (
-        <>
-          <div>
-            <h3>Users, groups and keys</h3>
-            <small class="soft">Other policies can allow or deny more. A key never has more rights than its user.</small>
-          </div>
-          <Grants of={marker} />
-        </>
-      )}
-    </AccessButton>
-  );
+interface FolderAccessProps {
+  readonly directory: string;
+  readonly mayPublish: boolean;
+  readonly label?: string;
+  readonly onChange?: () => void;
 }
 
-function Publishing({ marker }: { readonly marker: string }) {
-  const { query, isWhole, isPartly, isGrant, hasPublicFolder } = usePublic(marker);
-  if (query?.answer === undefined) return <Failure>{query?.failure}</Failure>;
-  const folder = marker.slice(1, -1);
-  const change = () => post("public", { path: marker, public: isGrant ? "off" : "on" }).then(query.again);
-  const partly = hasPublicFolder ? "A folder inside is public." : "Some of these files may be public.";
-  const question = isGrant
-    ? {
-        title: `Make ${folder} private?`,
-        action: "Make private",
-        undo: "You can make it public again at any time.",
-        children: <p>Its public URLs stop working, unless another folder, statement or ACL also makes the files public.</p>,
-      }
-    : publishingOf(folder);
+export function FolderAccess({ directory, mayPublish, label, onChange }: FolderAccessProps) {
+  const { isManager } = useSession();
+  const regions = usePublicRegions();
+  const marker = markerOf(directory);
+  if (!isManager && !mayPublish) return null;
+  const changed = (): void => {
+    regions?.again();
+    onChange?.();
+  };
   return (
-    <>
-      <h3>Everybody</h3>
-      <PublicUrl name={marker} />
-      {isWhole && !isGrant ? (
-        <p class="soft">
-          This comes from a folder above, or from <a href={routeOf("buckets", `/${folder.split("/")[0]}`)}>the bucket's policy</a>
-          .
-        </p>
-      ) : (
-        <div class="row apart">
-          {!isWhole && <p>{isPartly ? partly : "Downloads require a key or a shared link."}</p>}
-          <ConfirmButton {...question} label={question.action} subject={folder} onConfirm={change} />
-        </div>
-      )}
-    </>
+    <AccessButton title={`Access to ${directory.slice(1)}`} label={label}>
+      {mayPublish && <Everybody marker={marker} onChange={changed} />}
+      {isManager && <Grants of={marker} />}
+    </AccessButton>
   );
 }

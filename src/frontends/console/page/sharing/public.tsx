@@ -2,7 +2,16 @@
 import { type ComponentChildren, createContext } from "preact";
 import { useContext } from "preact/hooks";
 import { markerOf } from "../../../../core/base/register-name.ts";
-import type { PublicPrefix } from "../../models/grant-model.ts";
+import {
+  mayChange,
+  publicLabel,
+  publicSentence,
+  type Reach,
+  type Region,
+  reachesAnything,
+  reachIn,
+  regionOf,
+} from "../../../../core/views/reach.ts";
 import type { Sharing } from "../../models/model.ts";
 import { isInBucket } from "../../models/places.ts";
 import type { Question } from "../common/form.tsx";
@@ -11,53 +20,61 @@ import { ask, type QueryState, useAnswer } from "../common/server.ts";
 import { rememberedEndpoint } from "./connect.tsx";
 
 const AGAIN_MS = 30_000;
-const Prefixes = createContext<QueryState<readonly PublicPrefix[]> | undefined>(undefined);
+const Regions = createContext<QueryState<readonly Region[]> | undefined>(undefined);
 
 /** Asks once for all the marks inside it. */
 export function PublicMarks({ directory, children }: { readonly directory: string; readonly children: ComponentChildren }) {
   const canBePublic = directory === "/" || isInBucket(markerOf(directory));
-  const question = async () => (canBePublic ? await ask<readonly PublicPrefix[]>("public", { path: directory }) : []);
-  return <Prefixes.Provider value={useAnswer(directory, question, AGAIN_MS)}>{children}</Prefixes.Provider>;
+  const question = async () => (canBePublic ? await ask<readonly Region[]>("public-regions", { path: directory }) : []);
+  return <Regions.Provider value={useAnswer(directory, question, AGAIN_MS)}>{children}</Regions.Provider>;
+}
+
+export function usePublicRegions(): QueryState<readonly Region[]> | undefined {
+  return useContext(Regions);
+}
+
+export function ReachBadge({ reach }: { readonly reach: Reach | undefined }) {
+  if (reach === undefined || !reachesAnything(reach)) return null;
+  return (
+    <span class={`badge ${mayChange(reach) ? "critical" : "warning"}`} title={publicSentence(reach, "here")}>
+      {publicLabel(reach)}
+    </span>
+  );
 }
 
 /** `name` is the path of a file, or the marker of a folder. */
-export function usePublic(name: string) {
-  const query = useContext(Prefixes);
-  const all = query?.answer ?? [];
-  return {
-    query,
-    isWhole: all.some(({ path, isWhole }) => isWhole && name.startsWith(path)),
-    isPartly: all.some(({ path }) => name.startsWith(path) || (name.endsWith("/") && path.startsWith(name))),
-    isGrant: all.some(({ path, isGrant }) => isGrant && path === name),
-    hasPublicFolder: name.endsWith("/") && all.some(({ path, isWhole }) => isWhole && path.startsWith(name)),
-  };
-}
-
 export function PublicBadge({ name }: { readonly name: string }) {
-  const { isWhole, isPartly, hasPublicFolder } = usePublic(name);
-  return isPartly ? (
-    <span class="badge warning">{isWhole ? "Public" : hasPublicFolder ? "Partly public" : "May be public"}</span>
-  ) : null;
+  const reach = reachIn(usePublicRegions()?.answer ?? [], name);
+  const isUncertain = !name.endsWith("/") && reach.read === "some" && !mayChange(reach);
+  return isUncertain ? <span class="badge warning">May be public</span> : <ReachBadge reach={reach} />;
 }
 
-/** Shows nothing unless the file or the whole folder is public. */
+/** Shows nothing unless everybody may read the whole file or folder, or change it. Subfolders have their own badges. */
 export function PublicUrl({ name }: { readonly name: string }) {
-  return usePublic(name).isWhole ? <Url name={name} /> : null;
+  const regions = usePublicRegions()?.answer ?? [];
+  const [reach, own] = [reachIn(regions, name), regionOf(regions, name)];
+  return reach.read === "all" || (own && mayChange(own.reach)) ? <PublicNote name={name} reach={reach} /> : null;
+}
+
+export function PublicNote({ name, reach }: { readonly name: string; readonly reach: Reach }) {
+  const isWritable = mayChange(reach);
+  return (
+    <div class="public-url">
+      <p class={isWritable ? "banner critical" : undefined}>
+        <strong class={reachesAnything(reach) && !isWritable ? "warning" : undefined}>{publicLabel(reach)}.</strong>{" "}
+        {publicSentence(reach, name.endsWith("/") ? "all files" : "this file")}
+        {reach.read === "all" && (name.endsWith("/") ? " Their URLs begin with:" : " Its URL is:")}
+      </p>
+      {reach.read === "all" && <Url name={name} />}
+    </div>
+  );
 }
 
 function Url({ name }: { readonly name: string }) {
   const { answer: sharing } = useAnswer("sharing", () => ask<Sharing>("sharing"));
   if (sharing === undefined) return null;
   const endpoint = rememberedEndpoint(sharing).get().replace(/\/$/, "");
-  return (
-    <div class="public-url">
-      <p>
-        <strong class="warning">Public.</strong> Anybody can download{" "}
-        {name.endsWith("/") ? "a file by adding its name to" : "this file from"} this URL:
-      </p>
-      <Command>{(endpoint || "S3_ENDPOINT") + name.split("/").map(encodeURIComponent).join("/")}</Command>
-    </div>
-  );
+  return <Command>{(endpoint || "S3_ENDPOINT") + name.split("/").map(encodeURIComponent).join("/")}</Command>;
 }
 
 export function publishingOf(folder: string): Question {

@@ -1,0 +1,137 @@
+/** Says what everybody may do in a bucket or a folder without a key, and changes that. */
+import { andList } from "../../../../core/base/text.ts";
+import { exceedsReading, formatReach, type Reach, reachesAnything } from "../../../../core/views/reach.ts";
+import type { PublicAccess } from "../../models/grant-model.ts";
+import { ConfirmButton } from "../common/dialog.tsx";
+import type { Question } from "../common/form.tsx";
+import { Failure } from "../common/notice.tsx";
+import { ask, post, type QueryState, useAnswer } from "../common/server.ts";
+import { PublicNote } from "./public.tsx";
+
+const NAMED_FOLDERS_MAX = 5;
+const NO_WAY_BACK = "To bring back what a policy or an ACL has granted, you would have to store it again.";
+
+export function usePublicAccess(marker: string): QueryState<PublicAccess> {
+  return useAnswer(marker, () => ask<PublicAccess>("public-access", { path: marker }));
+}
+
+export function PublicSummary({ marker, access }: { readonly marker: string; readonly access: PublicAccess }) {
+  const { reach, sources, published, obstacle } = access;
+  const others = published.filter((path) => path !== marker).map((path) => path.slice(1, -1));
+  const more = others.length > NAMED_FOLDERS_MAX ? ["others"] : [];
+  return (
+    <>
+      <PublicNote name={marker} reach={reach} />
+      {obstacle && <p class="banner warning">This was made public, but {obstacle}.</p>}
+      {sources.length > 0 && (
+        <small class="soft">
+          This comes from {andList(sources)}.
+          {others.length > 0 && ` Made public: ${andList([...others.slice(0, NAMED_FOLDERS_MAX), ...more])}.`}
+        </small>
+      )}
+    </>
+  );
+}
+
+/** A change of public access, with the question that precedes it. */
+export interface PublicChoice extends Question {
+  readonly save: () => Promise<unknown>;
+}
+
+function publishing(folder: string, rest: string): Question {
+  return {
+    title: `Make ${folder} public?`,
+    action: "Make public",
+    children: (
+      <p>
+        Anybody who can reach this server can then download its files without a key, including those that are added later. {rest}
+      </p>
+    ),
+    undo: "You can make it private again, but you cannot take back what has been downloaded.",
+  };
+}
+
+const ONLY_READING = "This does not let them list or change the files.";
+
+function beyondReading(reach: Reach): string {
+  return formatReach({ ...reach, read: "none" });
+}
+
+export function publishBucket(name: string, reach: Reach): PublicChoice {
+  const query = { name, public: "read" };
+  if (!exceedsReading(reach)) return { ...publishing(name, ONLY_READING), save: () => post("change-bucket", query) };
+  return {
+    ...publishing(name, `At present, anybody can ${beyondReading(reach)}. That ends.`),
+    title: `Make ${name} public for reading only?`,
+    action: "Allow only reading",
+    undo: NO_WAY_BACK,
+    save: () => post("change-bucket", { ...query, exclusive: "" }),
+  };
+}
+
+export function closeBucket(name: string): PublicChoice {
+  return {
+    title: `Make ${name} private?`,
+    action: "Make private",
+    children: (
+      <p>All access without a key ends in the whole bucket, including its public folders and files. Shared links keep working.</p>
+    ),
+    undo: NO_WAY_BACK,
+    save: () => post("change-bucket", { name, public: "none" }),
+  };
+}
+
+function choicesFor(marker: string, { reach, published }: PublicAccess): readonly PublicChoice[] {
+  const folder = marker.slice(1, -1);
+  const [bucket = ""] = folder.split("/");
+  const isPublished = published.includes(marker);
+  const canPublish = !isPublished && reach.read !== "all";
+  if (folder === bucket)
+    return [
+      ...(canPublish || exceedsReading(reach) ? [publishBucket(bucket, reach)] : []),
+      ...(isPublished || reachesAnything(reach) ? [closeBucket(bucket)] : []),
+    ];
+  const publish: PublicChoice = {
+    ...publishing(
+      folder,
+      exceedsReading(reach) ? `Anybody can already ${beyondReading(reach)}, and that stays so.` : ONLY_READING,
+    ),
+    save: () => post("public", { path: marker, public: "on" }),
+  };
+  const close: PublicChoice = {
+    title: `Make ${folder} private?`,
+    action: "Make private",
+    children: <p>This takes back “Make public”. If something else also opens the folder, you will see that next.</p>,
+    undo: "You can make it public again at any time.",
+    save: () => post("public", { path: marker, public: "off" }),
+  };
+  const isOpenOtherwise = isPublished ? exceedsReading(reach) : reachesAnything(reach);
+  return [
+    ...(canPublish ? [publish] : []),
+    ...(isPublished ? [close] : []),
+    ...(isOpenOtherwise ? [{ ...closeBucket(bucket), action: "Make the bucket private" }] : []),
+  ];
+}
+
+export function Everybody({ marker, onChange }: { readonly marker: string; readonly onChange: () => void }) {
+  const { answer: access, failure, again } = usePublicAccess(marker);
+  if (access === undefined || failure !== undefined) return <Failure>{failure}</Failure>;
+  return (
+    <>
+      <h3>Everybody</h3>
+      <PublicSummary marker={marker} access={access} />
+      <div class="row">
+        {choicesFor(marker, access).map(({ save, ...question }, index) => (
+          // A button that only changes its label keeps the focus.
+          <ConfirmButton
+            key={index}
+            {...question}
+            label={question.action}
+            subject={marker.slice(1, -1)}
+            onConfirm={() => save().finally(again).then(onChange)}
+          />
+        ))}
+      </div>
+    </>
+  );
+}
