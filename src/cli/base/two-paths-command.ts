@@ -55,7 +55,10 @@ export abstract class TwoPathsCommand extends ClientCommand {
   }
 
   /** Called before a directory is copied or moved. It may throw to refuse that, or print a warning. */
-  protected async checkTree(_client: Client, _output: Output, _from: Path): Promise<void> {}
+  protected async checkTree(_client: Client, _output: Output, _from: Path, _to: Path): Promise<void> {}
+
+  /** Called before a single file is copied or moved. `from` may still turn out to be a directory, or to be missing. */
+  protected async checkFile(_client: Client, _output: Output, _from: Path, _to: Path): Promise<void> {}
 
   /** Copies or moves one file, or the marker of a directory. Resolves with the new version of B. */
   protected abstract carry(client: Client, from: TypedFile, to: Path, by: string): Promise<{ path: string; version: number }>;
@@ -99,6 +102,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
     const { path: from } = file;
     if (!this.force && (file.version > 0 || this.moment || (await looksLikeFile(client, from))))
       await refuseCollision(client, output, to, isNoDirectory);
+    await this.checkFile(client, output, from, to);
     try {
       const { path, version } = await this.carry(client, file, to, author());
       output.row({ path, version, from }, `${typedName(from)} → ${typedName(path)}@${version}`);
@@ -113,7 +117,7 @@ export abstract class TwoPathsCommand extends ClientCommand {
   async #carryTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
     if (markerOf(to).startsWith(markerOf(from)))
       throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
-    await this.checkTree(client, output, from);
+    await this.checkTree(client, output, from, to);
     const report = new BatchReport(output);
     const by = author();
     const failed: OnFailure = (location, failure) => report.fail(location, failure);

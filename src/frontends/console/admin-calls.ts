@@ -5,6 +5,7 @@ import { bucketPolicy, putBucketPolicy, removeBucketPolicy, setPublic } from "./
 import { changeGrant, listGrants } from "./access/grants.ts";
 import { ownFolders } from "./access/own-folders.ts";
 import { publicAccess, publicPrefixes, regionsAt } from "./access/public-prefixes.ts";
+import { folderReach, moveAccess, possibleMoves } from "./access/reach.ts";
 import {
   changeServiceAccount,
   createServiceAccount,
@@ -18,6 +19,7 @@ import { keepPast, keptPast } from "./buckets/kept-past.ts";
 import { bucket, path, text } from "./buckets/query.ts";
 import { freeSpace, spaceOf, toCount } from "./buckets/space.ts";
 import {
+  auditingCall,
   type Call,
   type ConsoleRequest,
   managerCall,
@@ -83,6 +85,8 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ],
   ["POST public", s3Call((query) => toPublish(path(query)), setPublic)],
 
+  ["GET reach", managerCall((request) => folderReach(request, path(request.query)))],
+  ["POST move-access", auditingCall(possibleMoves, moveAccess)],
   ["GET grants", serviceAccountCall(listGrants)],
   ["POST grant", serviceAccountCall(changeGrant)],
   ["GET own-folders", perKeyCall((request) => ownFolders(request, path(request.query)))],

@@ -13,7 +13,7 @@ import { type KnownUser, UserDirectory } from "./user-directory.ts";
 import { readUsers } from "./users/administration.ts";
 import type { Group, User, Users } from "./users/model.ts";
 
-interface Principal {
+export interface Principal {
   readonly kind: "everybody" | "group" | "user" | "service-account" | "key" | "token" | "direct";
   readonly name: string;
   /** The user of a service account. */
@@ -32,7 +32,22 @@ export interface BucketAccess {
   readonly incomplete: readonly string[];
 }
 
-type Subject = readonly [Principal, AnyCaller];
+export type Subject = readonly [Principal, AnyCaller];
+
+/** A caller that does not pass a gateway, so that no policy or ACL applies to it. */
+export interface DirectCaller extends Principal {
+  readonly role: string;
+  readonly paths: readonly string[];
+}
+
+/** Everybody who might have access, and what the authorizer needs to decide about them. */
+export interface Audience {
+  readonly owners: Owners;
+  /** The first one stands for requests without a key. */
+  readonly subjects: readonly Subject[];
+  readonly direct: readonly DirectCaller[];
+  readonly runtime: Runtime;
+}
 
 const UNLIMITED = { statement: null, limitedBy: [] } as const;
 const MANAGER: EffectiveGrant = {
@@ -42,13 +57,10 @@ const MANAGER: EffectiveGrant = {
   ...UNLIMITED,
 };
 
-/** @throws BucketError NoSuchBucket. QdfsError ACCESS_DENIED: the client is not an admin */
-export async function bucketAccess(client: Client, runtime: Runtime, bucket: string): Promise<BucketAccess> {
+/** @throws QdfsError ACCESS_DENIED: the client is not an admin */
+export async function audienceOf(client: Client, runtime: Runtime): Promise<Audience> {
   const { keys, signers } = await listedKeys(client, runtime);
-  const owners = new Owners(client, runtime, keys);
-  const settings = await owners.gateway.buckets.require(bucket);
   const nowMs = runtime.clock.wallMs();
-  const audited = { bucket, settings, policy: await owners.gateway.policies.of(bucket), owners, nowMs };
   const subjects: Subject[] = [
     [{ kind: "everybody", name: "*" }, undefined],
     ...userSubjects(await readUsers(client, runtime), keys, nowMs),
@@ -56,6 +68,15 @@ export async function bucketAccess(client: Client, runtime: Runtime, bucket: str
       .filter((key) => !hasExpired(key, nowMs))
       .map((key): Subject => [{ kind: "key", name: key.name, accessKey: key.accessKey }, key]),
   ];
+  return { owners: new Owners(client, runtime, keys), subjects, direct: await directCallers(client, nowMs), runtime };
+}
+
+/** @throws BucketError NoSuchBucket. QdfsError ACCESS_DENIED: the client is not an admin */
+export async function bucketAccess(client: Client, runtime: Runtime, bucket: string): Promise<BucketAccess> {
+  const { owners, subjects, direct } = await audienceOf(client, runtime);
+  const settings = await owners.gateway.buckets.require(bucket);
+  const nowMs = runtime.clock.wallMs();
+  const audited = { bucket, settings, policy: await owners.gateway.policies.of(bucket), owners, nowMs };
   const rows: AccessRow[] = [];
   const incomplete: string[] = [];
   for (const [principal, caller] of subjects) {
@@ -66,7 +87,7 @@ export async function bucketAccess(client: Client, runtime: Runtime, bucket: str
       if (principal.kind !== "group" || grant.source === "user-policy") rows.push({ ...principal, ...grant });
     if (isManager(hypotheticalContext(caller, nowMs))) rows.push({ ...principal, ...MANAGER });
   }
-  return { rows: [...rows, ...(await directAccess(client, bucket, nowMs))], incomplete };
+  return { rows: [...rows, ...direct.flatMap((one) => directRows(one, bucket))], incomplete };
 }
 
 /** The groups, and the users and service accounts that gateways accept. */
@@ -100,20 +121,25 @@ function newMemberOf(all: Users, group: Group, nowMs: number): KnownUser | undef
   return new UserDirectory({ ...all, users: new Map([[name, user]]), groups }).get(name, nowMs);
 }
 
-/** Access that does not pass a gateway, so that no policy or ACL applies to it. */
-async function directAccess(client: Client, bucket: string, nowMs: number): Promise<readonly AccessRow[]> {
-  const rows: AccessRow[] = [];
-  if (client.map.security?.mode !== SecurityMode.SECURE) {
-    const via = "the DataNodes' own ports, which require no token";
-    rows.push({ kind: "direct", name: "*", source: "open-cluster", via, actions: ["Read", "Write"], ...UNLIMITED });
-  }
+async function directCallers(client: Client, nowMs: number): Promise<readonly DirectCaller[]> {
+  const callers: DirectCaller[] = [];
+  if (client.map.security?.mode !== SecurityMode.SECURE)
+    callers.push({ kind: "direct", name: "*", role: "writer", paths: ["/"] });
   for (const { name, role, prefixes, untilMs, s3 } of isOpen(client.map) ? [] : await client.accounts()) {
     if (s3 || (untilMs !== 0 && nowMs > untilMs) || !["reader", "writer", "admin", "gateway"].includes(role)) continue;
     // A gateway acts with the rights of any S3 key.
-    const paths = role === "gateway" ? ["/"] : prefixes.filter((path) => path === "/" || `${path}/`.startsWith(`/${bucket}/`));
-    const actions = role === "reader" ? ["Read"] : ["Read", "Write"];
-    for (const path of paths)
-      rows.push({ kind: "token", name, source: "role", via: `the role ${role} for ${path}`, actions, ...UNLIMITED });
+    callers.push({ kind: "token", name, role, paths: role === "gateway" ? ["/"] : prefixes });
   }
-  return rows;
+  return callers;
+}
+
+function directRows({ kind, name, role, paths }: DirectCaller, bucket: string): readonly AccessRow[] {
+  const actions = role === "reader" ? ["Read"] : ["Read", "Write"];
+  if (kind === "direct")
+    return [
+      { kind, name, source: "open-cluster", via: "the DataNodes' own ports, which require no token", actions, ...UNLIMITED },
+    ];
+  return paths
+    .filter((path) => path === "/" || `${path}/`.startsWith(`/${bucket}/`))
+    .map((path) => ({ kind, name, source: "role", via: `the role ${role} for ${path}`, actions, ...UNLIMITED }));
 }

@@ -130,6 +130,11 @@ const keyOfAnna = { accessKey: "key-of-anna" };
 const readOnly = { text: JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::*" } }) };
 
 const USER_CASES: Cases = {
+  "GET reach": { needs: "manager", query: folder },
+  "POST move-access": [
+    { needs: ["PutObject", "DeleteObject"], body: [{ from: "/photos/a.txt", to: "/photos/b.txt" }] },
+    { needs: ["PutObject", "DeleteObject"], body: [{ from: "/photos/dir/", to: "/photos/new/" }] },
+  ],
   "GET grants": { needs: "service accounts" },
   "POST grant": [
     { needs: "manager", query: { kind: "user", ...anna }, body: { path: "photos" } },

@@ -1,10 +1,13 @@
 import { Command } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { markerOf } from "../../../core/base/register-name.ts";
 import { checkBucketRename } from "../../../frontends/buckets/bucket-rename.ts";
+import { looksLikeFile } from "../../../host/sync/collisions.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
 import type { TypedFile } from "../../locations/typed-files.ts";
+import type { MoveWarnings } from "../../output/access-warnings.ts";
 import type { Output } from "../../output/output.ts";
 
 export class MvCommand extends TwoPathsCommand {
@@ -19,6 +22,9 @@ export class MvCommand extends TwoPathsCommand {
       rest, as in \`mv -T /photos /archive/photos\`.
 
       The settings of a bucket stay with its old name. So a bucket with versioning, object lock or a policy cannot be moved.
+
+      Access belongs to names, too. If the move changes who can read, list, write or delete the files, a warning says so before
+      anything is moved. In a secure cluster, it covers users, keys and tokens only if you have an administrator's token.
     `,
     examples: [
       ["Rename a file", "$0 mv /draft.txt /final.txt"],
@@ -31,10 +37,22 @@ export class MvCommand extends TwoPathsCommand {
   readonly habitual = habitualFlag("-r,-R,--recursive");
 
   protected override readonly refusesDirectory = undefined;
+  #warnings: MoveWarnings | undefined;
 
-  protected override async checkTree(client: Client, output: Output, from: Path): Promise<void> {
+  protected override async checkTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
     const warning = await checkBucketRename(client, from);
     if (warning !== undefined) output.warning(warning, { path: from, settings: warning });
+    await this.#warnOfAccess(client, output, markerOf(from), markerOf(to));
+  }
+
+  protected override async checkFile(client: Client, output: Output, from: Path, to: Path): Promise<void> {
+    if (await looksLikeFile(client, from)) await this.#warnOfAccess(client, output, from, to);
+  }
+
+  async #warnOfAccess(client: Client, output: Output, from: Path, to: Path): Promise<void> {
+    const { MoveWarnings } = await import("../../output/access-warnings.ts");
+    this.#warnings ??= new MoveWarnings();
+    await this.#warnings.warn(client, output, { from, to });
   }
 
   protected override async carry(client: Client, { path: from }: TypedFile, to: Path, by: string) {

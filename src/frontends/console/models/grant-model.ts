@@ -6,6 +6,8 @@ export interface FolderGrant {
   readonly path: string;
   /** `write` includes reading and deleting. `public` lets everybody download, but not list. */
   readonly level: "read" | "write" | "public";
+  /** In answers: why the grant does not have its full effect. */
+  readonly obstacle?: string | undefined;
 }
 
 export interface Grantee {
@@ -44,4 +46,27 @@ export interface PublicAccess {
   readonly published: readonly string[];
   /** Why not all files can be read, although the folder was made public. */
   readonly obstacle?: string | undefined;
+}
+
+/** An item of the answer to `GET /api/reach`. */
+export interface ReachRow {
+  readonly kind: "everybody" | "group" | "user" | "service-account" | "key" | "token" | "direct";
+  readonly name: string;
+  /** The user of a service account. */
+  readonly user?: string;
+  readonly accessKey?: string;
+  readonly reach: Reach;
+  readonly isManager?: boolean;
+}
+
+/** The answer to `POST /api/grant`. */
+export interface SavedGrant {
+  /** What the grantee may still do beyond the chosen level. It is missing if that could not be checked. */
+  readonly beyond?: Reach | undefined;
+}
+
+/** An item of the answer to `POST /api/move-access`: how the move of one file or folder would change access. */
+export interface MoveAccess {
+  readonly from: string;
+  readonly sentences: readonly string[];
 }

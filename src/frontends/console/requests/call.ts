@@ -149,6 +149,17 @@ export function s3Call(needs: (query: URLSearchParams) => Needs, handler: Handle
   return new Call(async (request) => await handler(await request.permit(...needs(request.query))));
 }
 
+/** A call that examines the access of others for whatever passes `check`. Its handler may name them only to managers. */
+export function auditingCall<Checked>(
+  check: (request: UncheckedRequest) => Promise<Checked>,
+  handler: (request: ConsoleRequest, checked: Checked) => Promise<object>,
+): Call {
+  return new Call(async (request, own) => {
+    const checked = await check(request);
+    return await handler(await own(), checked);
+  });
+}
+
 /** A call that finds out while it runs which permissions it needs, and calls `permit` for each key. */
 export function perKeyCall(handler: Handler<UncheckedRequest>): Call {
   return new Call((request) => handler(request));

@@ -1,17 +1,20 @@
 /** The dialogs that create a folder, and delete, rename or move files and folders. */
+import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isMarker, markerOf, unmarked } from "../../../../core/base/register-name.ts";
 import { hasControls } from "../../../../core/base/text.ts";
 import { DAY_MS, formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
 import type { DeletionRule, Outcome } from "../../models/file-model.ts";
+import type { MoveAccess } from "../../models/grant-model.ts";
 import type { Entry, Folder } from "../../models/model.ts";
 import { isBucket, isInBucket } from "../../models/places.ts";
 import { Confirmation, Dialog } from "../common/dialog.tsx";
-import { type Fields, FormDialog, Input } from "../common/form.tsx";
+import { type Fields, Form, FormDialog, Input } from "../common/form.tsx";
 import { Icon } from "../common/icons.tsx";
 import { directoryOf, nameOf } from "../common/routes.ts";
 import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { filesChanged } from "../common/signal.ts";
+import { changesOfMove, MoveQuestion } from "../sharing/move-access.tsx";
 import { storedName } from "./entries.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { formatItems, startJob } from "./jobs.tsx";
@@ -204,8 +207,18 @@ async function requireNoClash(names: readonly string[], signal: AbortSignal): Pr
     throw new Refusal(`There is already a ${isMarker(clash) ? "file" : "folder"} called ${nameOf(unmarked(clash))}.`, "name");
 }
 
+interface PlannedMove {
+  readonly changes: readonly MoveAccess[];
+  readonly start: () => void;
+}
+
 /** `newName` gives the new stored name of a selected entry. @throws Refusal */
-async function startMove(props: MoveProps, signal: AbortSignal, done: string, newName: (entry: Entry) => string): Promise<void> {
+async function planMove(
+  props: MoveProps,
+  signal: AbortSignal,
+  done: string,
+  newName: (entry: Entry) => string,
+): Promise<PlannedMove> {
   const { directory, entries, onStart, onMoved } = props;
   const targets = new Map(entries.map((entry) => [storedName(entry), newName(entry)]));
   for (const [from, to] of targets) {
@@ -219,8 +232,49 @@ async function startMove(props: MoveProps, signal: AbortSignal, done: string, ne
   });
   if (items.length === 0) throw new Refusal("The selection does not exist any more.");
   const [first = ""] = targets.values();
-  startJob({ call: "move-files", items, doing: "Moving", done: () => done, onSuccess: () => onMoved?.(first) });
-  onStart?.();
+  const start = (): void => {
+    startJob({ call: "move-files", items, doing: "Moving", done: () => done, onSuccess: () => onMoved?.(first) });
+    onStart?.();
+  };
+  return { changes: await changesOfMove(targets, signal), start };
+}
+
+interface MoveFormProps extends Pick<ActionProps, "entries" | "onClose"> {
+  readonly action: "Rename" | "Move";
+  readonly plan: (fields: Fields) => Promise<PlannedMove>;
+  readonly children: ComponentChildren;
+}
+
+/** Starts the move at once, unless it changes who has access. */
+function MoveForm({ action, entries, plan, onClose, children }: MoveFormProps) {
+  const [pending, askAbout] = useState<PlannedMove>();
+  const signal = useClosing();
+  const begin = ({ start }: PlannedMove): void => {
+    start();
+    onClose();
+  };
+  const submit = async (fields: Fields): Promise<void> => {
+    const planned = await plan(fields);
+    if (signal.aborted) return;
+    if (planned.changes.length === 0) begin(planned);
+    else askAbout(planned);
+  };
+  return (
+    <Dialog title={`${action} ${subjectOf(entries)}`} onClose={onClose}>
+      <Form action={action} onSubmit={submit} onCancel={onClose}>
+        {children}
+        <p class="banner">{ABOUT_MOVES}</p>
+      </Form>
+      {pending && (
+        <MoveQuestion
+          action={action}
+          changes={pending.changes}
+          onConfirm={() => begin(pending)}
+          onClose={() => askAbout(undefined)}
+        />
+      )}
+    </Dialog>
+  );
 }
 
 function RenameDialog(props: MoveProps) {
@@ -233,16 +287,15 @@ function RenameDialog(props: MoveProps) {
     const dot = entries[0]?.isDirectory ? -1 : field.value.lastIndexOf(".");
     field.setSelectionRange(0, dot > 0 ? dot : field.value.length);
   }, []);
-  const rename = async ({ name = "" }: Fields): Promise<void> => {
+  const rename = async ({ name = "" }: Fields): Promise<PlannedMove> => {
     const path = markerOf(directory) + checkedSegment(name.trim());
     const done = entries[0]?.isDirectory ? `moved to ${path}` : `renamed to ${nameOf(path)}`;
-    await startMove(props, signal, done, (entry) => storedName({ ...entry, path }));
+    return await planMove(props, signal, done, (entry) => storedName({ ...entry, path }));
   };
   return (
-    <FormDialog title={`Rename ${subjectOf(entries)}`} action="Rename" onSubmit={rename} onClose={onClose}>
+    <MoveForm entries={entries} action="Rename" plan={rename} onClose={onClose}>
       <Input label="New name" name="name" first={nameOf(entries[0]?.path ?? "")} isRequired />
-      <p class="banner">{ABOUT_MOVES}</p>
-    </FormDialog>
+    </MoveForm>
   );
 }
 
@@ -258,16 +311,16 @@ function MoveDialog(props: MoveProps) {
     browse(path);
     field.current?.focus();
   };
-  const move = async (): Promise<void> => {
+  const move = async (): Promise<PlannedMove> => {
     const segments = typed.trim().split("/").filter(Boolean);
     const target = typed === browsed ? browsed : `/${segments.map((one) => checkedSegment(one)).join("/")}`;
     const newName = (entry: Entry): string => markerOf(target) + storedName(entry).slice(markerOf(directory).length);
     await requireBucket(target, signal);
-    await startMove(props, signal, `moved to ${target}`, newName);
+    return await planMove(props, signal, `moved to ${target}`, newName);
   };
   const folders = answer?.entries.filter((entry) => entry.isDirectory && isInBucket(storedName(entry))) ?? [];
   return (
-    <FormDialog title={`Move ${subjectOf(entries)}`} action="Move" onSubmit={move} onClose={onClose}>
+    <MoveForm entries={entries} action="Move" plan={move} onClose={onClose}>
       <label>
         Destination folder
         <input ref={field} value={typed} onInput={(event) => type(event.currentTarget.value)} autocapitalize="off" required />
@@ -289,8 +342,7 @@ function MoveDialog(props: MoveProps) {
           </li>
         ))}
       </ul>
-      <p class="banner">{ABOUT_MOVES}</p>
-    </FormDialog>
+    </MoveForm>
   );
 }
 

@@ -107,7 +107,7 @@ interface ToolsProps extends FolderProps {
 }
 
 /** The search field and the buttons beside the folder's name. */
-function Tools({ directory, view: { search, searchFor, isLarge }, rights, onNewFolder, onUpload }: ToolsProps) {
+function Tools({ directory, view: { search, searchFor, isLarge, chosen }, rights, onNewFolder, onUpload }: ToolsProps) {
   const { isOperator, mayCreateBuckets } = useSession();
   const isRoot = directory === "/";
   const hint = isLarge ? "Search by prefix" : isRoot ? "Search buckets" : "Search this folder";
@@ -130,7 +130,7 @@ function Tools({ directory, view: { search, searchFor, isLarge }, rights, onNewF
           History
         </a>
       )}
-      {!isOutsideBuckets(directory) && <FolderAccess directory={directory} mayPublish={rights.mayPublish} />}
+      <Access directory={directory} chosen={chosen} mayPublish={rights.mayPublish} />
       {isRoot && mayCreateBuckets && <NewBucket />}
       {rights.mayWrite && (
         <button type="button" onClick={onNewFolder}>
@@ -141,6 +141,19 @@ function Tools({ directory, view: { search, searchFor, isLarge }, rights, onNewF
       {rights.mayWrite && <Chooser label="Upload" kind="main" takes="files" onChoose={onUpload} />}
     </div>
   );
+}
+
+interface AccessProps {
+  readonly directory: string;
+  readonly chosen: readonly Entry[];
+  readonly mayPublish: boolean;
+}
+
+/** Like the other actions, Access applies to the selection if there is one. That must be a single folder. */
+function Access({ directory, chosen, mayPublish }: AccessProps) {
+  const [{ path = directory, isDirectory = true } = {}] = chosen;
+  if (isOutsideBuckets(directory)) return null;
+  return <FolderAccess key={path} directory={path} mayPublish={mayPublish} isDisabled={chosen.length > 1 || !isDirectory} />;
 }
 
 /** Explains why nobody can upload into this folder, if that is so. */

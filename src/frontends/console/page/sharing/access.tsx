@@ -1,4 +1,5 @@
 /** The dialogs that say who has access to a folder, and what a key has access to. */
+
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { markerOf } from "../../../../core/base/register-name.ts";
@@ -7,6 +8,7 @@ import { useSession } from "../common/session.ts";
 import { Everybody } from "./everybody.tsx";
 import { Grants } from "./grants.tsx";
 import { usePublicRegions } from "./public.tsx";
+import { ReachTable } from "./reach-table.tsx";
 
 interface AccessButtonProps {
   readonly title: string;
@@ -39,22 +41,38 @@ interface FolderAccessProps {
   readonly directory: string;
   readonly mayPublish: boolean;
   readonly label?: string;
+  readonly isDisabled?: boolean;
   readonly onChange?: () => void;
 }
 
-export function FolderAccess({ directory, mayPublish, label, onChange }: FolderAccessProps) {
+export function FolderAccess({ directory, mayPublish, label, isDisabled, onChange }: FolderAccessProps) {
   const { isManager } = useSession();
   const regions = usePublicRegions();
+  const [revision, setRevision] = useState(0);
   const marker = markerOf(directory);
   if (!isManager && !mayPublish) return null;
+  if (isDisabled)
+    return (
+      <button type="button" disabled title="Select one folder, or nothing for the open folder.">
+        Access
+      </button>
+    );
   const changed = (): void => {
+    setRevision((before) => before + 1);
     regions?.again();
     onChange?.();
   };
   return (
     <AccessButton title={`Access to ${directory.slice(1)}`} label={label}>
       {mayPublish && <Everybody marker={marker} onChange={changed} />}
-      {isManager && <Grants of={marker} />}
+      {isManager && (
+        <>
+          <h3>Who can reach this</h3>
+          <ReachTable marker={marker} revision={revision} />
+          <h3>Give access</h3>
+          <Grants of={marker} onChange={changed} />
+        </>
+      )}
     </AccessButton>
   );
 }

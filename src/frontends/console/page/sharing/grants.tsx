@@ -1,6 +1,8 @@
 /** Gives users, groups and keys access to a bucket or a folder, without a policy document. */
+
 import { useEffect, useState } from "preact/hooks";
-import type { FolderGrant, Grantee, GranteeAccess } from "../../models/grant-model.ts";
+import { formatReach } from "../../../../core/views/reach.ts";
+import type { FolderGrant, Grantee, GranteeAccess, SavedGrant } from "../../models/grant-model.ts";
 import type { Bucket } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input, type Question } from "../common/form.tsx";
@@ -70,9 +72,14 @@ export function Grants({ of, revision, onChange }: GrantsProps) {
     );
   const change = async ({ kind, name, title }: GranteeAccess, { path, level }: Fields): Promise<void> => {
     say("");
-    await post("grant", { kind, name }, { path, level }).finally(again);
+    const { beyond } = await post<SavedGrant>("grant", { kind, name }, { path, level }).finally(again);
     onChange?.();
-    say(`The access of ${title} is ${level === "none" ? "removed" : "saved"}.`);
+    const rest = beyond && formatReach(beyond);
+    const remark =
+      rest === undefined
+        ? " Its effect could not be checked."
+        : rest && ` Other grants, policies or public access still let it ${rest}.`;
+    say(`The access of ${title} is ${level === "none" ? "removed" : "saved"}.${remark}`);
   };
   const chosen = ({ who }: Fields) => all.find((one) => idOf(one) === (isFolder ? who : idOf(of)));
   const give = async (fields: Fields): Promise<void> => {
@@ -120,15 +127,17 @@ interface RowProps {
   readonly onRemove: () => Promise<void>;
 }
 
-function Row({ who, grant: { path, level }, onRemove }: RowProps) {
+function Row({ who, grant: { path, level, obstacle }, onRemove }: RowProps) {
   const folder = path.slice(1, -1);
   const subject = `the access${who ? ` of ${who}` : ""} to ${folder}`;
   return (
     <li>
       <span>
         {who ?? folder}
-        <small>
-          {level === "write" ? "May read and write" : "May read"} {who && folder}
+        <small class={obstacle && "warning"}>
+          {obstacle ? "Is meant to" : "May"} {level === "write" ? "read and write" : "read"}
+          {who && ` ${folder}`}
+          {obstacle && `, but ${obstacle}`}
         </small>
       </span>
       <ConfirmButton

@@ -1,0 +1,59 @@
+/** The web console's API calls that say who can reach a folder, and how a move would change that. */
+import * as v from "valibot";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { checkedName, isMarker, markerOf } from "../../../core/base/register-name.ts";
+import { audienceOf } from "../../iam/bucket-access.ts";
+import { describeMove, type Move, publicAudience, UNCHECKED_USERS, whoCanReach } from "../../iam/reach/audience.ts";
+import { unlessDenied } from "../../iam/reach/public.ts";
+import { BATCH_MAX } from "../models/file-model.ts";
+import type { MoveAccess, ReachRow } from "../models/grant-model.ts";
+import { jsonIn } from "../requests/batch.ts";
+import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
+import { onCreation, onFolder, onObject } from "../requests/needs.ts";
+
+const Path = v.pipe(v.string(), v.startsWith("/"));
+const Moves = v.pipe(v.array(v.object({ from: Path, to: Path })), v.minLength(1), v.maxLength(BATCH_MAX));
+
+export async function folderReach({ client, runtime, buckets }: ConsoleRequest, path: string): Promise<readonly ReachRow[]> {
+  const { bucket } = onFolder("ListBucket", path);
+  if (bucket === "") throw new QdfsError("BAD_USAGE", "Choose a bucket, or a folder in a bucket.");
+  await buckets.require(bucket);
+  return await whoCanReach(await audienceOf(client, runtime), markerOf(path));
+}
+
+/** The moves in the request that the caller could make at least in part. @throws QdfsError ACCESS_DENIED: there are none */
+export async function possibleMoves({ body, rights }: UncheckedRequest): Promise<readonly Move[]> {
+  const mayBelow = (action: "DeleteObject" | "PutObject", folder: string): Promise<boolean> => {
+    const { bucket, listing } = onFolder("ListBucket", folder);
+    return bucket === "" ? Promise.resolve(rights.isOperator) : rights.mayChangeBelow(action, bucket, listing?.prefix ?? "");
+  };
+  const possible: Move[] = [];
+  for (const { from, to } of await jsonIn(body, Moves)) {
+    if (isMarker(checkedName(from)) !== isMarker(checkedName(to)))
+      throw new QdfsError("BAD_USAGE", `${from} cannot be moved to ${to}`);
+    const checks = isMarker(from)
+      ? [mayBelow("DeleteObject", from), mayBelow("PutObject", to)]
+      : [rights.allows(onObject("DeleteObject", from)), rights.allows(onCreation(to))];
+    if ((await Promise.all(checks)).every(Boolean)) possible.push({ from, to });
+  }
+  if (possible.length > 0) return possible;
+  throw new QdfsError(
+    "ACCESS_DENIED",
+    "You may not move this there. Choose a place where you may upload, or ask an administrator.",
+  );
+}
+
+export async function moveAccess(
+  { client, runtime, rights, signal }: ConsoleRequest,
+  moves: readonly Move[],
+): Promise<readonly MoveAccess[]> {
+  const all = await unlessDenied(audienceOf(client, runtime));
+  const found: MoveAccess[] = [];
+  for (const move of moves) {
+    if (signal.aborted) break;
+    const audience = all ?? (await publicAudience(client, runtime, move));
+    const sentences = await describeMove(audience, move, rights.isManager ? undefined : rights.user);
+    found.push({ from: move.from, sentences: all ? sentences : [...sentences, UNCHECKED_USERS] });
+  }
+  return found.filter(({ sentences }) => sentences.length > 0);
+}

@@ -1,0 +1,189 @@
+/** What the console says about access after random policies and actions, compared with the answers to real S3 requests. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { sign } from "aws4";
+import fc from "fast-check";
+import { ABILITIES, type Ability, exceedsReading, NO_REACH, type Reach, reachIn } from "../../../src/core/views/reach.ts";
+import type { GranteeAccess, ReachRow } from "../../../src/frontends/console/models/grant-model.ts";
+import { audienceOf } from "../../../src/frontends/iam/bucket-access.ts";
+import { accessChanges } from "../../../src/frontends/iam/reach/audience.ts";
+import { publicWrites } from "../../../src/frontends/iam/reach/public.ts";
+import { LONG } from "../../support/long.ts";
+import { allow, ROOT_KEY, SharedConsole, secretOf, userWith, type Visitor } from "./shared-console.ts";
+
+/** Each combination of the patterns below has a file, so that "some" can be checked as strictly as "all" and "none". */
+const ENDINGS = ["x", "x.jpg", "in/x", "in/x.jpg"];
+const KEYS = ["x", "x.jpg", ...["a/", "b/"].flatMap((folder) => ENDINGS.map((ending) => folder + ending))];
+const FOLDERS = ["", "a/", "a/in/", "b/"];
+const ADDRESSES = ["192.0.2.1", "198.51.100.1"];
+const EVERYBODY = "*";
+
+const RULE = fc.record({
+  Effect: fc.constantFrom("Allow", "Allow", "Deny"),
+  actions: fc.subarray(["GetObject", "ListBucket", "PutObject", "DeleteObject"], { minLength: 1 }),
+  pattern: fc.constantFrom("*", "a/*", "a/in/*", "b/*", "*.jpg"),
+  isConditional: fc.constantFrom(false, false, true),
+  holder: fc.constantFrom("everybody", "everybody", "named", "user"),
+});
+const STEP = fc.record({
+  choice: fc.constantFrom("publish", "publish", "unpublish", "only reading", "private", "read", "write"),
+  folder: fc.constantFrom(...FOLDERS),
+});
+type Sample<Kind> = Kind extends fc.Arbitrary<infer Value> ? Value : never;
+
+const SCENES = fc
+  .sample(fc.record({ rules: fc.array(RULE, { minLength: 2, maxLength: 6 }), steps: fc.array(STEP, { minLength: 1, maxLength: LONG ? 3 : 1 }) }), {
+    seed: 1,
+    numRuns: LONG ? 30 : 1,
+    unbiased: true,
+  })
+  .map((scene, index) => ({ ...scene, bucket: `bucket-${index}`, user: `user-${index}` }));
+type Scene = (typeof SCENES)[number];
+
+function statementsOf({ rules, bucket }: Scene, wanted: string, Principal?: unknown): readonly object[] {
+  return rules
+    .filter(({ holder }) => holder === wanted)
+    .flatMap(({ Effect, actions, pattern, isConditional }) =>
+      actions.map((action) => {
+        const address = isConditional ? { IpAddress: { "aws:SourceIp": ADDRESSES[0] } } : undefined;
+        if (action !== "ListBucket") return { ...allow([action], [`${bucket}/${pattern}`], address), Effect, Principal };
+        const condition = pattern.startsWith("*") ? address : { ...address, StringLike: { "s3:prefix": pattern } };
+        return { ...allow([action], [bucket], condition), Effect, Principal };
+      }),
+    );
+}
+
+let served: SharedConsole;
+let root: Visitor;
+
+beforeAll(async () => {
+  served = await SharedConsole.start(LONG ? "secure" : "open");
+  await served.changeUsers(...SCENES.map((scene) => userWith(scene.user, ...statementsOf(scene, "user"))));
+  root = await served.signIn(ROOT_KEY.accessKey);
+}, 120_000);
+
+afterAll(() => served?.[Symbol.asyncDispose]());
+
+async function must(...call: Parameters<Visitor["call"]>) {
+  const { code, text, json } = await root.call(...call);
+  expect(code, text).toBe("OK");
+  return json;
+}
+
+async function isAccepted(who: string, address: string, method: string, path: string): Promise<boolean> {
+  const { endpoint } = served.s3.gateway;
+  const request = { host: new URL(endpoint).host, service: "s3", method, path };
+  const signed = who === EVERYBODY ? {} : sign(request, { accessKeyId: who, secretAccessKey: secretOf(who) }).headers;
+  const response = await fetch(endpoint + path, { method, headers: { ...signed, "x-forwarded-for": address } });
+  const text = await response.text();
+  if (!response.ok) expect(text).toContain("AccessDenied");
+  return response.ok;
+}
+
+/** For each key, what S3 has accepted from each of the addresses. */
+type Outcomes = ReadonlyMap<string, readonly Readonly<Record<Ability, boolean>>[]>;
+
+async function tryEverything(bucket: string, who: string): Promise<Outcomes> {
+  const outcomes = new Map(KEYS.map((key) => [key, [] as Record<Ability, boolean>[]]));
+  for (const address of ADDRESSES) {
+    const listed: string[] = [];
+    for (const prefix of FOLDERS)
+      if (await isAccepted(who, address, "GET", `/${bucket}?prefix=${encodeURIComponent(prefix)}`)) listed.push(prefix);
+    const tryKey = async (key: string): Promise<void> => {
+      const may = (method: string) => isAccepted(who, address, method, `/${bucket}/${key}`);
+      const one = { list: listed.some((prefix) => key.startsWith(prefix)), read: await may("GET"), delete: await may("DELETE"), write: await may("PUT") };
+      if (one.delete && !one.write) await served.s3.client.put(`/${bucket}/${key}`, Buffer.from("x"));
+      outcomes.get(key)?.push(one);
+    };
+    await Promise.all(KEYS.map(tryKey));
+  }
+  return outcomes;
+}
+
+function observed(outcomes: Outcomes, folder: string): Reach {
+  const all = [...outcomes].flatMap(([key, tried]) => (key.startsWith(folder) ? tried : []));
+  const extentOf = (ability: Ability) => (all.every((one) => one[ability]) ? "all" : all.some((one) => one[ability]) ? "some" : "none");
+  return Object.fromEntries(ABILITIES.map((ability) => [ability, extentOf(ability)])) as Reach;
+}
+
+/** The console does not notice that the conditions of two statements cancel out, or that a Deny leaves related actions. */
+function expectTrue({ rules }: Scene, said: Reach, real: Reach, what: string): void {
+  for (const ability of ABILITIES) {
+    const mayBeCautious = rules.some(({ Effect, isConditional }) => Effect === "Deny" && (isConditional || ability === "write"));
+    if (said[ability] !== "some" || !mayBeCautious) expect(said[ability], `${ability}: ${what}`).toBe(real[ability]);
+  }
+}
+
+async function act({ bucket: name, user }: Scene, { choice, folder }: Sample<typeof STEP>): Promise<void> {
+  const path = `/${name}/${folder}`;
+  if (choice === "read" || choice === "write") await must("POST grant", { kind: "user", name: user }, { path, level: choice });
+  else if (choice === "private") await must("POST change-bucket", { name, public: "none" });
+  else if (choice === "only reading") await must("POST change-bucket", { name, public: "read", exclusive: "" });
+  else await must("POST public", { path, public: "on" });
+  if (choice === "unpublish") await must("POST public", { path, public: "off" });
+}
+
+async function checkFolders(scene: Scene, stranger: Outcomes, member: Outcomes): Promise<void> {
+  const { bucket, user } = scene;
+  const regions = await must("GET public-regions", { path: `/${bucket}` });
+  expectTrue(scene, (await must("GET bucket", { name: bucket })).everybody, observed(stranger, ""), "the bucket's page");
+  for (const folder of FOLDERS) {
+    const path = `/${bucket}/${folder}`;
+    const rows: ReachRow[] = await must("GET reach", { path });
+    const { reach } = await must("GET public-access", { path });
+    expectTrue(scene, reach, observed(stranger, folder), `everybody in ${path}`);
+    expect([rows[0]?.reach, reachIn(regions, path)]).toEqual([reach, reach]);
+    expectTrue(scene, rows.find(({ name }) => name === user)?.reach ?? reach, observed(member, folder), `the user in ${path}`);
+  }
+}
+
+async function checkChoice({ bucket, user }: Scene, { choice, folder }: Sample<typeof STEP>, stranger: Outcomes, member: Outcomes) {
+  if (choice === "private") expect(observed(stranger, "")).toEqual(NO_REACH);
+  if (choice === "only reading") expect(exceedsReading(observed(stranger, ""))).toBe(false);
+  if (choice === "only reading" || choice === "publish") {
+    const { obstacle } = await must("GET public-access", { path: `/${bucket}/${folder}` });
+    expect(obstacle).toBe(observed(stranger, folder).read === "all" ? undefined : "a Deny in the bucket's policy limits it");
+  }
+  const grantees: GranteeAccess[] = await must("GET grants");
+  for (const { path, level, obstacle = "" } of grantees.find(({ name }) => name === user)?.grants ?? []) {
+    const real = observed(member, path.slice(bucket.length + 2));
+    const isTrue = (level === "write" ? Object.values(real) : [real.read, real.list]).every((extent) => extent === "all");
+    expect(obstacle).toMatch(isTrue ? /^$/ : /^a Deny/);
+  }
+}
+
+async function checkMove({ bucket, rules }: Scene, callers: Readonly<Record<string, Outcomes>>): Promise<void> {
+  const changes = await accessChanges(await audienceOf(served.s3.client, served.runtime), { from: `/${bucket}/a/`, to: `/${bucket}/b/` });
+  for (const [who, outcomes] of Object.entries(callers)) {
+    const { gains = NO_REACH, losses = NO_REACH, hasOtherConditions } = changes.find(({ name }) => name === who) ?? {};
+    for (const ability of ABILITIES) {
+      const isOnlyIn = (one: string, other: string): boolean =>
+        ENDINGS.some((end) => outcomes.get(one + end)?.some((may, at) => may[ability] && !outcomes.get(other + end)?.[at]?.[ability]));
+      for (const [said, isReal] of [[gains, isOnlyIn("b/", "a/")], [losses, isOnlyIn("a/", "b/")]] as const) {
+        if (isReal) expect(said[ability] !== "none" || hasOtherConditions, `${ability} of ${who}`).toBe(true);
+        else if (rules.every(({ Effect }) => Effect === "Allow")) expect(said[ability]).toBe("none");
+      }
+    }
+  }
+}
+
+test.each(SCENES)(
+  "the console, the doctor and the warning of a move agree with S3 about $bucket",
+  async (scene) => {
+    const { bucket, user, steps } = scene;
+    await served.buckets.create(bucket, "test");
+    await Promise.all(KEYS.map((key) => served.s3.client.put(`/${bucket}/${key}`, Buffer.from("x"))));
+    const Statement = [...statementsOf(scene, "everybody", EVERYBODY), ...statementsOf(scene, "named", { AWS: user })];
+    if (Statement.length > 0) await must("POST bucket-policy", { name: bucket }, { text: JSON.stringify({ Version: "2012-10-17", Statement }) });
+    for (const step of [undefined, ...steps]) {
+      if (step !== undefined) await act(scene, step);
+      const [stranger, member] = [await tryEverything(bucket, EVERYBODY), await tryEverything(bucket, user)];
+      await checkFolders(scene, stranger, member);
+      if (step !== undefined) await checkChoice(scene, step, stranger, member);
+      await checkMove(scene, { [EVERYBODY]: stranger, [user]: member });
+      const warned = (await publicWrites(served.s3.client, served.runtime)).find((one) => one.bucket === bucket);
+      const real = observed(stranger, "");
+      expectTrue(scene, warned?.reach ?? { ...real, write: "none", delete: "none" }, real, "the doctor");
+    }
+  },
+  120_000,
+);
