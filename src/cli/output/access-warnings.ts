@@ -1,5 +1,5 @@
 /** The warnings of commands that leave access different from what their user may expect. */
-import { within } from "../../host/supervisor/time-limit.ts";
+
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import type { Client } from "../../client/connect.ts";
 import { isExpected, messageOf, QdfsError } from "../../core/base/errors.ts";
@@ -12,6 +12,7 @@ import { type Audience, audienceOf } from "../../frontends/iam/bucket-access.ts"
 import { describeMove, type Move, publicAudience, UNCHECKED_USERS } from "../../frontends/iam/reach/audience.ts";
 import { obstacleAt, reachAt } from "../../frontends/iam/reach/places.ts";
 import { publicPlace, unlessDenied } from "../../frontends/iam/reach/public.ts";
+import { within } from "../../host/supervisor/time-limit.ts";
 import type { Output } from "./output.ts";
 
 /** A move needs only the DataNodes of its files, so it must not wait long for the servers that the check needs. */

@@ -31,11 +31,17 @@ const STEP = fc.record({
 type Sample<Kind> = Kind extends fc.Arbitrary<infer Value> ? Value : never;
 
 const SCENES = fc
-  .sample(fc.record({ rules: fc.array(RULE, { minLength: 2, maxLength: 6 }), steps: fc.array(STEP, { minLength: 1, maxLength: LONG ? 3 : 1 }) }), {
-    seed: 1,
-    numRuns: LONG ? 30 : 1,
-    unbiased: true,
-  })
+  .sample(
+    fc.record({
+      rules: fc.array(RULE, { minLength: 2, maxLength: 6 }),
+      steps: fc.array(STEP, { minLength: 1, maxLength: LONG ? 3 : 1 }),
+    }),
+    {
+      seed: 1,
+      numRuns: LONG ? 30 : 1,
+      unbiased: true,
+    },
+  )
   .map((scene, index) => ({ ...scene, bucket: `bucket-${index}`, user: `user-${index}` }));
 type Scene = (typeof SCENES)[number];
 
@@ -90,7 +96,12 @@ async function tryEverything(bucket: string, who: string): Promise<Outcomes> {
       if (await isAccepted(who, address, "GET", `/${bucket}?prefix=${encodeURIComponent(prefix)}`)) listed.push(prefix);
     const tryKey = async (key: string): Promise<void> => {
       const may = (method: string) => isAccepted(who, address, method, `/${bucket}/${key}`);
-      const one = { list: listed.some((prefix) => key.startsWith(prefix)), read: await may("GET"), delete: await may("DELETE"), write: await may("PUT") };
+      const one = {
+        list: listed.some((prefix) => key.startsWith(prefix)),
+        read: await may("GET"),
+        delete: await may("DELETE"),
+        write: await may("PUT"),
+      };
       if (one.delete && !one.write) await served.s3.client.put(`/${bucket}/${key}`, Buffer.from("x"));
       outcomes.get(key)?.push(one);
     };
@@ -101,7 +112,8 @@ async function tryEverything(bucket: string, who: string): Promise<Outcomes> {
 
 function observed(outcomes: Outcomes, folder: string): Reach {
   const all = [...outcomes].flatMap(([key, tried]) => (key.startsWith(folder) ? tried : []));
-  const extentOf = (ability: Ability) => (all.every((one) => one[ability]) ? "all" : all.some((one) => one[ability]) ? "some" : "none");
+  const extentOf = (ability: Ability) =>
+    all.every((one) => one[ability]) ? "all" : all.some((one) => one[ability]) ? "some" : "none";
   return Object.fromEntries(ABILITIES.map((ability) => [ability, extentOf(ability)])) as Reach;
 }
 
@@ -136,7 +148,12 @@ async function checkFolders(scene: Scene, stranger: Outcomes, member: Outcomes):
   }
 }
 
-async function checkChoice({ bucket, user }: Scene, { choice, folder }: Sample<typeof STEP>, stranger: Outcomes, member: Outcomes) {
+async function checkChoice(
+  { bucket, user }: Scene,
+  { choice, folder }: Sample<typeof STEP>,
+  stranger: Outcomes,
+  member: Outcomes,
+) {
   if (choice === "private") expect(observed(stranger, "")).toEqual(NO_REACH);
   if (choice === "only reading") expect(exceedsReading(observed(stranger, ""))).toBe(false);
   if (choice === "only reading" || choice === "publish") {
@@ -152,13 +169,21 @@ async function checkChoice({ bucket, user }: Scene, { choice, folder }: Sample<t
 }
 
 async function checkMove({ bucket, rules }: Scene, callers: Readonly<Record<string, Outcomes>>): Promise<void> {
-  const changes = await accessChanges(await audienceOf(served.s3.client, served.runtime), { from: `/${bucket}/a/`, to: `/${bucket}/b/` });
+  const changes = await accessChanges(await audienceOf(served.s3.client, served.runtime), {
+    from: `/${bucket}/a/`,
+    to: `/${bucket}/b/`,
+  });
   for (const [who, outcomes] of Object.entries(callers)) {
     const { gains = NO_REACH, losses = NO_REACH, hasOtherConditions } = changes.find(({ name }) => name === who) ?? {};
     for (const ability of ABILITIES) {
       const isOnlyIn = (one: string, other: string): boolean =>
-        ENDINGS.some((end) => outcomes.get(one + end)?.some((may, at) => may[ability] && !outcomes.get(other + end)?.[at]?.[ability]));
-      for (const [said, isReal] of [[gains, isOnlyIn("b/", "a/")], [losses, isOnlyIn("a/", "b/")]] as const) {
+        ENDINGS.some((end) =>
+          outcomes.get(one + end)?.some((may, at) => may[ability] && !outcomes.get(other + end)?.[at]?.[ability]),
+        );
+      for (const [said, isReal] of [
+        [gains, isOnlyIn("b/", "a/")],
+        [losses, isOnlyIn("a/", "b/")],
+      ] as const) {
         if (isReal) expect(said[ability] !== "none" || hasOtherConditions, `${ability} of ${who}`).toBe(true);
         else if (rules.every(({ Effect }) => Effect === "Allow")) expect(said[ability]).toBe("none");
       }
@@ -173,7 +198,8 @@ test.each(SCENES)(
     await served.buckets.create(bucket, "test");
     await Promise.all(KEYS.map((key) => served.s3.client.put(`/${bucket}/${key}`, Buffer.from("x"))));
     const Statement = [...statementsOf(scene, "everybody", EVERYBODY), ...statementsOf(scene, "named", { AWS: user })];
-    if (Statement.length > 0) await must("POST bucket-policy", { name: bucket }, { text: JSON.stringify({ Version: "2012-10-17", Statement }) });
+    if (Statement.length > 0)
+      await must("POST bucket-policy", { name: bucket }, { text: JSON.stringify({ Version: "2012-10-17", Statement }) });
     for (const step of [undefined, ...steps]) {
       if (step !== undefined) await act(scene, step);
       const [stranger, member] = [await tryEverything(bucket, EVERYBODY), await tryEverything(bucket, user)];

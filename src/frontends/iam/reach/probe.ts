@@ -19,7 +19,7 @@ const DELETIONS = ["DeleteObject", "DeleteObjectVersion", "PutLifecycleConfigura
 const NOT_OTHER_WRITES: readonly Action[] = [...DELETIONS, "PutObject", "CreateBucket", "BypassGovernanceRetention"];
 
 /** The first action is the ability itself. Each of the others gives a part of it. */
-export const ACTIONS_OF: Readonly<Record<Ability, readonly [Action, ...Action[]]>> = {
+const ACTIONS_OF: Readonly<Record<Ability, readonly [Action, ...Action[]]>> = {
   read: ["GetObject", "GetObjectVersion"],
   list: ["ListBucket", "ListBucketVersions", "ListenBucketNotification"],
   write: ["PutObject", ...ACTIONS.filter((action) => !isRead(action) && !NOT_OTHER_WRITES.includes(action))],

@@ -1,6 +1,7 @@
 /** The list of all buckets. */
 
 import { formatCount, formatRoundSize, formatSize } from "../../../../core/base/units.ts";
+import { publicLabel, type Reach, reachesAnything } from "../../../../core/views/reach.ts";
 import type { BucketSize } from "../../models/admin-model.ts";
 import type { Bucket } from "../../models/model.ts";
 import { NewBucket } from "../common/new-bucket.tsx";
@@ -9,8 +10,7 @@ import { routeOf } from "../common/routes.ts";
 import { ask, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
-
-const ACCESS: Readonly<Record<NonNullable<Bucket["public"]>, string>> = { none: "Private", read: "Public", custom: "Custom" };
+import { ReachBadge } from "../sharing/public.tsx";
 
 export function Buckets() {
   const { mayCreateBuckets } = useSession();
@@ -50,7 +50,7 @@ export function Buckets() {
             </tr>
           </thead>
           <tbody>
-            {buckets.map(({ name, public: access, versions, quotaBytes, createdAtMs, openedByAcls }) => {
+            {buckets.map(({ name, public: access, versions, quotaBytes, createdAtMs, everybody }) => {
               const { count, kept } = counts.get(name) ?? {};
               // A user that may list only some folders can see neither the bucket's size nor its settings.
               const isPartial = sizes.answer !== undefined && !counts.has(name);
@@ -65,9 +65,7 @@ export function Buckets() {
                   {showsKept && <td class="number wide">{kept ? formatSize(kept.oldVersionBytes) : missing}</td>}
                   {showsKept && <td class="number wide">{kept ? formatSize(kept.trashBytes) : missing}</td>}
                   <td class="number wide">{quotaBytes ? formatRoundSize(quotaBytes) : quotaBytes === null && "None"}</td>
-                  <td class={access === "none" ? undefined : "warning"}>
-                    {access && (openedByAcls && access === "custom" ? "Public by ACL" : ACCESS[access])}
-                  </td>
+                  <td class="access">{access && <PublicCell reach={everybody} />}</td>
                   <td class="wide">{versions && (versions === "on" ? "On" : "Off")}</td>
                   <td class="soft wide">{createdAtMs > 0 ? when(createdAtMs) : ""}</td>
                   <td class="wide">
@@ -83,4 +81,9 @@ export function Buckets() {
       ) : null}
     </>
   );
+}
+
+function PublicCell({ reach }: { readonly reach: Reach | undefined }) {
+  if (reach === undefined) return <>Unknown</>;
+  return reachesAnything(reach) ? <ReachBadge reach={reach} /> : publicLabel(reach);
 }

@@ -12,16 +12,16 @@ import { ReachTable } from "./reach-table.tsx";
 
 interface AccessButtonProps {
   readonly title: string;
-  readonly label?: string | undefined;
+  readonly kind?: "bare" | undefined;
   readonly children: ComponentChildren;
 }
 
-export function AccessButton({ title, label, children }: AccessButtonProps) {
+export function AccessButton({ title, kind, children }: AccessButtonProps) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <button type="button" aria-haspopup="dialog" aria-label={label ?? title} onClick={() => setOpen(true)}>
-        {label ?? "Access"}
+      <button type="button" aria-haspopup="dialog" class={kind} aria-label={title} onClick={() => setOpen(true)}>
+        Access
       </button>
       {isOpen && (
         <Dialog title={title} onClose={() => setOpen(false)}>
@@ -40,12 +40,12 @@ export function AccessButton({ title, label, children }: AccessButtonProps) {
 interface FolderAccessProps {
   readonly directory: string;
   readonly mayPublish: boolean;
-  readonly label?: string;
+  readonly kind?: "bare";
   readonly isDisabled?: boolean;
   readonly onChange?: () => void;
 }
 
-export function FolderAccess({ directory, mayPublish, label, isDisabled, onChange }: FolderAccessProps) {
+export function FolderAccess({ directory, mayPublish, kind, isDisabled, onChange }: FolderAccessProps) {
   const { isManager } = useSession();
   const regions = usePublicRegions();
   const [revision, setRevision] = useState(0);
@@ -63,7 +63,7 @@ export function FolderAccess({ directory, mayPublish, label, isDisabled, onChang
     onChange?.();
   };
   return (
-    <AccessButton title={`Access to ${directory.slice(1)}`} label={label}>
+    <AccessButton title={`Access to ${directory.slice(1)}`} kind={kind}>
       {mayPublish && <Everybody marker={marker} onChange={changed} />}
       {isManager && (
         <>

@@ -15,7 +15,7 @@ export function usePublicAccess(marker: string): QueryState<PublicAccess> {
   return useAnswer(marker, () => ask<PublicAccess>("public-access", { path: marker }));
 }
 
-export function PublicSummary({ marker, access }: { readonly marker: string; readonly access: PublicAccess }) {
+function PublicSummary({ marker, access }: { readonly marker: string; readonly access: PublicAccess }) {
   const { reach, sources, published, obstacle } = access;
   const others = published.filter((path) => path !== marker).map((path) => path.slice(1, -1));
   const more = others.length > NAMED_FOLDERS_MAX ? ["others"] : [];

@@ -14,7 +14,6 @@ import {
 } from "../../../../core/views/reach.ts";
 import type { Sharing } from "../../models/model.ts";
 import { isInBucket } from "../../models/places.ts";
-import type { Question } from "../common/form.tsx";
 import { Command } from "../common/parts.tsx";
 import { ask, type QueryState, useAnswer } from "../common/server.ts";
 import { rememberedEndpoint } from "./connect.tsx";
@@ -75,18 +74,4 @@ function Url({ name }: { readonly name: string }) {
   if (sharing === undefined) return null;
   const endpoint = rememberedEndpoint(sharing).get().replace(/\/$/, "");
   return <Command>{(endpoint || "S3_ENDPOINT") + name.split("/").map(encodeURIComponent).join("/")}</Command>;
-}
-
-export function publishingOf(folder: string): Question {
-  return {
-    title: `Make ${folder} public?`,
-    action: "Make public",
-    children: (
-      <p>
-        Anybody who can reach this server can then download its files without a key, including those that are added later. This
-        does not let them list or change the files.
-      </p>
-    ),
-    undo: "You can make it private again, but you cannot take back what has been downloaded.",
-  };
 }
