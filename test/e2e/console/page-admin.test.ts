@@ -134,8 +134,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await page.getByLabel("Status").selectOption("on");
     await press("Save");
     await told("Saved.");
-    await press("Edit Public access");
-    await page.getByLabel("Access", { exact: true }).selectOption("read");
+    await page.getByLabel("Public access", { exact: true }).selectOption("read");
     await press("Save");
     await press("Make public");
     await told("Saved.");

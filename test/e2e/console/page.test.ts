@@ -261,8 +261,7 @@ describe.if(BROWSER !== undefined)("the page", () => {
       await page.getByText("anna is not an admin").waitFor();
       await page.getByRole("link", { name: "Buckets" }).click();
       await page.getByRole("link", { name: "notes", exact: true }).click();
-      await page.getByRole("button", { name: "Edit Public access" }).click();
-      await page.getByLabel("Access", { exact: true }).selectOption("read");
+      await page.getByLabel("Public access", { exact: true }).selectOption("read");
       await page.getByRole("button", { name: "Save", exact: true }).click();
       await page.getByRole("button", { name: "Make public" }).click();
       await page.getByText("anna is a reader, and may not do this").waitFor();
@@ -341,13 +340,11 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       await page.getByRole("alert").getByText("is not a size").waitFor();
       await page.getByLabel("Largest size").fill("1234567 B");
       await save();
-      await press("Edit Public access");
-      await page.getByLabel("Access", { exact: true }).selectOption("read");
+      await page.getByLabel("Public access", { exact: true }).selectOption("read");
       await page.getByRole("button", { name: "Save", exact: true }).click();
       await page.getByRole("button", { name: "Make public" }).click();
       await page.getByText("Saved.").waitFor();
-      await press("Edit Public access");
-      await page.getByText("Anybody can download").waitFor();
+      await page.getByText("anybody can read all files").waitFor();
       await expectUsable();
       const name = "<img src=x> (1)+é.txt";
       const target = `/photos/${encodeURIComponent(name)}`;
@@ -355,8 +352,10 @@ describe.if(BROWSER !== undefined)("the page of one machine", () => {
       const anonymous = async () => (await fetch(s3.gateway.endpoint + target)).status;
       await until(async () => (await anonymous()) === 200, "the bucket is public");
 
-      await page.getByLabel("Access", { exact: true }).selectOption("none");
-      await save();
+      await page.getByLabel("Public access", { exact: true }).selectOption("none");
+      await press("Save");
+      await press("Make private");
+      await page.getByText("require a key").waitFor();
       await press("Edit Quota");
       await press("Save");
       await press("Edit Versioning");
