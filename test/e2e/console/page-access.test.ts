@@ -44,7 +44,8 @@ test.if(LONG && BROWSER !== undefined)(
     await page.getByText("team/plans/2030").waitFor();
     await inspect(page);
 
-    await go("files/team/press%20kit");
+    await go("files/team");
+    await page.getByRole("checkbox", { name: "press kit" }).check();
     await press("Access to team/press kit");
     await page.getByLabel("Permission").selectOption("write");
     await press("Give access");
@@ -52,8 +53,17 @@ test.if(LONG && BROWSER !== undefined)(
     await press("Make public team/press kit");
     await press("Make public");
     await page.getByRole("button", { name: "Make private" }).waitFor();
+    await page.getByRole("row", { name: /^Everybody.* Yes No No No$/ }).waitFor();
     await inspect(page);
     await press("Close");
+    await press("Rename");
+    await page.getByLabel("New name").fill("media");
+    await page.keyboard.press("Enter");
+    await page.getByText('The user "anna" will lose').waitFor();
+    await inspect(page);
+    for (const name of ["This changes", "Rename the folder"])
+      await page.getByRole("dialog", { name }).getByText("Cancel").click();
+    await go("files/team/press%20kit");
     const row = page.getByRole("row", { name: LONG_NAME });
     const [badge, size] = [await row.locator(".badge").boundingBox(), await row.locator(".number").boundingBox()];
     expect(badge && badge.x + badge.width).toBeLessThan(size?.x ?? 0);
@@ -61,6 +71,15 @@ test.if(LONG && BROWSER !== undefined)(
     const url = await page.locator(".public-url code", { hasText: "logo" }).innerText();
     expect(await (await fetch(url)).text()).toBe("hello");
     await inspect(page);
+    await served.s3.client.put("/team/news.txt", Buffer.from("news"));
+    await go("files/team");
+    await page.getByRole("checkbox", { name: "news.txt" }).check();
+    expect(await page.getByRole("button", { name: "Access", exact: true }).isDisabled()).toBe(true);
+    await press("Move");
+    await page.getByLabel("Destination folder").fill("/team/press kit");
+    await page.keyboard.press("Enter");
+    await press("Move anyway");
+    await page.getByText("moved to /team/press kit").waitFor();
     await go("files/");
     await page.getByText("Partly public").waitFor();
 

@@ -166,7 +166,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await press("Save policy");
     await confirm("is not kept", "Replace");
     await told("The policy is saved");
-    await page.getByText(/^Custom/).waitFor();
+    await page.getByText("anybody can read in some cases").waitFor();
     expect(await setting("policy")).toContain("site/www/*");
     await expectUsable("bucket");
     expect(await page.evaluate(() => document.querySelector(".cards")?.getBoundingClientRect().bottom)).toBeLessThan(800);
