@@ -2,7 +2,7 @@
 
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import type { Client } from "../../client/connect.ts";
-import { isExpected, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, isExpected, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
@@ -20,7 +20,8 @@ const CHECK_MS_MAX = 5_000;
 
 /** Warns if everybody may do more, or less, than read the objects of a bucket that was just made public. */
 export async function warnUnlessOnlyReadable(client: Client, output: Output, bucket: string): Promise<void> {
-  const place = await publicPlace(client, realRuntime("quiet"), bucket);
+  const place = await publicPlace(client, realRuntime("quiet"), bucket).catch(ignoreFailure);
+  if (place === undefined) return output.warning("could not check what else the policy allows without a key", { bucket });
   const [everybody, obstacle] = [await reachAt(place, undefined), await obstacleAt(place, undefined, ["read"])];
   if (obstacle !== undefined) output.warning(`public reading is on, but ${obstacle}`, { bucket, everybody });
   if (!exceedsReading(everybody)) return;

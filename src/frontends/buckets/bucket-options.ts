@@ -83,7 +83,8 @@ export async function applyOptions(buckets: Buckets, name: string, options: Buck
   const { publicRead, ignoresAcls, isVersioned, hasTrash, quotaBytes } = options;
   if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);
   if (isVersioned !== undefined) await buckets.setVersioning(name, isVersioned, by);
-  if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by, options.isExclusive);
+  if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
+  if (publicRead && options.isExclusive) await buckets.change(name, () => ({ publicGrants: undefined }), by);
   if (ignoresAcls !== undefined) await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, ignoresAcls), by);
   if (quotaBytes !== undefined) await buckets.change(name, () => withQuota(quotaBytes ?? undefined), by);
 }

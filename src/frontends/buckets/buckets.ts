@@ -275,14 +275,13 @@ export class Buckets {
   }
 
   /**
-   * Turns public read on or off. Turning it off, or `isExclusive`, revokes all anonymous access that the policy and ACLs grant.
+   * Turns public read on or off. Turning it off also revokes all anonymous access that the policy and ACLs grant.
    * @throws BucketError NoSuchBucket; AccessDenied: the public access block forbids it
    */
-  async setPublicRead(name: string, publicRead: boolean, by: string, isExclusive = false): Promise<void> {
+  async setPublicRead(name: string, publicRead: boolean, by: string): Promise<void> {
     const changed: Change = ({ publicAccessBlock: block }) => {
       if (!publicRead) return { publicRead, publicGrants: undefined };
-      if (!block?.blockPublicPolicy && !block?.restrictPublicBuckets)
-        return { publicRead, ...(isExclusive && { publicGrants: undefined }) };
+      if (!block?.blockPublicPolicy && !block?.restrictPublicBuckets) return { publicRead };
       throw new BucketError("AccessDenied", "The public access block of the bucket forbids this. An S3 client can delete it.");
     };
     await this.change(name, changed, by);

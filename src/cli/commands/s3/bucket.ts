@@ -32,7 +32,8 @@ import { BucketAtCommand } from "./bucket-at.ts";
 const SETTINGS_HELP = `
   With --public read, anybody who can reach a gateway can read the objects without an access key. Listing them still needs one.
   A URL that ends with a slash returns the index.html there, so a bucket can host a static website. --public none also removes
-  anonymous access that a policy or an ACL grants, which the list shows as custom.
+  anonymous access that a policy or an ACL grants, which the list shows as custom. --public read keeps such access, and warns
+  if it lets anybody list or change objects.
 
   With --public-acls ignore, the bucket accepts public ACLs, but neither new nor existing ones make anything public. Buckets
   that come from MinIO start with this setting. With --public-acls honor, such ACLs take effect, also for users from MinIO.
@@ -100,6 +101,7 @@ abstract class BucketSettingsCommand extends BucketCommand {
     for (const step of hasTrash === false ? steps.toReversed() : steps) await step();
     // To MinIO, 0 means no quota.
     if (options.quotaBytes === 0) output.notice("with a quota of 0, the bucket cannot grow. For no quota, write --quota off");
+    if (options.publicRead) await (await import("../../output/access-warnings.ts")).warnUnlessOnlyReadable(client, output, name);
     if (hasTrash === false) await emptyTrash(client, output, name);
     list(output, [rowOf({ ...(await buckets.requireCurrent(name)), name }, client.timeMs())]);
   }

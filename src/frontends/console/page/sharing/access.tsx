@@ -64,15 +64,19 @@ export function FolderAccess({ directory, mayPublish, kind, isDisabled, onChange
   };
   return (
     <AccessButton title={`Access to ${directory.slice(1)}`} kind={kind}>
-      {mayPublish && <Everybody marker={marker} onChange={changed} />}
-      {isManager && (
-        <>
-          <h3>Who can reach this</h3>
-          <ReachTable marker={marker} revision={revision} />
-          <h3>Give access</h3>
-          <Grants of={marker} onChange={changed} />
-        </>
-      )}
+      <div class="access-columns">
+        <div>
+          {mayPublish && <Everybody marker={marker} onChange={changed} />}
+          {isManager && <h3>Users, groups and keys</h3>}
+          {isManager && <Grants of={marker} onChange={changed} />}
+        </div>
+        {isManager && (
+          <div>
+            <h3>Who can reach this</h3>
+            <ReachTable marker={marker} revision={revision} />
+          </div>
+        )}
+      </div>
     </AccessButton>
   );
 }

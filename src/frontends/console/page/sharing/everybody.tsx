@@ -63,7 +63,7 @@ export function publishBucket(name: string, reach: Reach): PublicChoice {
   return {
     ...publishing(name, `At present, anybody can ${beyondReading(reach)}. That ends.`),
     title: `Make ${name} public for reading only?`,
-    action: "Allow only reading",
+    action: reach.read === "all" ? "Allow only reading" : "Make public",
     undo: NO_WAY_BACK,
     save: () => post("change-bucket", { ...query, exclusive: "" }),
   };

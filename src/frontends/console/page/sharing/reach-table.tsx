@@ -24,37 +24,35 @@ export function ReachTable({ marker, revision }: { readonly marker: string; read
   if (rows === undefined) return <p class="soft">Checking all policies …</p>;
   return (
     <>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long table */}
-      <section class="reach" aria-label="Who can reach this" tabIndex={0}>
-        <table>
-          <thead>
-            <tr>
-              <th>Who</th>
-              {ABILITIES.map((ability) => (
-                <th key={ability}>{COLUMNS[ability]}</th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {rows.map((row) => {
-              const [name, about] = titlesOf(row);
-              return (
-                <tr key={`${row.kind} ${name}`}>
-                  <td>
-                    {name}
-                    <small>{about}</small>
+      <table class="reach">
+        <thead>
+          <tr>
+            <th>Who</th>
+            {ABILITIES.map((ability) => (
+              <th key={ability}>{COLUMNS[ability]}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => {
+            const [name, about] = titlesOf(row);
+            return (
+              <tr key={`${row.kind} ${name}`}>
+                <td>
+                  {name}
+                  <small>{about}</small>
+                </td>
+                {ABILITIES.map((one) => (
+                  <td key={one} class={row.reach[one] === "none" ? "soft" : undefined}>
+                    {CELLS[row.reach[one]]}
                   </td>
-                  {ABILITIES.map((one) => (
-                    <td key={one} class={row.reach[one] === "none" ? "soft" : undefined}>
-                      {CELLS[row.reach[one]]}
-                    </td>
-                  ))}
-                </tr>
-              );
-            })}
-          </tbody>
-        </table>
-      </section>
+                ))}
+              </tr>
+            );
+          })}
+        </tbody>
+      </table>
+
       <small class="soft">
         Whoever is not listed has the access of everybody.
         {rows.some(({ reach }) => Object.values(reach).includes("some")) &&
