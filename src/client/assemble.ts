@@ -6,6 +6,7 @@ import type { DownloadPorts } from "./chunks/download.ts";
 import { transferLimits } from "./chunks/transfer-limits.ts";
 import { Client, type ClientPorts } from "./client.ts";
 import { BadCopyReports } from "./cluster/bad-copy-reports.ts";
+import type { CacheGroup } from "./cluster/cache-group.ts";
 import { ControlServers } from "./cluster/control-servers.ts";
 import type { MapCache } from "./cluster/map-cache.ts";
 import { MapHolder } from "./cluster/map-holder.ts";
@@ -38,6 +39,8 @@ export interface Assembly extends Connections {
   readonly openSpill?: OpenSpill | undefined;
   /** If set, all chunks are read through this cache. The caller is responsible for closing it. */
   readonly chunkCache?: ChunkCache | undefined;
+  /** Only gateways have one. */
+  readonly cacheGroup?: CacheGroup | undefined;
   /** See ConnectOptions. */
   readonly traceparent?: (() => string | undefined) | undefined;
   /** Opens connections with which a gateway acts on behalf of the owner of an S3 key. Only in a secure cluster. */
@@ -67,7 +70,8 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     const badCopies = new BadCopyReports(runtime, peers);
     const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs ?? retryTimeoutMs);
     const chunkCache = assembly.chunkCache && new CallerCache(assembly.chunkCache, holder, spokenFor);
-    return { holder, peers, router, counter, runtime, stores, limits, badCopies, chunkCache, superNodes, traceparent, close };
+    const shared = { holder, counter, runtime, limits, traceparent, cacheGroup: assembly.cacheGroup };
+    return { ...shared, peers, router, stores, badCopies, chunkCache, superNodes, close };
   };
   const own = portsOver(assembly, servers);
   const others = new Set<ClientPorts>();

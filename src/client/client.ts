@@ -61,6 +61,7 @@ import { serverMetrics } from "./admin/server-metrics.ts";
 import type { SuperNodeRemoval } from "./admin-types.ts";
 import { checkedOptions } from "./check-options.ts";
 import { type ChunkRead, readChunk } from "./chunks/download.ts";
+import { type CacheGroup, dropCachedSettings } from "./cluster/cache-group.ts";
 import type { AnswerObserver } from "./cluster/peers.ts";
 import type { SuperNodes } from "./cluster/super-node.ts";
 import { amend, setAttributes } from "./files/amend.ts";
@@ -613,6 +614,15 @@ export class Client implements FileClient {
   /** Resumes expiry after an automatic restore from a backup. Returns false if there was none. Only for admins. */
   async confirmRestore(): Promise<boolean> {
     return await confirmRestore(this.#ports);
+  }
+
+  get cacheGroup(): CacheGroup | undefined {
+    return this.#assembled.cacheGroup;
+  }
+
+  /** Returns true if all cached settings in the cluster have been dropped. Otherwise they expire within a second (P64). */
+  async dropCachedSettings(): Promise<boolean> {
+    return await dropCachedSettings(this.cacheGroup, this.map, this.#ports.peers);
   }
 
   /** The present time by the clocks of the DataNodes. */

@@ -29,7 +29,7 @@ export const DEFAULT_ADDRESS = "127.0.0.1:7000";
 
 /** Options that are not part of the npm package. */
 type InternalOptions = Partial<
-  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache">
+  Pick<Assembly, "runtime" | "retryTimeoutMs" | "soleReplicaTimeoutMs" | "openSpill" | "chunkCache" | "cacheGroup">
 > & {
   /** The credentials of a server, which has no token. */
   readonly credentials?: Credentials | undefined;
@@ -75,6 +75,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}): P
     soleReplicaTimeoutMs: options.soleReplicaTimeoutMs,
     openSpill: options.openSpill,
     chunkCache: options.chunkCache,
+    cacheGroup: options.cacheGroup,
     traceparent: options.traceparent,
     ...connectionsWith(runtime, credentials, clusterId, findFiles),
     onBehalfOf: credentials && ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, findFiles)),

@@ -208,6 +208,8 @@ function withBackgroundWork(below: ReturnType<typeof withRegisters>) {
 /** The parts that answer requests, run periodic work, and start and end the node. */
 function withServices(node: ReturnType<typeof withBackgroundWork>) {
   const { runtime, store, replica, diskId, maps, witness, repairs, onFatal } = node;
+  // An earlier process may have served settings that are still cached (P64).
+  if (node.joined.number !== 0) node.coordinator.buckets.readers.note();
   const maintenance = new Maintenance(node);
   const dispatcher = new Dispatcher({
     ...node,

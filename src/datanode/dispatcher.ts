@@ -3,7 +3,7 @@
 import { changeIn, fieldOf, kindOf, type RequestField } from "../core/access/table.ts";
 import { AssertionFailed, assert, messageOf, QdfsError } from "../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../core/base/ids.ts";
-import { checkedName, isWritableWhenFull } from "../core/base/register-name.ts";
+import { checkedName, isCachedAsSettings, isWritableWhenFull } from "../core/base/register-name.ts";
 import { checkedTraceparent } from "../core/base/trace-context.ts";
 import { chunkPartitionOf } from "../core/cluster/map/map.ts";
 import { isBehind } from "../core/cluster/map/stale.ts";
@@ -234,6 +234,7 @@ export class Dispatcher {
         admit: (read, body) => {
           checkConfiguration(read, body);
           load.count();
+          if (isCachedAsSettings(read.path)) coordinator.buckets.readers.note(read.cacheGroup);
           // Count a strong read once: only one of its R requests asks for more than the ballot.
           if (read.want !== Want.BALLOT && !read.age) this.reads += 1;
           if (read.want === Want.CONTENT) parts.garbage.reclaims.noteRead(read.path, read.version);
@@ -327,6 +328,7 @@ export class Dispatcher {
           this.#answerLater(parts.garbage.reclaims.answer(reclaim), (reclaimed) => reply({ reclaimed }), reply);
         },
       },
+      uncache: { run: ({ cacheGroup }, reply) => reply({ uncached: { exclusive: coordinator.buckets.uncache(cacheGroup) } }) },
       release: {
         run: (release, reply) => {
           checkRelease(release);

@@ -5,12 +5,13 @@ import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { News, Sibling, Siblings } from "../../frontends/s3/gateway/siblings.ts";
 import { serveS3 } from "../../frontends/s3/serve.ts";
 import { takeSignals } from "../process/signals.ts";
-import { GatewayLink, lastingKeyOf, type Message, type Start } from "./gateway-link.ts";
+import { DROPPED, GatewayLink, lastingKeyOf, type Message, type Start } from "./gateway-link.ts";
 import { type LogFlags, serverRuntime } from "./server-runtime.ts";
 import { ORPHAN_DRAIN_MS } from "./serving.ts";
 
 /** How long to wait for the sum of all metrics. It includes the time for which the first gateway waits for the others. */
 const METRICS_MS = 5_000;
+const ENROL_MS = 10_000;
 
 /** Serves until SIGTERM, or until the parent process ends. @throws QdfsError as serveS3 */
 export async function serveAsChild(flags: LogFlags): Promise<Exit> {
@@ -19,10 +20,12 @@ export async function serveAsChild(flags: LogFlags): Promise<Exit> {
   /** The news that came before the gateway could hear them. */
   const early = new Map<string, News>();
   let own: Sibling | undefined;
-  const answer = (message: Message): string | undefined => {
+  const answer = async (message: Message): Promise<string | undefined> => {
+    // Before a gateway joins, it has not served a request, so it has cached nothing.
+    if (message.kind === "dropCaches") return own === undefined || (await own.dropCaches()) ? DROPPED : undefined;
     if (message.kind === "metrics") return own?.metrics();
     if (message.kind === "start") started.resolve(message);
-    else if (message.kind !== "ready" && message.kind !== "ping") hear(message);
+    else if (message.kind !== "ready" && message.kind !== "ping" && message.kind !== "enrol") hear(message);
     return undefined;
   };
   const hear = (news: News): void => {
@@ -42,11 +45,14 @@ export async function serveAsChild(flags: LogFlags): Promise<Exit> {
     .on("close", orphaned);
 
   const [{ options, count, number }, runtime] = await Promise.all([started.promise, serverRuntime(flags, "s3")]);
+  const cacheGroupId = await link.call({ kind: "enrol" }, ENROL_MS);
   const tls = early.get("certificate");
   const siblings: Siblings = {
     count,
     number,
     certificate: tls?.kind === "certificate" ? tls.certificate : undefined,
+    cacheGroupId,
+    dropCaches: async () => (await link.call({ kind: "dropCaches" }, SETTINGS_KNOWN_MS)) === DROPPED,
     join: (gateway) => {
       own = gateway;
       for (const news of early.values()) gateway.hear(news);

@@ -15,7 +15,7 @@ import { PARENT_ENV, type ParentKind } from "../../host/supervisor/child-protoco
 import { ALLOCATOR_ENV, programArguments } from "../../host/supervisor/own-program.ts";
 import { RestartLoop, type RestartPolicy } from "../../host/supervisor/restart-loop.ts";
 import { runningExecutable } from "../../host/supervisor/running-executable.ts";
-import { GatewayLink, lastingKeyOf, type Message, type SharedOptions } from "./gateway-link.ts";
+import { DROPPED, GatewayLink, lastingKeyOf, type Message, type SharedOptions } from "./gateway-link.ts";
 
 const RESTARTS: RestartPolicy = { pauseMs: 250, pauseMsMax: 30_000, steadyMs: 10_000 };
 /** A child that is not listening after this long is killed, and started again. */
@@ -38,7 +38,7 @@ export interface GroupOptions {
 /** As serveS3, with further gateways. One that fails to start is reported and retried, while the others serve. */
 export async function serveGateways(options: S3Options, groupOptions?: GroupOptions): Promise<S3Server> {
   if (groupOptions === undefined || groupOptions.count === 1) return await serveS3(options);
-  const group = new GatewayGroup(groupOptions);
+  const group = new GatewayGroup(groupOptions, options.runtime.random.hex(32));
   const first = await serveS3({ ...options, siblings: group });
   // Only the first gateway stores a key. The others read the keys from the cluster.
   const { runtime: _, key: __, ...shared } = options;
@@ -56,11 +56,14 @@ interface Member {
   readonly link: GatewayLink;
   /** The metrics that it reported last. */
   metrics: string;
+  /** Whether it was given the ID of the cache group. Changes do not wait for a child that is still loading. */
+  isEnrolled: boolean;
 }
 
 class GatewayGroup implements Siblings {
   readonly count: number;
   readonly number = 1;
+  readonly cacheGroupId: string;
   readonly #options: GroupOptions;
   readonly #members = new Set<Member>();
   readonly #restarts: RestartLoop[] = [];
@@ -71,7 +74,8 @@ class GatewayGroup implements Siblings {
   #retiredMetrics = "";
   #deaths = 0;
 
-  constructor(options: GroupOptions) {
+  constructor(options: GroupOptions, cacheGroupId: string) {
+    this.cacheGroupId = cacheGroupId;
     this.#options = options;
     this.count = options.count;
   }
@@ -82,6 +86,12 @@ class GatewayGroup implements Siblings {
 
   tell(news: News): Promise<void> {
     return this.#tellChildren(news);
+  }
+
+  async dropCaches(except?: Member): Promise<boolean> {
+    const others = [...this.#members].filter((member) => member.isEnrolled && member !== except);
+    const answers = await Promise.all(others.map(({ link }) => link.call({ kind: "dropCaches" }, SETTINGS_KNOWN_MS)));
+    return answers.every((answer) => answer === DROPPED);
   }
 
   async metrics(): Promise<string> {
@@ -149,13 +159,19 @@ class GatewayGroup implements Siblings {
     });
     const answer = async (message: Message): Promise<string | undefined> => {
       if (message.kind === "metrics") return await this.metrics();
+      if (message.kind === "dropCaches")
+        return (await Promise.all([this.#own?.dropCaches(), this.dropCaches(member)])).every(Boolean) ? DROPPED : undefined;
+      if (message.kind === "enrol") {
+        member.isEnrolled = true;
+        return this.cacheGroupId;
+      }
       if (message.kind === "ready") ready.resolve(undefined);
       else if (message.kind === "accessLog" || message.kind === "source") this.#own?.hear(message);
       else if (message.kind !== "start" && message.kind !== "ping") await this.#relay(message, member);
       return undefined;
     };
     const link = new GatewayLink((line) => child.tell(line), answer);
-    const member: Member = { child, link, metrics: "" };
+    const member: Member = { child, link, metrics: "", isEnrolled: false };
     this.#members.add(member);
     for (const news of this.#lasting.values()) void link.call(news, 0);
     void link.call({ kind: "start", options, count, number }, 0);

@@ -20,12 +20,18 @@ export interface Start {
 export type Message =
   | News
   | Start
+  /** The child joins the cache group (P64). The answer is the group's ID. */
+  | { readonly kind: "enrol" }
+  /** A child drops its own caches, and the first gateway those of all but the sender. The answer DROPPED confirms it. */
+  | { readonly kind: "dropCaches" }
   /** The child is listening. */
   | { readonly kind: "ready" }
   /** The answer shows that the child does not hang. */
   | { readonly kind: "ping" }
   /** A child answers with its own metrics, and the first gateway with those of all. */
   | { readonly kind: "metrics" };
+
+export const DROPPED = "dropped";
 
 type Answer = string | undefined;
 type Line = { readonly id: number; readonly message: Message } | { readonly id: number; readonly answer: Answer };

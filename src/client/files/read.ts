@@ -1,7 +1,9 @@
 /** Reads heads and inline content: strong (P11) or eventual. */
+
 import { checksumOf } from "../../core/base/checksum.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
+import { isCachedAsSettings } from "../../core/base/register-name.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -22,6 +24,7 @@ import {
 } from "../../core/wire/messages.ts";
 import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
+import type { CacheGroup } from "../cluster/cache-group.ts";
 import { askReplicas, waitBeforeRetry } from "../cluster/fresh-map.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
@@ -33,6 +36,7 @@ export interface ReadPorts {
   readonly router: Router;
   readonly runtime: Runtime;
   readonly badCopies: BadCopyReports;
+  readonly cacheGroup?: CacheGroup | undefined;
 }
 
 export interface ReadRequest {
@@ -259,10 +263,12 @@ function observed(
   request: ReadRequest,
   node: NodeNumber,
   configuration: Configuration,
-  body: RequestBody,
+  asked: RequestBody,
   timeoutMs: number,
 ): Promise<AnswerBody> {
-  const { onAnswer } = request;
+  const { onAnswer, path } = request;
+  const cacheGroup = ports.cacheGroup?.id;
+  const body = cacheGroup && asked.read && isCachedAsSettings(path) ? { read: { ...asked.read, cacheGroup } } : asked;
   if (onAnswer === undefined) return ports.peers.call(node, configuration, body, timeoutMs);
   return told(ports, onAnswer, node, configuration, body, timeoutMs);
 }

@@ -50,6 +50,7 @@ const REQUESTS = {
   remember: DATANODES,
   release: [...WRITERS, ...DATANODES], // it never frees a chunk that a version names (P22)
   reclaim: DATANODES,
+  uncache: [...WRITERS, "gateway"],
   vouch: READERS, // of shards whose names they know
   needs: DATANODES,
   recheck: DATANODES,

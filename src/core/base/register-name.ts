@@ -92,6 +92,15 @@ export function isWritableWhenFull(name: Path): boolean {
   return isBucket(name) || isWebhook(name) || name === ACCESS_KEYS || name === USERS;
 }
 
+/**
+ * Whether a reader may cache what it learns from this register as settings (P64). A top-level marker shows that a bucket exists.
+ * Gateways read the file `/users` to learn whether the store level allows users yet.
+ */
+export function isCachedAsSettings(name: Path): boolean {
+  if (isInternalName(name)) return name === USERS || isBucket(name);
+  return name.indexOf("/", 1) === name.length - 1 || name === `/${USERS}`;
+}
+
 /** The register of a bucket's policy. `directory`: the bucket's directory. */
 export function policyName(directory: Path): Path {
   return `policy ${directory}`;

@@ -268,6 +268,7 @@ export interface RequestBody {
   readonly record?: RecordStripe | null;
   readonly inspect?: Inspect | null;
   readonly reclaim?: Reclaim | null;
+  readonly uncache?: Uncache | null;
   /**
    * Where the request belongs in a trace: a `traceparent` (W3C Trace Context). Only sent with traced operations. Callers may send
    * anything.
@@ -324,6 +325,18 @@ export interface Read {
   readonly version: number;
   /** the answer must say how old it may be */
   readonly age?: boolean;
+  /** with a read of settings: the gateways that drop their caches together (P64) */
+  readonly cacheGroup?: string;
+}
+
+/** The receiver drops the settings of buckets that it has cached (P64). */
+export interface Uncache {
+  readonly cacheGroup: string;
+}
+
+export interface Uncached {
+  /** nobody outside that cache group can have cached settings, policies or users */
+  readonly exclusive: boolean;
 }
 
 /** Returns the inline bytes of the version that operation `random` created. */
@@ -847,6 +860,7 @@ export interface AnswerBody {
   readonly blocks?: Blocks | null;
   readonly inspected?: Inspected | null;
   readonly reclaimed?: Reclaimed | null;
+  readonly uncached?: Uncached | null;
 }
 
 export interface Answer extends AnswerBody {
@@ -3000,6 +3014,8 @@ export interface Messages {
   readonly Prepare: Prepare;
   readonly Accept: Accept;
   readonly Read: Read;
+  readonly Uncache: Uncache;
+  readonly Uncached: Uncached;
   readonly Fetch: Fetch;
   readonly Precondition: Precondition;
   readonly Mutate: Mutate;

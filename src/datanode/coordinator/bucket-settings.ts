@@ -1,7 +1,7 @@
 /**
  * What DataNodes need from a bucket's settings: when it had versioning (cluster/versioning.ts), whether it has a trash, and its
  * lifecycle rules. A coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes the
- * settings waits that long before answering.
+ * settings waits that long before answering, or has the cache dropped (P64).
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
@@ -20,6 +20,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { isInline, isLive } from "../../core/register/head.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ContentSource } from "./content-source.ts";
+import { SettingsReaders } from "./settings-readers.ts";
 import type { Settler } from "./settler.ts";
 
 const BUCKETS_KNOWN_MAX = 10_000;
@@ -27,6 +28,8 @@ const BUCKETS_KNOWN_MAX = 10_000;
 const TIMEOUT_MS = 250;
 /** When a change has assumed that a bucket has a trash, the settings are read after this delay to verify that. */
 const CHECK_MS = 10_000;
+/** How often the settings are read if the cache is dropped during each read. */
+const LOOKS_MAX = 10;
 
 export interface Settings {
   /** When every version is kept, either by versioning or by `--keep`. */
@@ -48,6 +51,7 @@ interface Known {
 }
 
 export class BucketSettings {
+  readonly readers: SettingsReaders;
   readonly #settler: Settler;
   readonly #maps: AdoptedMap;
   readonly #contents: ContentSource;
@@ -59,6 +63,8 @@ export class BucketSettings {
   readonly #withoutTrash = new Set<Path>();
   /** Buckets for which a background check of the settings is scheduled. */
   readonly #unchecked = new Set<Path>();
+  /** Counts the calls of `uncache`. */
+  #generation = 0;
   #onUnchecked: (delayMs: number, check: () => Promise<void>) => void = () => undefined;
   #onNoTrash: (bucket: Path) => void = () => undefined;
 
@@ -74,6 +80,18 @@ export class BucketSettings {
     this.#contents = contents;
     this.#runtime = runtime;
     this.#passedMs = passedMs;
+    this.readers = new SettingsReaders(runtime.clock);
+    // Other DataNodes have caches and readers of their own.
+    maps.watch((_, before) => {
+      if (before.nodes.length > 1) this.readers.note();
+    });
+  }
+
+  /** Drops the cache, including reads in flight. Returns true if nobody outside `group` can have cached settings (P64). */
+  uncache(group: string): boolean {
+    this.#generation += 1;
+    this.#known.clear();
+    return this.#maps.map.nodes.length === 1 && this.readers.areAllOf(group);
   }
 
   /** The cached settings of the file's bucket. Undefined if they are not cached, so that the caller must read them with `of`. */
@@ -128,6 +146,7 @@ export class BucketSettings {
    * @throws QdfsError QUORUM_UNAVAILABLE, CORRUPT …
    */
   async require(bucket: Path): Promise<Settings> {
+    this.readers.note(); // a purge goes on with what it has read
     return (await this.of(markerOf(bucket))) ?? (await this.#read(bucketName(bucket), OPERATION_BUDGET_MS));
   }
 
@@ -136,9 +155,9 @@ export class BucketSettings {
     return known !== undefined && this.#runtime.clock.monotonicMs() < known.untilMs ? known : undefined;
   }
 
-  async #look(bucket: Path): Promise<void> {
+  async #look(bucket: Path, triesLeft = LOOKS_MAX): Promise<void> {
     const { clock, log } = this.#runtime;
-    const beganMs = clock.monotonicMs();
+    const [beganMs, generation] = [clock.monotonicMs(), this.#generation];
     let [settings, sinceMs]: [Settings | undefined, number] = [undefined, beganMs];
     try {
       settings = await this.#read(bucketName(bucket), QUORUM_TIMEOUT_MS);
@@ -147,6 +166,7 @@ export class BucketSettings {
       log.debug("the settings of a bucket cannot be read now", { bucket, why: messageOf(error) });
       sinceMs = clock.monotonicMs();
     }
+    if (generation !== this.#generation) return triesLeft > 1 ? await this.#look(bucket, triesLeft - 1) : undefined;
     this.#known.set(bucket, { settings, untilMs: sinceMs + SETTINGS_KNOWN_MS });
     if (settings?.hasNoTrash === false) this.#withoutTrash.delete(bucket);
     if (settings?.hasNoTrash !== true || this.#withoutTrash.has(bucket)) return;

@@ -9,10 +9,11 @@
  *
  * Gateways cache for a second that a bucket exists, so by the third rule a put could recreate one that was just deleted. Two
  * checks prevent that. A writer checks again after its write, and undoes the write if the bucket is gone. The client that deletes
- * a bucket checks again after that second, and restores the bucket if something has been written.
+ * a bucket checks again when no cache has it any more (P64), and restores the bucket if something has been written.
  */
 
 import type { Client } from "../../client/client.ts";
+import { untilUncached } from "../../client/cluster/cache-group.ts";
 import type { NamesOptions, VersionId } from "../../client/objects.ts";
 import { deadline, retry } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
@@ -56,6 +57,12 @@ export interface Bucket extends BucketSettings {
 /** Gets the settings before the change, and returns the settings that change. */
 type Change = (before: BucketSettings) => Partial<BucketSettings>;
 
+interface VersioningSwitch {
+  readonly turn: (periods: Periods) => Periods;
+  /** Resolves when the slowest clock has passed the time of the fastest one, or after a second. */
+  readonly clocksPassed: Promise<void>;
+}
+
 interface Directory {
   /** The default settings, with the time of the directory. */
   readonly settings: BucketSettings;
@@ -74,8 +81,8 @@ export class Buckets {
   constructor(client: Client, runtime: Pick<Runtime, "clock" | "timers">) {
     this.#client = client;
     this.#runtime = runtime;
-    this.#settings = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
-    this.#directories = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#settings = new Recent(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
+    this.#directories = new Recent(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
     this.#sizes = new BucketSizes(client, runtime);
   }
 
@@ -196,7 +203,7 @@ export class Buckets {
       // Another client created it at the same time, or the directory has only just become visible.
       throw lostRace(error) ? alreadyOwned(name) : error;
     }
-    if (hasLock) await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    if (hasLock) await this.#untilKnown(settings);
   }
 
   /** The settings of a new bucket. `left`: those of a deleted bucket of that name, whose versions may have to stay. */
@@ -207,7 +214,7 @@ export class Buckets {
     const isEmpty = left === undefined || !(await this.hasVersions(left.versioned, marker, marker));
     const { versioned, objectLock } = isEmpty ? settings : left;
     if (!hasLock) return { ...settings, versioned, objectLock };
-    const turnOn = await this.#versioningSwitch(true);
+    const { turn: turnOn } = await this.#versioningSwitch(true);
     return { ...settings, versioned: turnOn(versioned), objectLock: objectLock ?? {} };
   }
 
@@ -216,21 +223,26 @@ export class Buckets {
    * @throws BucketError InvalidBucketState: the bucket has object lock, which needs versioning; and as `changeEverywhere`
    */
   async setVersioning(name: string, isOn: boolean, by: string): Promise<void> {
-    const turn = await this.#versioningSwitch(isOn);
+    const { turn, clocksPassed } = await this.#versioningSwitch(isOn);
     const changed = ({ versioned, objectLock }: BucketSettings) => {
       if (objectLock === undefined || isOn) return { versioned: turn(versioned) };
       throw new BucketError("InvalidBucketState", "A bucket with object lock must keep its versions.", { BucketName: name });
     };
     await this.changeEverywhere(name, changed, by);
+    // The period ends at the fastest reading of the clocks, and the next version must be dated after that.
+    if (!isOn) await clocksPassed;
   }
 
   /**
    * Returns what turns versioning on or off now. The times that DataNodes store with versions may differ. So the slowest
    * one counts when it is turned on, and the fastest when it is turned off. Then no version that has to stay is dropped.
    */
-  async #versioningSwitch(isOn: boolean): Promise<(periods: Periods) => Periods> {
+  async #versioningSwitch(isOn: boolean): Promise<VersioningSwitch> {
     const { slowestMs, fastestMs, steps } = await this.#client.clocks();
-    return (periods) => switched(periods, isOn, isOn ? slowestMs : fastestMs, datesAhead(steps, fastestMs));
+    return {
+      turn: (periods) => switched(periods, isOn, isOn ? slowestMs : fastestMs, datesAhead(steps, fastestMs)),
+      clocksPassed: sleep(this.#runtime.timers, Math.min(fastestMs - slowestMs + 1, SETTINGS_KNOWN_MS)),
+    };
   }
 
   /**
@@ -251,9 +263,21 @@ export class Buckets {
    */
   async changeEverywhere(name: string, changed: Change, by: string): Promise<BucketSettings> {
     await this.#requireVersioning();
-    const after = await this.change(name, changed, by);
-    await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    const earlier: BucketSettings[] = [];
+    const noted: Change = (before) => {
+      earlier.push(before);
+      return changed(before);
+    };
+    const after = await this.change(name, noted, by);
+    await this.#untilKnown(...earlier, after);
     return after;
+  }
+
+  /** Waits until no server goes by earlier settings. `states` are the bucket's settings before and after the change. */
+  async #untilKnown(...states: readonly BucketSettings[]): Promise<void> {
+    const { timers } = this.#runtime;
+    if (states.some(hasBackgroundWork)) await sleep(timers, SETTINGS_KNOWN_MS);
+    else await untilUncached(this.#client, timers, SETTINGS_KNOWN_MS);
   }
 
   async #requireVersioning(): Promise<void> {
@@ -288,7 +312,7 @@ export class Buckets {
   }
 
   /**
-   * Deletes an empty bucket, which takes a second. Also deletes its policy, which requires the permission to change policies.
+   * Deletes an empty bucket, within about a second. Also deletes its policy, which requires the permission to change policies.
    * @throws BucketError NoSuchBucket, BucketNotEmpty
    */
   async remove(name: string, by: string): Promise<void> {
@@ -305,7 +329,7 @@ export class Buckets {
     for (const register of [bucketName(`/${name}`), marker]) await this.#removeIfThere(register, { by });
     this.#settings.forget(name);
     this.#directories.forget(name);
-    await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    await this.#untilKnown(settings);
     if ((await this.#hasLateWrites(settings, marker)) && (await this.#putBack(name, settings, by))) throw notEmpty;
     if (settings.leftOut) await this.#removeIfThere(leftOutName(`/${name}`), { by });
     if (policy) await this.#removeIfThere(policyName(`/${name}`), { by, ifVersion: storedId(policy) });
@@ -409,6 +433,11 @@ export class Buckets {
       after = page.entries.at(-1)?.name ?? after;
     }
   }
+}
+
+/** Collectors, notifiers and mirrors act on such settings, and do not report when they have finished with them (P64). */
+function hasBackgroundWork({ keep, copyOf, lifecycle, notifications }: BucketSettings): boolean {
+  return keep !== undefined || copyOf !== undefined || lifecycle.length > 0 || notifications.length > 0;
 }
 
 /** @throws BucketError InvalidBucketState: the bucket would have no trash, and a setting that needs one */

@@ -1,3 +1,4 @@
+import type { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import type { Clock } from "../../core/ports.ts";
 
@@ -8,13 +9,19 @@ export class Recent<Value> {
   readonly #clock: Clock;
   readonly #knownMs: number;
   readonly #known = new BoundedCache<string, { readonly value: Promise<Value>; readonly untilMs: number }>(KNOWN_MAX);
+  readonly #group: CacheGroup | undefined;
+  #generation: number | undefined;
 
-  constructor(clock: Clock, knownMs: number) {
+  /** The cache is emptied whenever `group` drops its settings. */
+  constructor(clock: Clock, knownMs: number, group?: CacheGroup) {
+    this.#group = group;
     this.#clock = clock;
     this.#knownMs = knownMs;
   }
 
   get(name: string, read: () => Promise<Value>): Promise<Value> {
+    if (this.#generation !== this.#group?.generation) this.forgetAll();
+    this.#generation = this.#group?.generation;
     const nowMs = this.#clock.monotonicMs();
     const known = this.#known.get(name);
     if (known !== undefined && nowMs < known.untilMs) return known.value;

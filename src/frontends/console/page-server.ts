@@ -142,7 +142,10 @@ export class PageServer {
 
   async #answer(request: Request, caller: Caller, record?: RequestRecord): Promise<Response | undefined> {
     const { pathname } = new URL(request.url);
-    if (pathname.startsWith(CALLS_PREFIX)) return await this.#answerCall(request, caller, record);
+    if (pathname.startsWith(CALLS_PREFIX)) {
+      const release = this.#options.authority?.owners.gateway.client.cacheGroup?.hold();
+      return await this.#answerCall(request, caller, record).finally(release);
+    }
     if (methodOf(request) !== "GET") return undefined;
     this.#files ??= pageFiles();
     const file = (await this.#files).get(pathname);

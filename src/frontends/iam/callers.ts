@@ -120,7 +120,8 @@ export class Callers {
       if (owner !== undefined && typeof secret !== "string") return undefined;
       const sealing = typeof secret === "string" ? { accessKey, secretKey: secret } : undefined;
       const register = new UserRegister(this.#owners.storeFor(account).client, this.#runtime, sealing);
-      this.#users = { accessKey, register, known: new KnownUsers(register, this.#runtime.clock) };
+      const known = new KnownUsers(register, this.#runtime.clock, this.#owners.gateway.client.cacheGroup);
+      this.#users = { accessKey, register, known };
     }
     return this.#users;
   }

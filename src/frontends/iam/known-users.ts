@@ -3,9 +3,11 @@
  * requests pay nothing for it.
  *
  * A request is judged by a read that began less than USERS_KNOWN_MS before it, and a change of the users is answered only after
- * that time. So no gateway that reaches the cluster accepts a user whose removal has been answered.
+ * that time, or after all copies were dropped (P64). So no gateway that reaches the cluster accepts a user whose removal has been
+ * answered.
  */
 
+import type { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { codeOf, messageOf } from "../../core/base/errors.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { USERS_KNOWN_MS } from "../../core/limits.ts";
@@ -30,11 +32,14 @@ interface Copy {
   readonly directory: UserDirectory;
   /** When the read began that last confirmed this copy, on the monotonic clock. */
   readonly readAtMs: number;
+  /** The generation of the cache group at that time. */
+  readonly generation: number;
 }
 
 export class KnownUsers {
   readonly #register: Pick<UserRegister, "read">;
   readonly #clock: Clock;
+  readonly #group: Pick<CacheGroup, "generation">;
   /** A bounded set of the access keys that earlier copies had. */
   readonly #removed = new BoundedCache<string, number>(REMOVED_KEYS_MAX);
   #copy: Copy | undefined;
@@ -43,22 +48,24 @@ export class KnownUsers {
   /** Resolves to the reason why the read failed, if it did. */
   #reading: Promise<string | undefined> | undefined;
 
-  constructor(register: Pick<UserRegister, "read">, clock: Clock) {
+  constructor(register: Pick<UserRegister, "read">, clock: Clock, group: Pick<CacheGroup, "generation"> = { generation: 0 }) {
+    this.#group = group;
     this.#register = register;
     this.#clock = clock;
   }
 
   /** Undefined: the users must be read first. */
   get ifCurrent(): UserDirectory | undefined {
-    return this.#readSince(this.#clock.monotonicMs() - USERS_KNOWN_MS);
+    return this.#readSince(this.#clock.monotonicMs() - USERS_KNOWN_MS, this.#group.generation);
   }
 
   /** The users as they were at most `ageMs` ago. @throws S3Error ServiceUnavailable: they have been unreadable for a minute */
   async current(ageMs: number = USERS_KNOWN_MS): Promise<UserDirectory> {
     const sinceMs = this.#clock.monotonicMs() - ageMs;
+    const { generation } = this.#group;
     // A read in progress may have begun too early. The one after it has not, so this loop reads at most twice.
     let failure: string | undefined;
-    while (failure === undefined && this.#readSince(sinceMs) === undefined) {
+    while (failure === undefined && this.#readSince(sinceMs, generation) === undefined) {
       this.#reading ??= this.#read().finally(() => {
         this.#reading = undefined;
       });
@@ -80,12 +87,13 @@ export class KnownUsers {
       if (!hasKey(after, accessKey)) this.#removed.set(accessKey, 1);
   }
 
-  #readSince(sinceMs: number): UserDirectory | undefined {
-    return this.#copy !== undefined && this.#copy.readAtMs > sinceMs ? this.#copy.directory : undefined;
+  #readSince(sinceMs: number, generation = 0): UserDirectory | undefined {
+    const copy = this.#copy;
+    return copy !== undefined && copy.readAtMs > sinceMs && copy.generation >= generation ? copy.directory : undefined;
   }
 
   async #read(): Promise<string | undefined> {
-    const [known, readAtMs] = [this.#copy, this.#clock.monotonicMs()];
+    const [known, readAtMs, generation] = [this.#copy, this.#clock.monotonicMs(), this.#group.generation];
     try {
       const snapshot = await this.#register.read(known?.snapshot, READ_TIMEOUT_MS);
       const { users } = snapshot;
@@ -101,6 +109,7 @@ export class KnownUsers {
       this.#copy = {
         snapshot,
         readAtMs,
+        generation,
         directory: users === known?.snapshot.users ? known.directory : new UserDirectory(users),
       };
       return undefined;

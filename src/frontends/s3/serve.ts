@@ -19,6 +19,7 @@ import {
 } from "../../adapters/transport/certificate-files.ts";
 import { ConnectionGuard } from "../../adapters/transport/connection-guard.ts";
 import type { Client } from "../../client/client.ts";
+import { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { connect } from "../../client/connect.ts";
 import { tokenIn } from "../../core/access/token.ts";
 import { parseAddressRange } from "../../core/base/address-range.ts";
@@ -158,6 +159,7 @@ interface Resources {
   readonly certificate: Certificate | undefined;
   readonly writeAccessLog: ((lines: string) => Promise<void>) | undefined;
   readonly cache: GatewayCache | undefined;
+  readonly cacheGroup: CacheGroup;
   readonly client: Client;
 }
 
@@ -169,7 +171,10 @@ async function openResources(options: S3Options): Promise<Resources> {
   const cache = options.cache && (await openCache(options.cache, runtime));
   const localFiles =
     nodeDirectory === undefined ? undefined : (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log);
+  const groupId = siblings?.cacheGroupId ?? runtime.random.hex(32);
+  const cacheGroup = new CacheGroup(groupId, runtime.timers, siblings && (() => siblings.dropCaches()));
   const connecting = connect({
+    cacheGroup,
     addresses,
     runtime,
     localFiles,
@@ -182,7 +187,7 @@ async function openResources(options: S3Options): Promise<Resources> {
     await cache?.close();
     throw error;
   });
-  return { certificate, writeAccessLog, cache, client };
+  return { certificate, writeAccessLog, cache, cacheGroup, client };
 }
 
 async function closeResources({ cache, client }: Resources): Promise<void> {
@@ -272,7 +277,11 @@ class S3Listener {
   /** Binds the port, starts the background work, and returns the endpoint. */
   async start(): Promise<string> {
     const { host, siblings, runtime } = this.#options;
-    siblings?.join({ hear: (news) => this.#hear(news), metrics: () => this.#ownMetrics() });
+    siblings?.join({
+      hear: (news) => this.#hear(news),
+      dropCaches: () => this.#parts.cacheGroup.drop(),
+      metrics: () => this.#ownMetrics(),
+    });
     const port = await listenOn(this.#server, this.#options, runtime.timers, siblings);
     this.#loop = new EventLoopWatch(runtime);
     this.#guard = new ConnectionGuard(runtime, port);

@@ -408,6 +408,7 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 354: if (m.record === undefined) body += 1; m.record = m.record == null && !r.merges ? readRecordStripe(r, r.enter()) : r.merged(tag, m.record, readRecordStripe); break;
       case 362: if (m.inspect === undefined) body += 1; m.inspect = m.inspect == null && !r.merges ? readInspect(r, r.enter()) : r.merged(tag, m.inspect, readInspect); break;
       case 482: if (m.reclaim === undefined) body += 1; m.reclaim = m.reclaim == null && !r.merges ? readReclaim(r, r.enter()) : r.merged(tag, m.reclaim, readReclaim); break;
+      case 490: if (m.uncache === undefined) body += 1; m.uncache = m.uncache == null && !r.merges ? readUncache(r, r.enter()) : r.merged(tag, m.uncache, readUncache); break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -446,6 +447,7 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.inspect != null) { w.uint32(362).fork(); writeInspect(w, m.inspect); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeReadBlocks(w, m.blocks); w.ldelim(); }
   if (m.reclaim != null) { w.uint32(482).fork(); writeReclaim(w, m.reclaim); w.ldelim(); }
+  if (m.uncache != null) { w.uint32(490).fork(); writeUncache(w, m.uncache); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -500,7 +502,7 @@ function writeAccept(w: DirectWriter, m: Message): void {
   if (m.combined != null) for (const value of m.combined) w.uint32(82).bytes(value);
 }
 function readRead(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", want: 0, version: 0, age: false };
+  const m: Message = { path: "", want: 0, version: 0, age: false, cacheGroup: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -508,6 +510,7 @@ function readRead(r: StrictReader, outer: number): Message {
       case 16: m.want = r.enum("Want", [0,1,2]); break;
       case 24: m.version = r.uint64(); break;
       case 32: m.age = r.bool(); break;
+      case 42: m.cacheGroup = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -519,6 +522,37 @@ function writeRead(w: DirectWriter, m: Message): void {
   if (m.want != null) w.uint32(16).int32(m.want);
   if (m.version != null) w.uint32(24).uint64(m.version);
   if (m.age != null) w.uint32(32).bool(m.age);
+  if (m.cacheGroup != null) w.uint32(42).string(m.cacheGroup);
+}
+function readUncache(r: StrictReader, outer: number): Message {
+  const m: Message = { cacheGroup: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.cacheGroup = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeUncache(w: DirectWriter, m: Message): void {
+  if (m.cacheGroup != null) w.uint32(10).string(m.cacheGroup);
+}
+function readUncached(r: StrictReader, outer: number): Message {
+  const m: Message = { exclusive: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.exclusive = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeUncached(w: DirectWriter, m: Message): void {
+  if (m.exclusive != null) w.uint32(8).bool(m.exclusive);
 }
 function readFetch(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", random: "" };
@@ -1584,6 +1618,7 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 402: if (m.blocks === undefined) body += 1; m.blocks = m.blocks == null && !r.merges ? readBlocks(r, r.enter()) : r.merged(tag, m.blocks, readBlocks); break;
       case 362: if (m.inspected === undefined) body += 1; m.inspected = m.inspected == null && !r.merges ? readInspected(r, r.enter()) : r.merged(tag, m.inspected, readInspected); break;
       case 482: if (m.reclaimed === undefined) body += 1; m.reclaimed = m.reclaimed == null && !r.merges ? readReclaimed(r, r.enter()) : r.merged(tag, m.reclaimed, readReclaimed); break;
+      case 490: if (m.uncached === undefined) body += 1; m.uncached = m.uncached == null && !r.merges ? readUncached(r, r.enter()) : r.merged(tag, m.uncached, readUncached); break;
       default: r.skip(tag);
     }
   }
@@ -1618,6 +1653,7 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.inspected != null) { w.uint32(362).fork(); writeInspected(w, m.inspected); w.ldelim(); }
   if (m.blocks != null) { w.uint32(402).fork(); writeBlocks(w, m.blocks); w.ldelim(); }
   if (m.reclaimed != null) { w.uint32(482).fork(); writeReclaimed(w, m.reclaimed); w.ldelim(); }
+  if (m.uncached != null) { w.uint32(490).fork(); writeUncached(w, m.uncached); w.ldelim(); }
 }
 function readFailure(r: StrictReader, outer: number): Message {
   const m: Message = { code: "", message: "", details: "" };
@@ -5693,6 +5729,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Prepare: { read: readPrepare, write: writePrepare },
   Accept: { read: readAccept, write: writeAccept },
   Read: { read: readRead, write: writeRead },
+  Uncache: { read: readUncache, write: writeUncache },
+  Uncached: { read: readUncached, write: writeUncached },
   Fetch: { read: readFetch, write: writeFetch },
   Precondition: { read: readPrecondition, write: writePrecondition },
   Mutate: { read: readMutate, write: writeMutate },

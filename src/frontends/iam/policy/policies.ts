@@ -8,9 +8,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
+import { untilUncached } from "../../../client/cluster/cache-group.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { retry } from "../../../core/base/concurrency/retry.ts";
-import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, lostRace, QdfsError } from "../../../core/base/errors.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import { policyName } from "../../../core/base/register-name.ts";
@@ -131,7 +131,7 @@ export class Policies {
     this.#client = client;
     this.#runtime = runtime;
     this.#buckets = buckets;
-    this.#known = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#known = new Recent(runtime.clock, SETTINGS_KNOWN_MS, client.cacheGroup);
   }
 
   /** The bucket's policy, cached for a second. Never needs the SuperNode. @throws QdfsError CORRUPT, rather than miss a Deny */
@@ -246,6 +246,6 @@ export class Policies {
     const switched = publicRead !== base?.publicRead && { publicRead };
     await this.#buckets.change(bucket, (old) => ({ ...switched, hasDeny, ...withGrants(old, { byPolicy }, newId) }), changedBy);
     this.#known.forget(bucket);
-    await sleep(this.#runtime.timers, SETTINGS_KNOWN_MS);
+    await untilUncached(this.#client, this.#runtime.timers, SETTINGS_KNOWN_MS);
   }
 }

@@ -1,8 +1,8 @@
 /** The register in which a cluster stores its S3 users. Each change is one conditional update of the whole register. */
 
 import type { Client } from "../../../client/client.ts";
+import { untilUncached } from "../../../client/cluster/cache-group.ts";
 import type { FileVersion } from "../../../client/types.ts";
-import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { USERS } from "../../../core/base/register-name.ts";
 import { hasFeature } from "../../../core/cluster/levels/features.ts";
 import { USERS_KNOWN_MS } from "../../../core/limits.ts";
@@ -87,7 +87,7 @@ export class UserRegister {
       by === undefined ? {} : { by },
     );
     // Wait even if nothing was written, because another manager may have stored the same change a moment ago.
-    await sleep(timers, USERS_KNOWN_MS);
+    await untilUncached(this.#client, timers, USERS_KNOWN_MS);
     return { before, after };
   }
 
@@ -99,7 +99,7 @@ export class UserRegister {
   async replace(version: FileVersion | undefined, users: Users, by?: string): Promise<void> {
     const value = asCurrent({ ...users, serial: Math.floor(this.#client.timeMs()) });
     await this.#stored.replace(version && { version, value }, value, { by });
-    await sleep(this.#runtime.timers, USERS_KNOWN_MS);
+    await untilUncached(this.#client, this.#runtime.timers, USERS_KNOWN_MS);
   }
 
   /** Older DataNodes reject the register's name. Any read updates the client's map if the store level has risen. */

@@ -161,7 +161,7 @@ export class Gateway {
     this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
     this.#admin = parts.adminFor?.(this.callers, this.#owners, parts.runtime);
     this.#views = new Views(this.#owners.gateway, parts.runtime);
-    this.#listeners = new Listeners(parts.runtime.timers, parts.siblings);
+    this.#listeners = new Listeners(parts.runtime.timers, parts.siblings, parts.client.cacheGroup);
   }
 
   authority(): GatewayAuthority {
@@ -201,6 +201,7 @@ export class Gateway {
     let answer: S3Response;
     let cors: S3Response["headers"] = {};
     let request: S3Request | undefined;
+    let release: (() => void) | undefined;
     const recorded = (sent: Answer): Answer => {
       if (record === undefined) return sent;
       record.client = this.arrivalOf(request ?? parseRequest(method, "/", rawHeaders), peer).address;
@@ -216,6 +217,8 @@ export class Gateway {
       // bucket.
       if (method !== "OPTIONS") cors = await corsHeaders(this.#owners.gateway.buckets, request, this.#parts.corsOrigins);
       const isSts = method === "POST" && request.bucket === "";
+      const mayWriteObjects = method !== "GET" && method !== "HEAD" && !changesSettings(request);
+      if (mayWriteObjects) release = this.#parts.client.cacheGroup?.hold();
       answer = await (isSts
         ? this.#answerSts(request, body, peer, requestId, record)
         : this.#carryOut(request, body, peer, { memory, record, onAccepted })
@@ -224,6 +227,8 @@ export class Gateway {
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
     } catch (error) {
       answer = await refuse(error);
+    } finally {
+      release?.();
     }
     const { status = 200, headers, body: content } = answer;
     const type = typeof content === "string" ? { "content-type": "application/xml" } : undefined;

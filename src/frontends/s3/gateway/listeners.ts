@@ -2,6 +2,7 @@
  * The clients that listen to buckets at this gateway (listen.ts), and the reads that wait to be reported to them. Gateways that
  * share a port pass on the reads for which another one has a listener.
  */
+import type { CacheGroup } from "../../../client/cluster/cache-group.ts";
 import type { WatchEvent } from "../../../client/types.ts";
 import type { Timers } from "../../../core/ports.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
@@ -39,9 +40,11 @@ export class Listeners {
   readonly #others: Others | undefined;
   /** For each other gateway with listeners, the buckets whose reads it wants. */
   readonly #wantedElsewhere = new Map<number, readonly string[]>();
+  readonly #cacheGroup: CacheGroup | undefined;
   #isClosed = false;
 
-  constructor(timers: Timers, others?: Others) {
+  constructor(timers: Timers, others?: Others, cacheGroup?: CacheGroup) {
+    this.#cacheGroup = cacheGroup;
     this.#timers = timers;
     this.#others = others;
   }
@@ -52,7 +55,10 @@ export class Listeners {
     if (this.#all.size >= LISTENERS_MAX) throw new S3Error("SlowDown", `A gateway serves at most ${LISTENERS_MAX} listeners.`);
     const listener = new Listener(this.#timers);
     this.#all.set(listener, wantsReads ? bucket : undefined);
+    // A stream checks its rights only at intervals, so a change of rights has to wait for the next check (P64).
+    const release = this.#cacheGroup?.hold();
     listener.signal.addEventListener("abort", () => {
+      release?.();
       this.#all.delete(listener);
       if (wantsReads) void this.#announce();
     });

@@ -23,6 +23,8 @@ export type News =
 /** A gateway, as the others on its port see it. */
 export interface Sibling {
   hear(news: News): void;
+  /** See CacheGroup.drop. */
+  dropCaches(): Promise<boolean>;
   /** The metrics of this process alone. */
   metrics(): string;
 }
@@ -35,6 +37,10 @@ export interface Siblings {
   readonly number: number;
   /** The certificate with which a further gateway starts. */
   readonly certificate?: Certificate | undefined;
+  /** The ID of their cache group (P64). It is undefined if this gateway could not join that, and so forms a group of its own. */
+  readonly cacheGroupId: string | undefined;
+  /** Resolves to true if all others in the cache group have confirmed `dropCaches`. Never rejects. */
+  dropCaches(): Promise<boolean>;
   /** From now on, `own` hears the news. It first hears the earlier news that still apply. */
   join(own: Sibling): void;
   /** Resolves when the others have heard the news, or after cached settings have expired anyway. Never rejects. */

@@ -54,7 +54,7 @@ export class Views {
     this.#access = access;
     this.#clock = runtime.clock;
     this.#windows = new Windows(access.client, runtime, access.buckets);
-    this.#existing = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
+    this.#existing = new Recent(runtime.clock, SETTINGS_KNOWN_MS, access.client.cacheGroup);
     this.#clocks = new Recent(runtime.clock, SETTINGS_KNOWN_MS);
   }
 
