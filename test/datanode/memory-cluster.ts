@@ -5,6 +5,7 @@ import type { MemoryChunkFiles } from "../../src/adapters/storage/memory/memory-
 import type { MemoryNodeStore } from "../../src/adapters/storage/memory/memory-node-store.ts";
 import type { MemoryNetwork } from "../../src/adapters/transport/memory/network.ts";
 import type { Client } from "../../src/client/client.ts";
+import type { CacheGroup } from "../../src/client/cluster/cache-group.ts";
 import { CLOCK_CHECK_MS, HEARTBEAT_MS, PROBE_MS } from "../../src/core/limits.ts";
 import type { ChunkCache } from "../../src/core/ports.ts";
 import type { Accept, ClusterMap } from "../../src/core/wire/messages.ts";
@@ -135,7 +136,7 @@ export class MemoryCluster {
     return this.#host(number).disk;
   }
 
-  async client(name = "client", retryTimeoutMs?: number, chunkCache?: ChunkCache): Promise<Client> {
+  async client(name = "client", retryTimeoutMs?: number, chunkCache?: ChunkCache, cacheGroup?: CacheGroup): Promise<Client> {
     return await this.until(
       new Promise<Client>((resolve, reject) => {
         this.#cluster.startClient(
@@ -143,6 +144,7 @@ export class MemoryCluster {
           (client) => (client === undefined ? reject(new Error("no cluster")) : resolve(client)),
           retryTimeoutMs,
           chunkCache,
+          cacheGroup,
         );
       }),
     );

@@ -12,6 +12,7 @@ import { MemorySessionDialer } from "../../adapters/transport/memory/session.ts"
 import { SessionBudget } from "../../adapters/transport/session/budget.ts";
 import { assemble } from "../../client/assemble.ts";
 import type { Client } from "../../client/client.ts";
+import type { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { noMapCache } from "../../client/cluster/map-cache.ts";
 import { assert, codeOf, messageOf } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
@@ -450,6 +451,7 @@ export class SimCluster {
     ready: (client: Client | undefined) => void,
     retryTimeoutMs?: number,
     chunkCache?: ChunkCache,
+    cacheGroup?: CacheGroup,
   ): ClientHost {
     const { network } = this;
     const host: ClientHost = { ...this.#host(name), client: undefined };
@@ -461,6 +463,7 @@ export class SimCluster {
       cache: noMapCache,
       retryTimeoutMs,
       chunkCache,
+      cacheGroup,
       runtime: proc,
       control: new MemoryControlDialer(network, endpoint, proc),
       sessions: (counter, clusterId) =>

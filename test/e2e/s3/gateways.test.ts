@@ -1,52 +1,22 @@
 /** Several gateway processes on one port. Every request here has a connection of its own, so it may reach any of them. */
+
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createPublicKey, X509Certificate } from "node:crypto";
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { sign } from "aws4";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
 import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
-import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
-import { builtBinary, isRunning, PATIENCE_MS, readLines, scratch, until } from "../harness.ts";
+import { builtBinary, isRunning, PATIENCE_MS, scratch, until } from "../harness.ts";
+import { KEY, start } from "./gateway-port.ts";
 
 setDefaultTimeout(PATIENCE_MS);
 
 const IS_LINUX = process.platform === "linux";
-const KEY = { accessKeyId: "root", secretAccessKey: "secret-of-root" };
 /** So many connections miss one of three gateways once in 10,000 runs, and then only test less. */
 const MANY = 24;
-
-async function start(home, args, more = {}, binary = builtBinary()) {
-  const env = { HOME: home, MINIO_ROOT_USER: KEY.accessKeyId, MINIO_ROOT_PASSWORD: KEY.secretAccessKey, ...more };
-  const flags = ["--data", join(home, "data"), "--nodes", "1", "--port", "0", "--gateways", "3", "--json"];
-  const child = Bun.spawn([binary, ...args, ...flags], { env, stdout: "pipe", stderr: "pipe" });
-  endWithThisProcess(child);
-  const first = Promise.withResolvers();
-  const said = [];
-  void readLines(child.stdout, (line) => first.resolve(JSON.parse(line)));
-  void readLines(child.stderr, (line) => said.push(line)).then(() => first.reject(new Error(said.join("\n"))));
-  const ready = await first.promise;
-  const { endpoint } = ready.s3;
-  const send = (method, path, body = undefined, key = KEY) => {
-    const service = method === "POST" ? "sts" : "s3";
-    const { headers } = sign({ service, region: "us-east-1", method, host: new URL(endpoint).host, path, body }, key);
-    return fetch(endpoint + path, { method, headers, body, keepalive: false, tls: { rejectUnauthorized: false } });
-  };
-  const gateways = () =>
-    Bun.spawnSync(["ps", "-ww", "-o", "pid=,args=", "--ppid", String(child.pid)])
-      .stdout.toString()
-      .split("\n")
-      .filter((line) => line.includes(" s3 "))
-      .map((line) => Number.parseInt(line, 10));
-  const stop = async () => {
-    child.kill("SIGTERM");
-    await child.exited;
-  };
-  return { ...ready, child, endpoint, said, send, gateways, [Symbol.asyncDispose]: stop };
-}
 
 const many = (action) => Promise.all(Array.from({ length: MANY }, (_, index) => action(index)));
 const distinct = async (action) => [...new Set(await many(action))];

@@ -1,6 +1,7 @@
 /** Mistakes that a unit test finds at once. Simulated runs find them rarely or never. */
 
 import type { PartBug } from "./planted-bug.ts";
+import { CACHE_PART_BUGS } from "./planted-cache-bugs.ts";
 import { CLOCK_PART_BUGS } from "./planted-clock-bugs.ts";
 import { COPY_PART_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_PART_BUGS } from "./planted-direct-bugs.ts";
@@ -571,6 +572,7 @@ export const PART_BUGS: readonly PartBug[] = [
   },
   ...LISTING_BUGS,
   ...USER_PART_BUGS,
+  ...CACHE_PART_BUGS,
   ...LOCK_PART_BUGS,
   ...PAST_PART_BUGS,
   ...CLOCK_PART_BUGS,
