@@ -211,9 +211,10 @@ function withServices(node: ReturnType<typeof withBackgroundWork>) {
   // An earlier process may have served settings that are still cached (P64).
   if (node.joined.number !== 0) node.coordinator.buckets.readers.note();
   const maintenance = new Maintenance(node);
+  const changes = new ChangeLog(runtime, store, replica, diskId, maps, () => node.ownHealth.report());
   const dispatcher = new Dispatcher({
     ...node,
-    changes: new ChangeLog(runtime, store, replica, diskId, maps, () => node.ownHealth.report()),
+    changes,
     blockReads: new BlockReads(node.stripes.bulk, node.files),
     heardOf: (other) => witness.about(other),
     backfill: new Backfill({ ...node, reconciler: repairs.reconciler, chunkRepair: repairs.chunks }),
@@ -222,6 +223,7 @@ function withServices(node: ReturnType<typeof withBackgroundWork>) {
   return {
     ...node,
     maintenance,
+    changes,
     dispatcher,
     unconfirmedRestore: new UnconfirmedRestore(node),
     housekeeping: new Housekeeping(node),

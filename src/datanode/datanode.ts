@@ -163,6 +163,11 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     return { map, number: this.#parts.maps.self, diskId: this.#given.diskId };
   }
 
+  /** Answers the long polls of the change log, which would otherwise delay the shutdown of their sessions by up to a second. */
+  endLongPolls(): void {
+    this.#parts.changes.endWaits();
+  }
+
   /** Finishes the work under way, signs off with the SuperNode, and closes the disk. Nothing may be submitted afterwards. */
   async stop(): Promise<void> {
     this.#parts.dispatcher.stop();

@@ -210,6 +210,7 @@ export async function serveDataNode(options: DataNodeOptions): Promise<ServedDat
         stopReserve();
         await grpc.drainFiles();
         const drained = grpc.drain(DRAIN_MS);
+        node.endLongPolls();
         await http.drain();
         await node.stop();
         await drained;

@@ -24,6 +24,8 @@ export class ChangeLog {
   readonly #diskId: string;
   readonly #maps: AdoptedMap;
   readonly #health: () => NodeHealth;
+  /** Each function answers a request that waits for the next commit. */
+  readonly #waiting = new Set<() => void>();
 
   constructor(runtime: Runtime, store: NodeStore, replica: Replica, diskId: string, maps: AdoptedMap, health: () => NodeHealth) {
     this.#runtime = runtime;
@@ -51,12 +53,19 @@ export class ChangeLog {
       return;
     }
     const wake = (): void => {
+      this.#waiting.delete(wake);
       cancelTimer();
       unwatch();
       this.#replica.betweenCommits(() => reply(this.#readOrFail(changes)));
     };
     const cancelTimer = this.#runtime.timers.after(Math.min(changes.waitMs, CHANGES_WAIT_MS), wake);
     const unwatch = this.#replica.watch(wake);
+    this.#waiting.add(wake);
+  }
+
+  /** Answers all waiting requests now. */
+  endWaits(): void {
+    for (const wake of [...this.#waiting]) wake();
   }
 
   #readOrFail(changes: Changes): AnswerBody {

@@ -20,7 +20,7 @@ import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-super
 
 /** The first DataNode's port is this much above the SuperNode's. */
 const NODE_PORT_OFFSET = 101;
-const POLL_MS = 50;
+const POLL_MS = 20;
 const DISK_WATCH_MS = 1_000;
 /** The pause doubles only with starts that fail. Every successful start resets it. */
 const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 0 };

@@ -69,7 +69,7 @@ export class ListingWait {
     this.#learn = learn;
   }
 
-  /** `run` is called when a listing begins to wait. */
+  /** `run` is called when a listing begins to wait, and may be called again while it waits. */
   onWait(run: () => void): void {
     this.#onWait = run;
   }
@@ -105,6 +105,8 @@ export class ListingWait {
     this.#asking = round;
     this.#waiting += 1;
     this.#onWait();
+    // If the only DataNode has just come back, its follower may have failed once more, and no other log can stand in for it.
+    if (this.#nodes.map().nodes.length === 1) void round.asked.then(() => this.hurried && this.#onWait());
     try {
       return await round.run(waitMs);
     } finally {
