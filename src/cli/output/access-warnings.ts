@@ -1,12 +1,12 @@
 /** The warnings of commands that leave access different from what their user may expect. */
 
-import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import type { Client } from "../../client/connect.ts";
 import { ignoreFailure, isExpected, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
+import type { Runtime } from "../../core/ports.ts";
 import { exceedsReading, formatReach } from "../../core/views/reach.ts";
 import { type Audience, audienceOf } from "../../frontends/iam/bucket-access.ts";
 import { describeMove, type Move, publicAudience, UNCHECKED_USERS } from "../../frontends/iam/reach/audience.ts";
@@ -18,9 +18,13 @@ import type { Output } from "./output.ts";
 /** A move needs only the DataNodes of its files, so it must not wait long for the servers that the check needs. */
 const CHECK_MS_MAX = 5_000;
 
+async function quietRuntime(): Promise<Runtime> {
+  return (await import("../../adapters/runtime/runtime.ts")).realRuntime("quiet");
+}
+
 /** Warns if everybody may do more, or less, than read the objects of a bucket that was just made public. */
 export async function warnUnlessOnlyReadable(client: Client, output: Output, bucket: string): Promise<void> {
-  const place = await publicPlace(client, realRuntime("quiet"), bucket).catch(ignoreFailure);
+  const place = await publicPlace(client, await quietRuntime(), bucket).catch(ignoreFailure);
   if (place === undefined) return output.warning("could not check what else the policy allows without a key", { bucket });
   const [everybody, obstacle] = [await reachAt(place, undefined), await obstacleAt(place, undefined, ["read"])];
   if (obstacle !== undefined) output.warning(`public reading is on, but ${obstacle}`, { bucket, everybody });
@@ -32,7 +36,6 @@ export async function warnUnlessOnlyReadable(client: Client, output: Output, buc
 
 /** Says how each move of one command changes access. A check that fails is reported once, and stops no move. */
 export class MoveWarnings {
-  readonly #runtime = realRuntime("quiet");
   #audience: Promise<Audience | undefined> | undefined;
   #hasFailed = false;
 
@@ -52,10 +55,11 @@ export class MoveWarnings {
   }
 
   async #describe(client: Client, output: Output, move: Move): Promise<readonly string[]> {
-    this.#audience ??= unlessDenied(audienceOf(client, this.#runtime)).then((all) => {
+    const runtime = await quietRuntime();
+    this.#audience ??= unlessDenied(audienceOf(client, runtime)).then((all) => {
       if (all === undefined && hasFeature(client.map, "users")) output.notice(UNCHECKED_USERS);
       return all;
     });
-    return await describeMove((await this.#audience) ?? (await publicAudience(client, this.#runtime, move)), move);
+    return await describeMove((await this.#audience) ?? (await publicAudience(client, runtime, move)), move);
   }
 }

@@ -1,13 +1,12 @@
 /** Findings about writing without a key, and about access that differs from what the policy of a bucket shows. */
 
 import { shellCommand } from "../base/shell.ts";
-import { formatReach } from "../views/reach.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
 export function grantFindings({ publicWrites = [], publicAcls = [], endedAllows = [] }: Observations): readonly DoctorFinding[] {
-  const writable = publicWrites.map(({ bucket, reach }) => {
-    const what = `the bucket ${bucket} is publicly writable: without a key, anybody can ${formatReach(reach)}`;
+  const writable = publicWrites.map(({ bucket, allowed }) => {
+    const what = `the bucket ${bucket} is publicly writable: without a key, anybody can ${allowed}`;
     const fix = [
       shellCommand`qdfs bucket access ${bucket}`,
       `${shellCommand`qdfs bucket set ${bucket} --public none`}   # ends all anonymous access`,

@@ -10,7 +10,6 @@ import type { DiskProblem } from "../cluster/health/disk-problem.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
 import type { MirrorStatus } from "../cluster/health/mirror-status.ts";
 import { isLeaderless } from "../cluster/map/supernodes.ts";
-import type { Reach } from "../views/reach.ts";
 import type { Account, ClockReport, GatewayPort, StatusReply } from "../wire/messages.ts";
 
 /** The answer of one server that was asked directly. */
@@ -106,8 +105,8 @@ export interface Observations {
   readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string; readonly isOfUser?: boolean }[] | undefined;
   /** One sentence for each part of a stored policy that never matches. */
   readonly policyWarnings?: readonly string[] | undefined;
-  /** The buckets that can be changed without a key. */
-  readonly publicWrites?: readonly { readonly bucket: string; readonly reach: Reach }[] | undefined;
+  /** The buckets that can be changed without a key, and what anybody can do there, as a verb phrase. */
+  readonly publicWrites?: readonly { readonly bucket: string; readonly allowed: string }[] | undefined;
   /** The buckets in which ACLs make something public. */
   readonly publicAcls?: readonly { readonly what: string; readonly fix: string }[] | undefined;
   /** The removed users and keys for which a bucket policy still has an Allow. */

@@ -4,26 +4,16 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { ignoreFailure } from "../../../core/base/errors.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
-import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import { NO_REACH, type Reach, reachBy, reachIn, regionOf } from "../../../core/views/reach.ts";
+import { NO_REACH, reachBy, reachIn, regionOf } from "../../../core/views/reach.ts";
 import { shownPolicy } from "../../iam/policy/policies.ts";
-import { obstacleAt, type Place, placeAt, publicSources, reachAt } from "../../iam/reach/places.ts";
-import { ownersFor, publicRegions } from "../../iam/reach/public.ts";
+import { obstacleAt, type Place, publicSources, reachAt } from "../../iam/reach/places.ts";
+import { publicRegions } from "../../iam/reach/public.ts";
+import { mayBePublic, placeOf } from "../buckets/public-reach.ts";
 import type { PublicAccess, PublicPrefix, PublicRegion } from "../models/grant-model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { onBucket, onFolder } from "../requests/needs.ts";
 import { grantsIn } from "./grant-statements.ts";
-
-async function placeOf({ authority, client, runtime }: ConsoleRequest, folder: string): Promise<Place> {
-  const owners = authority?.owners ?? (await ownersFor(client, runtime, [onFolder("ListBucket", folder).bucket]));
-  return await placeAt(owners, folder, runtime.clock.wallMs());
-}
-
-/** Every kind of access without a key depends on one of these two settings. */
-function mayBePublic(settings: BucketSettings | undefined): boolean {
-  return settings !== undefined && (settings.publicRead || settings.publicGrants !== undefined);
-}
 
 /** The folders that were made public with the web console. */
 function publishedFolders({ audited }: Place): readonly string[] {
@@ -31,11 +21,6 @@ function publishedFolders({ audited }: Place): readonly string[] {
   const { bucket, settings, policy, owners } = audited;
   const shown = shownPolicy(bucket, settings, policy, policy !== undefined && owners.authorOf(policy) !== undefined);
   return grantsIn(shown?.text ?? "").map(({ path }) => path);
-}
-
-export async function publicReach(request: UncheckedRequest, name: string, settings: BucketSettings): Promise<Reach> {
-  if (!mayBePublic(settings)) return NO_REACH;
-  return await reachAt(await placeOf(await request.permit(onBucket("GetBucketPolicy", name)), `/${name}/`), undefined);
 }
 
 export async function publicAccess(request: ConsoleRequest, path: string): Promise<PublicAccess> {

@@ -6,7 +6,6 @@ import { applyOptions, optionsOf, parseOptions } from "../../buckets/bucket-opti
 import type { Bucket as StoredBucket } from "../../buckets/buckets.ts";
 import { openedByAcls } from "../../buckets/public-acls.ts";
 import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
-import { publicReach } from "../access/public-prefixes.ts";
 import { type BucketSize, SETTING_ACTIONS } from "../models/admin-model.ts";
 import type { Bucket, MeasuredBucket } from "../models/model.ts";
 import { type ConsoleRequest, notManager, type UncheckedRequest } from "../requests/call.ts";
@@ -14,6 +13,7 @@ import { asConsoleError } from "../requests/failures.ts";
 import { atField, parseField } from "../requests/fields.ts";
 import { onBucket } from "../requests/needs.ts";
 import { removeLoneMarkers } from "./delete-markers.ts";
+import { publicReach } from "./public-reach.ts";
 import { maySeeKeptSpace, spaceOf, toCount } from "./space.ts";
 
 /** Counting a bucket involves all servers. */

@@ -3,7 +3,7 @@ import type { Client } from "../../../client/client.ts";
 import { codeOf, ignoreFailure } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { combined, mayChange, type Reach, type Region } from "../../../core/views/reach.ts";
+import { combined, formatReach, mayChange, type Reach, type Region } from "../../../core/views/reach.ts";
 import { Buckets } from "../../buckets/buckets.ts";
 import { AccessKeys } from "../access-keys.ts";
 import type { AuditedBucket } from "../effective-grants.ts";
@@ -49,16 +49,23 @@ export async function publicPlace(client: Client, runtime: Runtime, bucket: stri
   return await placeAt(await ownersFor(client, runtime, [bucket]), `/${bucket}/`, runtime.clock.wallMs());
 }
 
+interface PublicWrite {
+  readonly bucket: string;
+  readonly reach: Reach;
+  /** The reach as a verb phrase. */
+  readonly allowed: string;
+}
+
 /** The buckets that can be changed without a key. Those that the client cannot examine are left out. */
-export async function publicWrites(client: Client, runtime: Runtime): Promise<readonly { bucket: string; reach: Reach }[]> {
+export async function publicWrites(client: Client, runtime: Runtime): Promise<readonly PublicWrite[]> {
   const skip = (error: unknown) => ignoreFailure(asQdfsError(error));
-  const found: { bucket: string; reach: Reach }[] = [];
+  const found: PublicWrite[] = [];
   for (const { name, publicGrants } of (await new Buckets(client, runtime).list().catch(skip)) ?? []) {
     if (!publicGrants?.byPolicy) continue;
     const reach = await publicPlace(client, runtime, name)
       .then((place) => reachAt(place, undefined))
       .catch(skip);
-    if (reach !== undefined && mayChange(reach)) found.push({ bucket: name, reach });
+    if (reach !== undefined && mayChange(reach)) found.push({ bucket: name, reach, allowed: formatReach(reach) });
   }
   return found;
 }
