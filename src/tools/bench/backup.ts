@@ -36,6 +36,8 @@ const MIX = [
 ] as const;
 /** So many puts at a time let the server commit them in large batches. */
 const FILLING = { count: 512, weight: 128 * 2 ** 20 };
+/** Besides its first port, a server uses those of the SuperNode's HTTP, the DataNode, and the DataNode's HTTP. */
+const PORT_OFFSETS = [80, 101, 181];
 const BUCKET = "files";
 const COMMAND_MS = 3_600_000;
 const TITLES = [
@@ -98,7 +100,7 @@ function mixedSizes(totalBytes: number): readonly number[] {
 }
 
 async function startServer(setup: Setup): Promise<Server> {
-  const port = await freePort();
+  const port = await freePort(PORT_OFFSETS);
   const { pids } = await startOneServer(setup, [], port);
   const address = `127.0.0.1:${port}`;
   const client = setup.cleanup.adopt(await connect({ addresses: [address], cacheDir: null }), (opened) => opened.close());
