@@ -6,8 +6,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Client } from "../../../client/client.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
-import { FILES_IN_FLIGHT, MIB } from "../../../core/limits.ts";
+import { FILES_IN_FLIGHT, KIB, MIB } from "../../../core/limits.ts";
 import type { Progress } from "../../sync/progress.ts";
 import type { Line, Piece, Problem } from "../format/records.ts";
 import type { EarlierLines } from "./earlier-lines.ts";
@@ -24,6 +25,8 @@ import { WriteQueue } from "./write-queue.ts";
 const BATCH_VERSIONS = 1_000;
 /** A batch and a list end after this much new content. */
 const CHECKPOINT_BYTES = 256 * MIB;
+/** Reading and sealing a file leaves about this much garbage, whatever its size. */
+const GARBAGE_BYTES = 16 * KIB;
 /** After this many files in a row were unavailable, the store counts as down. */
 const UNAVAILABLE_MAX = FILES_IN_FLIGHT;
 
@@ -53,6 +56,7 @@ export class Merge {
   changedFiles = 0;
   readonly #parts: MergeParts;
   readonly #saver: FileSaver;
+  readonly #collector = new HeapCollector({ monotonicMs: () => performance.now() }, () => Bun.gc(true));
   #unavailable = 0;
   #checkpointBytes = 0;
 
@@ -133,6 +137,7 @@ export class Merge {
       lists.add(line);
       if (lists.isFull) await lists.cut();
     }
+    this.#collector.moved(changed.length * GARBAGE_BYTES);
     // The progress began with the size of all current versions. Replace this batch's share of that with what was really read.
     progress.expect(packs.addedBytes - addedBefore);
     progress.spare(batch.reduce((sum, { file: { entry } }) => sum + (entry.deleted ? 0 : entry.sizeBytes), 0));
