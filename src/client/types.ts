@@ -320,7 +320,7 @@ export interface RemoveOptions extends ChangeOptions {
 export interface MoveOptions extends ChangeOptions {
   /** Fail with ALREADY_EXISTS if the target exists. */
   readonly ifAbsent?: boolean;
-  /** False: the old name does not go to the trash. See RemoveOptions. */
+  /** False: the old name keeps no versions of the file. See RemoveOptions. */
   readonly trash?: boolean;
 }
 
@@ -339,6 +339,8 @@ export interface ListOptions {
   readonly limit?: number;
   /** Only entries after this path. */
   readonly after?: string;
+  /** Makes `trash` also list the old names of moved files, with `moved` set. */
+  readonly withMoved?: boolean;
   /** Do not wait for the DataNodes' change logs. The answer may be outdated. */
   readonly eventual?: boolean;
   /** How long to look for a SuperNode that answers; default: 4.3 s. */

@@ -100,6 +100,8 @@ export interface CatalogueFile {
   readonly version: number;
   /** The file is deleted. It is listed as TRASH and not counted. */
   readonly tombstone: boolean;
+  /** The tombstone is at the old name of a moved file (wire/move-record.ts). */
+  readonly moved?: boolean;
   /** Size of the current version; for a tombstone, the size that the trash shows. */
   readonly sizeBytes: number;
   /** Bytes of all kept versions in one replica, including the current one. */
@@ -176,6 +178,8 @@ export interface CatalogueQuery {
   readonly kind: ListKind;
   /** Only files of which an earlier version is kept. Subdirectories are listed in any case. */
   readonly restorable?: boolean;
+  /** Leaves out the old names of moved files. */
+  readonly withoutMoved?: boolean;
   /** Only paths after this one, in byte order; empty: from the start. */
   readonly after: string;
   /** Entries per page, at least 1. A file and a directory of the same name always share a page, which then has one more entry. */
@@ -234,6 +238,8 @@ export interface CatalogueStore {
    * `sizeBytes`: what was deleted. `storedBytes`: all that is still kept of it.
    */
   trashUsage(prefix: Path, beforeMs?: number): CatalogueTotals;
+  /** The part of `trashUsage` that lies at the old names of moved files. */
+  movedUsage(prefix: Path): CatalogueTotals;
   /** Totals by partition. Partitions without files may be missing. The sum over a node's partitions is what it holds. */
   totals(): ReadonlyMap<number, CatalogueTotals>;
   /**

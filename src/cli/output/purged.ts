@@ -9,6 +9,7 @@ export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "
   const parts = [
     ...(kinds.trash ? [`${formatMany(purged.trashFiles, "deleted file")} (${formatSize(purged.trashBytes)})`] : []),
     ...(kinds.versions ? [`${formatMany(purged.oldVersions, "old version")} (${formatSize(purged.oldVersionBytes)})`] : []),
+    ...(purged.movedBytes > 0 ? [`the old names of moved files (${formatSize(purged.movedBytes)})`] : []),
     ...(kinds.uploads ? [formatMany(purged.abortedUploads, "unfinished upload")] : []),
   ].join(", ");
   if (dryRun) return `would purge ${parts}`;

@@ -144,6 +144,7 @@ function sumOf(replies: readonly PurgeCounts[]): PurgeCounts {
     trashBytes: sum("trashBytes"),
     oldVersions: sum("oldVersions"),
     oldVersionBytes: sum("oldVersionBytes"),
+    movedBytes: sum("movedBytes"),
     abortedUploads: sum("abortedUploads"),
     lockedVersions: sum("lockedVersions"),
     freedBytes: sum("freedBytes"),

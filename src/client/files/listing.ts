@@ -10,7 +10,7 @@ export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: s
 }
 
 export interface ListingOptions extends ListOptions {
-  /** Makes a trash listing include deleted files that have no restorable version. A listing by node always includes them. */
+  /** Makes a trash listing include every tombstone, even without a restorable version. A listing by node always does. */
   readonly withEmpty?: boolean;
 }
 
@@ -40,7 +40,14 @@ export class Listing implements AsyncIterable<ListEntry> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<ListEntry, undefined> {
-    const { recursive = false, limit = Number.POSITIVE_INFINITY, eventual = false, reachMs, withEmpty } = this.#options;
+    const {
+      recursive = false,
+      limit = Number.POSITIVE_INFINITY,
+      eventual = false,
+      reachMs,
+      withEmpty,
+      withMoved,
+    } = this.#options;
     const isTrash = this.#kind === ListKind.TRASH;
     let after = this.#options.after ?? "";
     let left = limit;
@@ -53,7 +60,7 @@ export class Listing implements AsyncIterable<ListEntry> {
         after,
         eventual,
         kind: this.#kind,
-        ...(isTrash && !withEmpty && this.#node === 0 && { restorable: true }),
+        ...(isTrash && !withEmpty && this.#node === 0 && { restorable: true, withoutMoved: !withMoved }),
       };
       const page = await this.#superNodes.call((server) => server.list(request), { reachMs, isIncomplete });
       this.incomplete ||= page.incomplete;

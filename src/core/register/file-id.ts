@@ -2,7 +2,10 @@
 import type { Version } from "../wire/messages.ts";
 
 /** The file's ID: 16 hex digits that stay the same when the file is moved, or changed by puts that pass the ID on. */
-export function fileIdOf({ fileId, operation }: Version): string {
+export function fileIdOf({
+  fileId,
+  operation,
+}: Pick<Version, "fileId"> & { readonly operation: { readonly random: string } }): string {
   return fileId || operation.random;
 }
 
@@ -26,5 +29,5 @@ export function asNewFile(version: Version): Version {
   return version.fileId || version.claim ? { ...version, fileId: undefined, claim: null } : version;
 }
 
-/** The content type of a tombstone that a move has left at the old name. It is only a hint for the trash view. */
+/** The content type of a tombstone that a move has left at the old name. Release 0.4.0 recorded no more than this. */
 export const MOVED_TYPE = "qdfs/moved";

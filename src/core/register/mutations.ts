@@ -22,6 +22,7 @@ import type {
   SetLease,
   Version,
 } from "../wire/messages.ts";
+import { moveHeaders } from "../wire/move-record.ts";
 import { archivedUpTo, isArchived, lastNumber, olderWith, withoutArchived } from "./archived.ts";
 import { metadataBytesOf, sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
 import { asNewFile, claimIdOf, fileIdOf, MOVED_TYPE } from "./file-id.ts";
@@ -119,7 +120,9 @@ function checkRemove({ base }: Context, { always, moved }: Remove): ErrorCode | 
 function applyRemove(context: Context, { by, moved }: Remove): Applied {
   const identity = nextIdentity(context);
   const contentType = moved?.to ? MOVED_TYPE : "";
-  const tombstone = { ...NO_VERSION, ...identity, modifiedAtMs: identity.writtenAtMs, by, contentType };
+  const fileId = fileIdOf(context.base.current);
+  const headers = moved?.to ? moveHeaders({ to: moved.to, version: moved.copy.version, fileId }) : {};
+  const tombstone = { ...NO_VERSION, ...identity, modifiedAtMs: identity.writtenAtMs, by, contentType, headers };
   return addVersion(context, tombstone, { from: "nowhere" });
 }
 

@@ -5,6 +5,7 @@
  */
 import { messageOf, QdfsError } from "../base/errors.ts";
 import { Kind } from "./messages.ts";
+import { isOldName, MOVED_TO } from "./move-record.ts";
 import { withHeader } from "./object-labels.ts";
 import { StrictReader } from "./strict-reader.ts";
 
@@ -21,6 +22,8 @@ export interface VersionSummary {
   etag: string;
   /** The storage class and checksum kind, packed into one number by object-labels.ts. */
   labels: number;
+  /** Set if the version has the record of a move. */
+  isMove?: true;
 }
 
 export interface HeadSummary {
@@ -28,6 +31,8 @@ export interface HeadSummary {
   readonly current: VersionSummary;
   /** The newest earlier version that is kept. */
   readonly previous: VersionSummary | undefined;
+  /** Only for the old name of a moved file: the size of the version that was moved, or 0 if the head does not keep it. */
+  readonly movedBytes?: number;
   /** Bytes of all kept versions in one copy, including the current one and archived ones. */
   readonly storedBytes: number;
   /** Number of earlier versions that are kept. Deletions only count if they are archived. */
@@ -161,6 +166,7 @@ function readHead(reader: StrictReader): HeadSummary {
   const kept: Pick<VersionSummary, "version" | "writtenAtMs">[] = [];
   let replacing: HeadSummary["replacing"];
   let fileId: string | undefined;
+  const versions: VersionSummary[] = [];
   for (let end = nextVersion(reader); end !== undefined; end = nextVersion(reader)) {
     if (replacing === undefined) {
       const id = peekFileId(reader, end);
@@ -169,6 +175,7 @@ function readHead(reader: StrictReader): HeadSummary {
     }
     const version = readVersion(reader, end);
     kept.push({ version: version.version, writtenAtMs: version.writtenAtMs });
+    versions.push(version);
     storedBytes += version.sizeBytes;
     if (current === undefined) current = version;
     else {
@@ -177,6 +184,7 @@ function readHead(reader: StrictReader): HeadSummary {
     }
   }
   const archive = readArchive(reader);
+  const isMoved = current?.tombstone && isOldName(versions, ({ isMove }) => isMove === true);
   return {
     current: current ?? emptyVersion(),
     previous,
@@ -185,6 +193,7 @@ function readHead(reader: StrictReader): HeadSummary {
     last: Math.max(current?.version ?? 0, archive.last),
     kept,
     replacing,
+    ...(isMoved && { movedBytes: versions.find(({ tombstone }) => !tombstone)?.sizeBytes ?? 0 }),
   };
 }
 
@@ -250,6 +259,7 @@ function readVersion(reader: StrictReader, end: number): VersionSummary {
       case VERSION.HEADERS: {
         const [key, value] = readEntry(reader);
         if (key === "etag") version.etag = value;
+        else if (key === MOVED_TO) version.isMove = true;
         else version.labels = withHeader(version.labels, key, value);
         break;
       }

@@ -1977,6 +1977,8 @@ export interface ListRequest {
   readonly kind: ListKind;
   /** only files of which an earlier version is kept */
   readonly restorable?: boolean;
+  /** leave out the old names of moved files. Servers before 0.5.0 ignore this */
+  readonly withoutMoved?: boolean;
   /** the tag of an earlier answer that the client still has (src/core/wire/known-pages.ts) */
   readonly known?: string;
 }
@@ -1993,6 +1995,8 @@ export interface ListEntry {
   readonly checksum: string;
   /** a symbolic link */
   readonly link: boolean;
+  /** the old name of a moved file */
+  readonly moved?: boolean;
 }
 
 export interface ListReply {
@@ -2157,6 +2161,17 @@ export interface UsageReply {
   readonly reclaimable?: readonly Reclaimable[];
   /** one copy of the files that were deleted before `versionedSinceMs` */
   readonly earlierTrashBytes?: number;
+  /** the part of the row "trash" that was moved, and not deleted */
+  readonly oldNames?: OldNames | null;
+}
+
+/**
+ * The old names of moved files. The sizes are of one copy: of the versions that were moved, and of all versions at these names.
+ */
+export interface OldNames {
+  readonly files: number;
+  readonly sizeBytes: number;
+  readonly storedBytes: number;
 }
 
 /** Bytes, counting all copies, that are kept only temporarily or are about to be freed. `why` and `when` are text for people. */
@@ -2793,6 +2808,8 @@ export interface PurgeReply {
   readonly trashFiles: number;
   /** the size of their versions */
   readonly trashBytes: number;
+  /** the size of the versions that were moved, and were still kept at their old names */
+  readonly movedBytes: number;
   /** old versions that were dropped from files that exist */
   readonly oldVersions: number;
   readonly oldVersionBytes: number;
@@ -3170,6 +3187,7 @@ export interface Messages {
   readonly RevisionsReply: RevisionsReply;
   readonly UsageRequest: UsageRequest;
   readonly UsageReply: UsageReply;
+  readonly OldNames: OldNames;
   readonly Reclaimable: Reclaimable;
   readonly BackupRequest: BackupRequest;
   readonly BackupReply: BackupReply;

@@ -10,6 +10,7 @@ export const NOTHING_PURGED: PurgeCounts = {
   trashFiles: 0,
   trashBytes: 0,
   oldVersions: 0,
+  movedBytes: 0,
   oldVersionBytes: 0,
   abortedUploads: 0,
   lockedVersions: 0,

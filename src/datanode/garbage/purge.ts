@@ -20,6 +20,7 @@ import { archivedAt, archivedCount, newestArchived } from "../../core/register/a
 import { isLive } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
+import { isOldName, moveOf } from "../../core/wire/move-record.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../core/wire/purge.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { pathPages } from "../replica/store-pages.ts";
@@ -74,10 +75,14 @@ export class Purge {
     const { counts } = this;
     if (!covers(this.#scope, head) || (await this.#skips(path, head))) return;
     let locked = 0;
+    const isInTrash = !isLive(head) && !isMovedAway(head);
+    const moved = isMovedAway(head) ? head.history.find(({ tombstone }) => !tombstone) : undefined;
     const count = (dropped: readonly Version[]): void => {
-      const sizeBytes = dropped.reduce((sum, version) => sum + version.sizeBytes, 0);
-      if (isLive(head) && !isMarker(path)) counts.oldVersions += dropped.length;
-      counts[isLive(head) ? "oldVersionBytes" : "trashBytes"] += sizeBytes;
+      for (const { version, sizeBytes } of dropped) {
+        const kind = isInTrash ? "trashBytes" : version === moved?.version ? "movedBytes" : "oldVersionBytes";
+        counts[kind] += sizeBytes;
+        if (kind === "oldVersionBytes" && !isMarker(path)) counts.oldVersions += 1;
+      }
     };
     for await (const version of this.#dueInArchive(path, head)) {
       if (this.#isLocked(version)) locked += 1;
@@ -94,7 +99,7 @@ export class Purge {
     }
     count(dropped);
     counts.lockedVersions += locked;
-    if (!isLive(head) && locked === 0 && !isMarker(path)) counts.trashFiles += 1;
+    if (isInTrash && locked === 0 && !isMarker(path)) counts.trashFiles += 1;
   }
 
   /** As `dueIn`, the oldest first. Versions were replaced in order, so the search ends at the first that is too young. */
@@ -276,11 +281,17 @@ export class Purge {
   }
 }
 
-/** Whether the purge is about this file. */
+/** Whether the purge is about this file. What a moved file has left at its old name goes with the old versions. */
 function covers(scope: PurgeScope, head: Head): boolean {
   const { trash, versions, beforeMs } = scope;
-  if (!head.current.tombstone) return versions && (head.history.length > 0 || newestArchived(head) > 0);
-  return trash && head.current.version > 0 && head.current.writtenAtMs <= beforeMs;
+  const hasVersions = head.history.length > 0 || newestArchived(head) > 0;
+  if (!head.current.tombstone) return versions && hasVersions;
+  const isChosen = isMovedAway(head) ? versions || (trash && !hasVersions) : trash;
+  return isChosen && head.current.version > 0 && head.current.writtenAtMs <= beforeMs;
+}
+
+function isMovedAway({ current, history }: Head): boolean {
+  return isOldName([current, ...history], (version) => moveOf(version) !== undefined);
 }
 
 /** The old versions in the head that were replaced in time. */

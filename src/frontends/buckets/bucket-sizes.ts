@@ -7,7 +7,7 @@ import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Recent } from "./recent.ts";
-import { usageInBucket } from "./usage.ts";
+import { versionedUsage } from "./usage.ts";
 
 /** How long a bucket's size is cached. Counting involves all servers, so it is not done for each write. */
 export const SIZE_KNOWN_MS = 5_000;
@@ -32,8 +32,8 @@ export async function countedBytes(client: Client, bucket: string, settings: Quo
   const periods = ownKeepMs(settings.keep) === undefined ? settings.versioned : [{ fromMs: 0 }];
   if (periods.length === 0) return (await client.usage(path)).sizeBytes;
   if (hasPartialQuota(settings)) return (await client.usage(path)).storedBytes / client.map.policy.n;
-  const { sizes } = await usageInBucket(client, path, periods);
-  return sizes.currentBytes + sizes.oldVersionBytes;
+  const { currentBytes, noncurrentBytes } = await versionedUsage(client, path, periods);
+  return currentBytes + noncurrentBytes;
 }
 
 export class BucketSizes {

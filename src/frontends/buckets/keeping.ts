@@ -8,7 +8,7 @@ import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import type { KeepingBucket } from "../../core/doctor/observations.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "./buckets.ts";
-import { usageInBucket } from "./usage.ts";
+import { versionedUsage } from "./usage.ts";
 
 /** Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
 export async function keepingBuckets(client: Client, runtime: Runtime): Promise<readonly KeepingBucket[] | undefined> {
@@ -18,10 +18,10 @@ export async function keepingBuckets(client: Client, runtime: Runtime): Promise<
     for (const { name, keep, copyOf } of await new Buckets(client, runtime).list()) {
       const forMs = ownKeepMs(keep);
       if (forMs === undefined) continue;
-      const { sizes } = await usageInBucket(client, `/${name}`, [{ fromMs: 0 }]);
+      const { noncurrentBytes } = await versionedUsage(client, `/${name}`, [{ fromMs: 0 }]);
       const isClosed = keep?.sinceMs === undefined && copyOf === undefined;
       const reachMs = Math.min(forMs, client.timeMs() - (keep?.sinceMs ?? keep?.beganAtMs ?? 0));
-      found.push({ bucket: name, forMs, reachMs, isClosed, keptBytes: sizes.oldVersionBytes });
+      found.push({ bucket: name, forMs, reachMs, isClosed, keptBytes: noncurrentBytes });
     }
     return found;
   } catch (error) {

@@ -6,7 +6,7 @@ import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { hasPartialQuota } from "./bucket-sizes.ts";
 import { Buckets } from "./buckets.ts";
-import { usageInBucket } from "./usage.ts";
+import { versionedUsage } from "./usage.ts";
 
 interface PartialQuota {
   readonly bucket: string;
@@ -21,9 +21,12 @@ export async function partialQuotas(client: Client, runtime: Runtime): Promise<r
   const found: PartialQuota[] = [];
   try {
     for (const { name, versioned, quotaBytes = 0 } of (await new Buckets(client, runtime).list()).filter(hasPartialQuota)) {
-      const { sizes, behindMarkersBytes: uncountedBytes } = await usageInBucket(client, `/${name}`, versioned);
-      if (uncountedBytes > 0)
-        found.push({ bucket: name, quotaBytes, usedBytes: sizes.currentBytes + sizes.oldVersionBytes, uncountedBytes });
+      const {
+        currentBytes,
+        noncurrentBytes,
+        behindMarkersBytes: uncountedBytes,
+      } = await versionedUsage(client, `/${name}`, versioned);
+      if (uncountedBytes > 0) found.push({ bucket: name, quotaBytes, usedBytes: currentBytes + noncurrentBytes, uncountedBytes });
     }
     return found;
   } catch (error) {

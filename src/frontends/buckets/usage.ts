@@ -1,77 +1,111 @@
-/** Splits the bytes of a directory into current data, old versions and the trash. */
+/** Splits the bytes of a directory into current data, old versions, the trash, and what moves have left behind. */
 
 import type { Client } from "../../client/client.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
+import { markerOf } from "../../core/base/register-name.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
-import { isKeeping, keptPeriods } from "../../core/cluster/retention/mirror-keep.ts";
+import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Periods } from "../../core/cluster/retention/versioning.ts";
-import { FILES_IN_FLIGHT } from "../../core/limits.ts";
-import type { UsageReply } from "../../core/wire/messages.ts";
+import { FILES_IN_FLIGHT, PARTS_MAX } from "../../core/limits.ts";
+import type { Reclaimable, UsageReply } from "../../core/wire/messages.ts";
 
-/** Sizes of one copy. */
+/** Counting takes a listing for each upload, and a read for each part. */
+const UPLOADS_COUNTED_MAX = 1_000;
+const UPLOADS_AT_ONCE = 4;
+
+/** Sizes of one copy. Every stored version is in exactly one of them. */
 export interface SizesByKind {
   readonly currentBytes: number;
-  /** Earlier versions of existing files, and the versions behind delete markers. */
+  /** Earlier versions of files that exist or were moved. */
   readonly oldVersionBytes: number;
-  /** Deleted files with all their versions, unless versioning or `--keep` keeps them. */
+  /** Deleted files with all their versions, whatever keeps them: what `qdfs trash` lists, and `qdfs purge --trash` deletes. */
   readonly trashBytes: number;
+  /** The versions that were moved, at their old names. They share their chunks with the files at the new names. */
+  readonly movedBytes: number;
 }
 
 export interface SplitUsage {
   readonly reply: UsageReply;
   readonly sizes: SizesByKind;
-  /** The part of the old versions that lies behind delete markers. */
+}
+
+/** The SuperNode's row "trash" has all tombstones, because earlier gateways compute quotas from it. This takes the moves out. */
+export async function usageOf(client: Client, path: Path): Promise<SplitUsage> {
+  const whole = await client.usage(path, { reclaimable: true });
+  const { n } = client.map.policy;
+  const { files = 0, sizeBytes: movedBytes = 0, storedBytes = 0 } = whole.oldNames ?? {};
+  const reclaimable = whole.reclaimable?.flatMap((row): Reclaimable[] => {
+    if (row.why === "old-versions") return [{ ...row, sizeBytes: row.sizeBytes + n * (storedBytes - movedBytes) }];
+    if (row.why !== "trash" || files === 0) return [row];
+    return [
+      { ...row, count: row.count - files, sizeBytes: row.sizeBytes - n * storedBytes },
+      { why: "moved", count: files, sizeBytes: n * movedBytes, when: "like the trash, but the new names share these bytes" },
+    ];
+  });
+  const reply = { ...whole, reclaimable };
+  const [oldVersionBytes, trashBytes] = [bytesOf(client, reply, "old-versions"), bytesOf(client, reply, "trash")];
+  return { reply, sizes: { currentBytes: reply.sizeBytes, oldVersionBytes, trashBytes, movedBytes } };
+}
+
+export interface VersionedUsage {
+  readonly currentBytes: number;
+  readonly noncurrentBytes: number;
+  /** The part of the noncurrent versions that lies behind delete markers. */
   readonly behindMarkersBytes: number;
-  /** The part of the old versions that lies in buckets with `--keep`. Only `usageOf` counts it. */
-  readonly keptBytes?: number;
 }
 
 /**
- * Counts a directory in a bucket that had versioning in these periods. An older SuperNode cannot tell what was deleted before
- * the first period, so that counts as versions until it leaves the trash.
+ * Counts the versions of a directory in a bucket that had versioning in these periods, as a quota does. An older SuperNode cannot
+ * tell what was deleted before the first period, so that counts until it leaves the trash.
  */
-export async function usageInBucket(client: Client, path: Path, [first]: Periods): Promise<SplitUsage> {
+export async function versionedUsage(client: Client, path: Path, [first]: Periods): Promise<VersionedUsage> {
   const reply = await client.usage(path, { reclaimable: true, versionedSinceMs: first && Math.ceil(first.fromMs) });
-  return split(client, reply, (deletedBytes) => (first ? deletedBytes - (reply.earlierTrashBytes ?? 0) : 0));
+  const behindMarkersBytes = first ? bytesOf(client, reply, "trash") - (reply.earlierTrashBytes ?? 0) : 0;
+  const noncurrentBytes = bytesOf(client, reply, "old-versions") + behindMarkersBytes;
+  return { currentBytes: reply.sizeBytes, noncurrentBytes, behindMarkersBytes };
 }
 
-/** Counts any directory. If the settings of a bucket cannot be read, all of its deleted files count as trash. */
-export async function usageOf(
+/** The bytes of a directory that are not current, and lie in buckets with `--keep` whose settings the client can read. */
+export async function bytesUnderKeep(
   client: Client,
   buckets: { settings(name: string): Promise<BucketSettings | undefined> },
   path: Path,
-): Promise<SplitUsage> {
-  const plain = await usageInBucket(client, path, []);
-  // During an outage, reading the settings would only wait for timeouts.
-  if (plain.sizes.trashBytes + plain.sizes.oldVersionBytes === 0 || plain.reply.incomplete !== "") return plain;
+): Promise<number> {
   const top = path === ROOT ? await Array.fromAsync(client.list(ROOT)) : [{ path, directory: true }];
-  let [behindMarkersBytes, keptBytes] = [0, 0];
+  let keptBytes = 0;
   await forEachConcurrently(
     top.filter(({ directory }) => directory),
     FILES_IN_FLIGHT,
     async (entry) => {
-      const { versioned = [], keep } = (await buckets.settings(entry.path.split("/")[1] ?? "").catch(ignoreFailure)) ?? {};
-      const periods = keptPeriods(versioned, keep, client.timeMs());
-      if (periods.length === 0) return;
-      const usage = await usageInBucket(client, entry.path, periods);
-      behindMarkersBytes += usage.behindMarkersBytes;
-      if (isKeeping(keep, client.timeMs())) keptBytes += usage.sizes.oldVersionBytes;
+      const { keep } = (await buckets.settings(entry.path.split("/")[1] ?? "").catch(ignoreFailure)) ?? {};
+      if (!isKeeping(keep, client.timeMs())) return;
+      const { noncurrentBytes } = await versionedUsage(client, entry.path, [{ fromMs: 0 }]);
+      keptBytes += noncurrentBytes;
     },
   );
-  return { ...split(client, plain.reply, (deletedBytes) => Math.min(deletedBytes, behindMarkersBytes)), keptBytes };
+  return keptBytes;
 }
 
-function split(client: Client, reply: UsageReply, behindMarkers: (deletedBytes: number) => number): SplitUsage {
-  const bytesOf = (kind: string): number =>
-    Math.round((reply.reclaimable?.find(({ why }) => why === kind)?.sizeBytes ?? 0) / client.map.policy.n);
-  const behindMarkersBytes = behindMarkers(bytesOf("trash"));
-  const sizes = {
-    currentBytes: reply.sizeBytes,
-    oldVersionBytes: bytesOf("old-versions") + behindMarkersBytes,
-    trashBytes: bytesOf("trash") - behindMarkersBytes,
-  };
-  return { reply, sizes, behindMarkersBytes };
+/** The parts of the open multipart uploads below a directory. Null if they are too many, or cannot all be listed now. */
+export async function unfinishedUploadBytes(client: Client, directory: Path): Promise<number | null> {
+  const multipart = client.uploads;
+  const open = await multipart.open(markerOf(directory), { path: "", id: "" }, UPLOADS_COUNTED_MAX);
+  let [sizeBytes, partsLeft, isKnown] = [0, PARTS_MAX, !open.more && open.incomplete === ""];
+  await forEachConcurrently(open.uploads, UPLOADS_AT_ONCE, async (upload) => {
+    for (let after: number | undefined = 0; isKnown && after !== undefined; ) {
+      const page = await multipart.numbers(upload, after, 0);
+      partsLeft -= page.numbers.length;
+      isKnown &&= partsLeft >= 0 && page.incomplete === "";
+      for (const part of isKnown ? await multipart.parts(upload, page.numbers) : []) sizeBytes += part?.version.sizeBytes ?? 0;
+      after = page.more ? page.numbers.at(-1) : undefined;
+    }
+  });
+  return isKnown ? sizeBytes : null;
+}
+
+function bytesOf(client: Client, { reclaimable }: UsageReply, kind: string): number {
+  return Math.round((reclaimable?.find(({ why }) => why === kind)?.sizeBytes ?? 0) / client.map.policy.n);
 }

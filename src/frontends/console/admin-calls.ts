@@ -17,7 +17,7 @@ import * as settings from "./buckets/bucket-settings.ts";
 import { bucketSizes, changeBucket, createBucket, listBuckets, oneBucket, removeBucket } from "./buckets/buckets.ts";
 import { keepPast, keptPast } from "./buckets/kept-past.ts";
 import { bucket, path, text } from "./buckets/query.ts";
-import { freeSpace, spaceOf, toCount } from "./buckets/space.ts";
+import { freeSpace, spaceOf, storeSpace, toCount } from "./buckets/space.ts";
 import {
   auditingCall,
   type Call,
@@ -55,6 +55,7 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
       (request) => spaceOf(request, path(request.query)),
     ),
   ],
+  ["GET store-space", operatorCall(storeSpace)],
   ["POST free-space", operatorCall((request) => freeSpace(request, bucket(request.query)))],
   ["GET bucket", bucketCall("ListBucket", oneBucket)],
   ["POST create-bucket", bucketCall("CreateBucket", createBucket)],

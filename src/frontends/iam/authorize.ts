@@ -142,6 +142,11 @@ export class Authorizer {
     return caller?.kind === "user" ? caller.user : undefined;
   }
 
+  /** The store with the gateway's own rights, for looking up what a decision depends on. */
+  get gateway(): ClusterAccess {
+    return this.#owners.gateway;
+  }
+
   get context(): CallerContext {
     return this.#conditionContext;
   }

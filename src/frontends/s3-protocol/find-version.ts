@@ -57,6 +57,10 @@ export async function* shownVersions(
   }
 }
 
+export async function isShownByS3(store: WithClient, path: Path, periods: Periods, version: number): Promise<boolean> {
+  return (await shownVersions(store, path, periods, version + 1).next()).value?.version.version === version;
+}
+
 /**
  * Yields the version or delete marker with this ID, then any older hidden versions that would take over the ID "null".
  * @throws S3Error InvalidArgument

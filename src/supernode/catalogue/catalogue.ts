@@ -303,7 +303,7 @@ export class Catalogue {
 
 /** The entry of a file. For a tombstone, it shows the deleted content, and who deleted it and when. */
 function listedFile(path: Path, partition: number, ballot: Ballot, head: HeadSummary): ListedFile {
-  const { current, previous, storedBytes, oldVersions, last, kept, replacing } = head;
+  const { current, previous, storedBytes, oldVersions, last, kept, replacing, movedBytes } = head;
   const content = current.tombstone && previous !== undefined ? previous : current;
   return {
     path,
@@ -311,7 +311,8 @@ function listedFile(path: Path, partition: number, ballot: Ballot, head: HeadSum
     partition,
     version: current.version,
     tombstone: current.tombstone,
-    sizeBytes: content.sizeBytes,
+    ...(movedBytes !== undefined && { moved: true }),
+    sizeBytes: movedBytes ?? content.sizeBytes,
     storedBytes,
     oldVersions,
     modifiedAtMs: content.modifiedAtMs,

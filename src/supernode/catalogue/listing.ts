@@ -54,9 +54,18 @@ export class Listing {
     const partitions = request.node === 0 ? undefined : new Set(partitionsOf(map, requireMember(map, request.node).number));
     const incomplete = await this.#complete(request.eventual);
     const ageMs = request.eventual ? this.#freshness.ageMs : 0;
-    const { recursive, kind, after, restorable } = request;
+    const { recursive, kind, after, restorable, withoutMoved } = request;
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
-    const page = this.#store.list({ prefix, recursive, kind, restorable, after, limit, ...(partitions && { partitions }) });
+    const page = this.#store.list({
+      prefix,
+      recursive,
+      kind,
+      restorable,
+      withoutMoved,
+      after,
+      limit,
+      ...(partitions && { partitions }),
+    });
     const self = page.entries.length === 0 && after === "" ? this.#fileAt(prefix, request, partitions) : undefined;
     if (self !== undefined) return { entries: [self], more: false, incomplete, ageMs, prefixIsFile: true };
     return { ...page, incomplete, ageMs, prefixIsFile: false };
@@ -108,6 +117,7 @@ export class Listing {
     return {
       ...usage,
       ...(versionedSinceMs && { earlierTrashBytes: this.#store.trashUsage(prefix, versionedSinceMs).storedBytes }),
+      oldNames: this.#store.movedUsage(prefix),
       reclaimable: reclaimable({
         policy: this.#map().policy,
         live,
@@ -118,15 +128,20 @@ export class Listing {
   }
 
   /** If the prefix is not a directory, it may be a file, which is then the only entry. */
-  #fileAt(path: Path, { kind, restorable }: ListRequest, partitions: ReadonlySet<number> | undefined): ListEntry | undefined {
+  #fileAt(
+    path: Path,
+    { kind, restorable, withoutMoved }: ListRequest,
+    partitions: ReadonlySet<number> | undefined,
+  ): ListEntry | undefined {
     const file = isMarker(path) ? undefined : this.#store.entry(path);
     if (file === undefined || file.tombstone !== (kind === ListKind.TRASH)) return undefined;
-    if (restorable && file.oldVersions === 0) return undefined;
+    if ((restorable && file.oldVersions === 0) || (withoutMoved && file.moved)) return undefined;
     return partitions === undefined || partitions.has(file.partition) ? listEntry(file) : undefined;
   }
 }
 
 function listEntry(file: CatalogueFile): ListEntry {
-  const { path, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, kind } = file;
-  return { path, directory: false, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, link: kind === Kind.LINK };
+  const { path, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, kind, moved } = file;
+  const link = kind === Kind.LINK;
+  return { path, directory: false, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, link, ...(moved && { moved }) };
 }

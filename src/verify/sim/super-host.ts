@@ -163,6 +163,7 @@ function catalogueOf(store: CatalogueStore, proc: SimProcess): CatalogueStore {
     subdirectories: (marker, limit) => store.subdirectories(marker, limit),
     changedAtUs: (marker) => store.changedAtUs(marker),
     usage: (prefix) => store.usage(prefix),
+    movedUsage: (prefix) => store.movedUsage(prefix),
     trashUsage: (prefix, beforeMs) => store.trashUsage(prefix, beforeMs),
     totals: () => store.totals(),
     get log() {

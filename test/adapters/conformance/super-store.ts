@@ -456,7 +456,14 @@ const ballotArbitrary = fc.record({
 const fileArbitrary = fc
   .record({ path: pathArbitrary, ballot: ballotArbitrary, tombstone: fc.boolean(), sizeBytes: fc.nat(1000) })
   .map(({ path, ballot, tombstone, sizeBytes }) =>
-    fileOf(path, 1, { ballot, tombstone, sizeBytes, storedBytes: 2 * sizeBytes, writtenAtMs: sizeBytes }),
+    fileOf(path, 1, {
+      ballot,
+      tombstone,
+      sizeBytes,
+      storedBytes: 2 * sizeBytes,
+      writtenAtMs: sizeBytes,
+      ...(tombstone && sizeBytes % 2 === 1 && { moved: true }),
+    }),
   );
 const writesArbitrary: fc.Arbitrary<CatalogueWrites> = fc.record({
   files: fc.array(fileArbitrary, { maxLength: 6 }),
@@ -476,12 +483,17 @@ function compare(store: CatalogueStore, model: CatalogueStore): void {
   for (const prefix of PREFIXES) {
     expect([store.usage(prefix), store.trashUsage(prefix)]).toEqual([model.usage(prefix), model.trashUsage(prefix)]);
     expect(store.trashUsage(prefix, 500)).toEqual(model.trashUsage(prefix, 500));
+    expect(store.movedUsage(prefix)).toEqual(model.movedUsage(prefix));
     for (const recursive of [true, false]) {
       for (const kind of [ListKind.FILES, ListKind.TRASH]) {
         for (const partitions of PARTITION_SETS)
           comparePages(store, model, queryOf({ prefix, recursive, kind, partitions, limit: 2 }));
       }
-      comparePages(store, model, queryOf({ prefix, recursive, kind: ListKind.TRASH, restorable: true, limit: 2 }));
+      comparePages(
+        store,
+        model,
+        queryOf({ prefix, recursive, kind: ListKind.TRASH, restorable: true, withoutMoved: true, limit: 2 }),
+      );
     }
   }
 }

@@ -55,6 +55,7 @@ const MAY_BE_ABSENT = new Set([
   "Reclaim.purge",
   "Reclaim.readsOf",
   "Remove.moved",
+  "UsageReply.oldNames",
   "SequenceAt.clock",
   "SequenceAt.heard",
   "SetAttributes.mode",

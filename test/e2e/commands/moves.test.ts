@@ -3,11 +3,12 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { connect } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { storeLevelOf } from "../../../src/core/cluster/levels/store-level.ts";
+import { moveOf } from "../../../src/core/wire/move-record.ts";
 import { restoreStepsAfterEach, stopAfter, WATCHED } from "../../datanode/movers.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { builtBinary, putText, startCluster, textOf } from "../harness.ts";
-import { releaseOf, SECOND_RELEASE } from "../old-release.ts";
+import { FIFTH_RELEASE, releaseOf, SECOND_RELEASE } from "../old-release.ts";
 
 setDefaultTimeout(600_000); // for busy machines; Bun resets it after each file
 restoreStepsAfterEach();
@@ -57,4 +58,31 @@ test.if(LONG)("files are moved beside old servers, and old clients can use a cla
   } finally {
     await client.close();
   }
+});
+
+test.if(LONG)("a move stays out of the trash, and its record survives a rollback to 0.4.0", async () => {
+  const old = releaseOf(FIFTH_RELEASE.commit);
+  await using cluster = await startCluster();
+  const runServers = async (binary: string) => {
+    for (const server of [cluster.supernode, ...cluster.nodes]) {
+      await server.stop("SIGTERM");
+      server.binary = binary;
+      await server.start();
+    }
+  };
+  for (const name of ["a", "b"]) await putText(cluster, `/old/${name}`, name);
+  await cluster.ok(["mv", "/old", "/new"]);
+  expect(await cluster.rows(["trash"])).toEqual([]);
+  expect(await cluster.rows(["du"])).toMatchObject([{ currentBytes: 2, trashBytes: 0, movedBytes: 2 }]);
+  await runServers(old);
+  expect(await cluster.rows(["trash"])).toHaveLength(2);
+  await cluster.ok(["restore", "/old/a"]);
+  await runServers(builtBinary());
+  const client = await connect({ addresses: [cluster.address], cacheDir: null });
+  const versions = await client.versions("/old/a").finally(() => client.close());
+  expect(versions.map((version) => moveOf(version)?.to)).toEqual([undefined, "/new/a", undefined]);
+  expect(await cluster.rows(["trash", "--moved"])).toMatchObject([{ path: "/old/b", moved: true }]);
+  expect((await cluster.run(["restore", "-r", "/old"])).stderr).toContain("add --moved");
+  await cluster.ok(["restore", "-r", "--moved", "/old"]);
+  expect(await textOf(cluster, "/old/b")).toBe("b");
 });

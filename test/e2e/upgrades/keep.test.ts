@@ -38,11 +38,11 @@ test.if(LONG)(
     expect((await s3.deleteObjects({ Bucket, Delete: { Objects } })).Errors).toMatchObject(
       Objects.map(() => ({ Code: "AccessDenied" })),
     );
-    expect(await server.text("du")).toContain("old versions: 50 B (50 B under --keep)");
+    expect(await server.text("du")).toContain("trash: 50 B (50 B under --keep)");
     expect(await server.text("doctor", "--json")).not.toContain("window-closed");
 
     await server.text("rm", "--discard", "3", `/${Bucket}/${Key}`);
-    expect(await server.json("bucket", "ls")).toMatchObject({ oldVersionBytes: 49 });
+    expect(await server.json("bucket", "ls")).toMatchObject({ trashBytes: 49 });
     await server.text("bucket", "set", Bucket, "--keep", "off");
     expect((await s3.deleteObjects({ Bucket, Delete: { Objects } })).Errors).toBeUndefined();
   },

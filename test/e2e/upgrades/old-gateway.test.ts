@@ -49,9 +49,9 @@ test.if(LONG)(
     await old.send("PUT", "/team/a", { body: "12345678" });
     await old.send("DELETE", "/team/a");
     for (const words of [["du"], ["bucket", "ls"]])
-      expect(await today(...words)).toMatchObject({ currentBytes: 0, oldVersionBytes: 8, trashBytes: 0 });
+      expect(await today(...words)).toMatchObject({ currentBytes: 0, oldVersionBytes: 0, trashBytes: 8 });
     const { stdout } = await runCommand(builtBinary(), ["du", "--reclaimable"], { env });
-    expect(String(stdout)).toContain("includes 8 B of old versions behind delete markers");
+    expect(String(stdout)).toContain("trash: 8 B");
     expect((await today("doctor")).findings.map(({ kind }) => kind)).toContain("quota-misses-versions");
 
     await today("bucket", "set", "team", "--quota", "10");

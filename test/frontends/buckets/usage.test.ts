@@ -9,7 +9,7 @@ import { usageOf } from "../../../src/frontends/buckets/usage.ts";
 import { Stage } from "../mount/mounted.ts";
 
 test(
-  "versions behind delete markers are old versions, and a stored quota counts them once it is set again",
+  "versions behind delete markers are in the trash, and a stored quota counts them once it is set again",
   new Stage().scene(async ({ client, cluster: { runtime }, root, wait }) => {
     const [buckets, name] = [new Buckets(client, runtime), root.slice(1)];
     const put = (path: string, sizeBytes: number) => client.put(path, Buffer.alloc(sizeBytes));
@@ -23,10 +23,10 @@ test(
     expect(await partialQuotas(client, runtime)).toEqual([]);
     await putAndRemove(`${root}/in/marked`, 16);
 
-    const sizesOf = async (path: string) => (await usageOf(client, buckets, path)).sizes;
-    expect(await sizesOf("/")).toEqual({ currentBytes: 8, oldVersionBytes: 20, trashBytes: 3 });
-    expect(await sizesOf(root)).toEqual({ currentBytes: 8, oldVersionBytes: 20, trashBytes: 2 });
-    expect(await sizesOf(`${root}/in`)).toEqual({ currentBytes: 0, oldVersionBytes: 16, trashBytes: 0 });
+    const sizesOf = async (path: string) => (await usageOf(client, path)).sizes;
+    expect(await sizesOf("/")).toEqual({ currentBytes: 8, oldVersionBytes: 4, trashBytes: 19, movedBytes: 0 });
+    expect(await sizesOf(root)).toEqual({ currentBytes: 8, oldVersionBytes: 4, trashBytes: 18, movedBytes: 0 });
+    expect(await sizesOf(`${root}/in`)).toEqual({ currentBytes: 0, oldVersionBytes: 0, trashBytes: 16, movedBytes: 0 });
 
     expect(await buckets.usedBytes(name)).toBe(12);
     expect(quotaFindings({ partialQuotas: await partialQuotas(client, runtime) })).toMatchObject([

@@ -12,7 +12,7 @@ import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { keepingBuckets } from "../../../src/frontends/buckets/keeping.ts";
 import { ObjectWrite, protectWindow, WRITE_RULES } from "../../../src/frontends/buckets/object-writes.ts";
 import { purgeableBytes } from "../../../src/frontends/buckets/purgeable.ts";
-import { usageOf } from "../../../src/frontends/buckets/usage.ts";
+import { bytesUnderKeep } from "../../../src/frontends/buckets/usage.ts";
 import { storedId } from "../../../src/frontends/buckets/versions.ts";
 import { Windows } from "../../../src/frontends/buckets/windows.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
@@ -83,10 +83,7 @@ test("kept bytes count everywhere, and the bucket stays until they are given up"
   await write(14);
   await until(client.remove(PATH));
   await until(buckets.change("kept", () => ({ quotaBytes: 145 }), ""));
-  expect(await until(usageOf(client, buckets, "/"))).toMatchObject({
-    keptBytes: 140,
-    sizes: { oldVersionBytes: 140, trashBytes: 0 },
-  });
+  expect(await until(bytesUnderKeep(client, buckets, "/"))).toBe(140);
   expect(await until(purgeableBytes(client, runtime))).toBe(0);
   const put = await until(ObjectWrite.begin({ client, buckets }, WRITE_RULES.s3, PATH));
   expect([await codeOf(put.requireRoom(5)), await codeOf(put.requireRoom(6))]).toEqual([undefined, "QuotaExceeded"]);

@@ -95,6 +95,7 @@ const BUCKET_CASES: Cases = {
   "GET buckets": { needs: ["ListAllMyBuckets"] },
   "GET bucket-sizes": { needs: ["ListAllMyBuckets"] },
   "GET space": { needs: ["ListBucket"], query: folder },
+  "GET store-space": { needs: "operator" },
   "POST free-space": { needs: "operator", query: { ...settings, trash: "" } },
   "GET bucket-keep": { needs: "operator", query: settings },
   "POST bucket-keep": { needs: "operator", query: settings, body: { keep: "off" } },

@@ -23,9 +23,15 @@ beforeAll(async () => {
     { ...rule, id: "b", prefix: "b", keepOld: 1 },
   ];
   await Promise.all([
-    ...["dumps", "plain"].map((name) => served.buckets.create(name, "test")),
+    ...["dumps", "plain", "team", "sums"].map((name) => served.buckets.create(name, "test")),
     ...["ruled", "markers"].map((name) => served.buckets.create(name, "test", true, { lifecycle })),
-    served.changeUsers(userWith("reader", allow(["List*", "Get*"])), userWith("lister", allow(["List*"]))),
+    served.changeUsers(
+      userWith("writer", allow(["*"], ["team/*"])),
+      userWith("guest", allow(["*"], ["team/shared/*"]), allow(["List*"], ["team"], { StringLike: { "s3:prefix": "shared/*" } })),
+      userWith("owner", allow(["*"], ["ruled/old"])),
+      userWith("reader", allow(["List*", "Get*"])),
+      userWith("lister", allow(["List*"])),
+    ),
   ]);
   root = await served.signIn(ROOT_KEY.accessKey);
 });
@@ -57,6 +63,7 @@ test("the size of a folder says nothing about a file of the same name", async ()
 test("the trash shows when a lifecycle rule deletes a file, and versions are freed only with consent", async () => {
   for (const path of ["/ruled/a", "/ruled/b"]) await put(path).then(() => served.s3.client.remove(path));
   expect((await root.call("POST free-space", { name: "ruled", trash: "" })).code).toBe("WRONG_STATE");
+  expect((await root.call("GET space", { path: "/ruled" })).json.kept).toMatchObject({ trashBytes: 20, oldVersionBytes: 0 });
   const [a, b] = await trashOf("/ruled");
   expect([a.expiresAtMs, a.isVersioned, b.expiresAtMs]).toEqual([dueAtMs(DAY_MS, a.changedAtMs), true, null]);
   const { json } = await (await served.signIn("lister")).call("GET trash", { path: "/ruled" });
@@ -64,11 +71,86 @@ test("the trash shows when a lifecycle rule deletes a file, and versions are fre
   expect((await root.call("GET keeping", { path: "/ruled" })).json.hasLifecycle).toBe(true);
 });
 
-test("the trash tells the old name of a moved file from a deleted file", async () => {
+test("the old name of a moved file is not in the trash, and operators can list and restore it", async () => {
   await put("/plain/a");
   await root.call("POST move-files", {}, [{ path: "/plain/a", to: "/plain/b" }]);
   await served.s3.client.remove("/plain/b");
-  expect((await trashOf("/plain")).map(({ isMoved }) => isMoved)).toEqual([true, false]);
+  expect(await trashOf("/plain")).toMatchObject([{ path: "/plain/b" }]);
+  const { json } = await root.call("GET trash", { path: "/plain", withMoved: "" });
+  expect(json.entries.map(({ isMoved }) => isMoved)).toEqual([true, false]);
+  expect((await root.call("POST restore-files", {}, [{ path: "/plain/a" }])).json).toEqual([{ path: "/plain/a" }]);
+});
+
+test("the versions at an old name need the right to read the file where it is now", async () => {
+  const { client } = served.s3;
+  const [guest, writer] = [await served.signIn("guest"), await served.signIn("writer")];
+  const [path, renamed, hidden] = ["/team/shared/pay", "/team/shared/pay 2", "/team/hr/pay"];
+  const statuses = (visitor: Visitor) =>
+    Promise.all(["1", "3", "4"].map(async (version) => (await visitor.call("GET content", { path, version })).status));
+  // Version 1 belongs to an earlier file of this name, which was really deleted.
+  await put(path).then(() => client.remove(path));
+  await put(path).then(() => put(path));
+  await client.move(path, renamed);
+  expect(await statuses(guest)).toEqual([200, 200, 200]);
+  await client.move(renamed, hidden, { trash: false });
+  await put(renamed);
+  expect([await statuses(guest), await statuses(writer)]).toEqual([[200, 401, 401], Array(3).fill(200)]);
+  for (const call of ["POST restore-files", "POST purge-files"])
+    expect((await guest.call(call, {}, [{ path, version: 4 }])).text).toContain("was moved");
+  // Emptying the trash of a later file neither uncovers nor deletes them.
+  await put(path).then(() => client.remove(path));
+  expect((await guest.call("POST purge-files", {}, [{ path, version: 6 }])).json).toEqual([{ path }]);
+  expect((await guest.call("GET trash", { path: "/team/shared", withMoved: "" })).json.entries).toEqual([]);
+  expect(await statuses(guest)).toEqual([200, 401, 401]);
+  await client.move(hidden, path);
+  expect(await statuses(guest)).toEqual([200, 200, 200]);
+  // Without the record of the second move, nobody can tell where the file is.
+  await client.purge(renamed, { versions: true });
+  expect([await statuses(guest), await statuses(root)]).toEqual([[200, 401, 401], Array(3).fill(200)]);
+});
+
+test("a version that S3 lists keeps its rights after a move", async () => {
+  await put("/ruled/old").then(() => served.s3.client.move("/ruled/old", "/ruled/new"));
+  expect((await (await served.signIn("owner")).call("GET content", { path: "/ruled/old", version: "1" })).status).toBe(200);
+});
+
+test("a user finds the trash of its folders from above them, newest first and page by page", async () => {
+  for (const name of ["shared/b", "shared/c", "hr/x", "shared/a"]) {
+    await put(`/team/${name}`).then(() => served.s3.client.remove(`/team/${name}`));
+    await Bun.sleep(2);
+  }
+  const guest = await served.signIn("guest");
+  for (const path of ["/", "/team"]) {
+    const page = async (after: string) => (await guest.call("GET trash", { path, newestFirst: "", limit: "2", after })).json;
+    const first = await page("");
+    const second = await page(first.next);
+    expect([[...first.entries, ...second.entries].map((entry) => entry.path.at(-1)).join(""), second.next]).toEqual(["acb", ""]);
+    expect((await page("soon")).code).toBe("BAD_REQUEST");
+  }
+  expect((await guest.call("GET trash", { path: "/team/hr" })).status).toBe(401);
+});
+
+test("each figure is what its purge deletes, and the store's figures include deleted buckets", async () => {
+  const { client } = served.s3;
+  const store = async () => (await root.call("GET store-space")).json;
+  const before = (await store()).sizes;
+  for (const sizeBytes of [1, 2]) await put("/sums/old", sizeBytes);
+  await client.move("/sums/old", "/sums/new");
+  await put("/sums/deleted", 4).then(() => client.remove("/sums/deleted"));
+  await put("/gone/a", 8).then(() => client.remove("/gone/a"));
+  const multipart = client.uploads;
+  await multipart.put(await multipart.begin("/sums/open", {}, ""), 1, Buffer.alloc(16), { headers: () => ({}) });
+  const { sizes, deletedBuckets } = await store();
+  const added = Object.fromEntries(Object.keys(sizes).map((name) => [name, sizes[name] - before[name]]));
+  expect(added).toEqual({ currentBytes: 2, oldVersionBytes: 1, movedBytes: 2, trashBytes: 12, uploadBytes: 16 });
+  expect(deletedBuckets).toEqual([{ name: "gone", sizeBytes: 8 }]);
+  const free = async (kind: string) => ({
+    ...(await root.call("POST free-space", { name: "sums", [kind]: "" })).json,
+    ...(await root.call("GET space", { path: "/sums" })).json.kept,
+  });
+  expect(await free("trash")).toMatchObject({ sizeBytes: 4, trashBytes: 0, oldVersionBytes: 1, movedBytes: 2 });
+  expect(await free("versions")).toMatchObject({ sizeBytes: 1, oldVersionBytes: 0, movedBytes: 0, uploadBytes: 16 });
+  expect(await free("uploads")).toMatchObject({ abortedUploads: 1, uploadBytes: 0 });
 });
 
 test("a bucket can be deleted when only delete markers are left, and not before", async () => {

@@ -185,6 +185,12 @@ export class MemoryCatalogueStore implements CatalogueStore {
     return sum(trash.filter(({ path }) => path !== markerOf(prefix) && isAtOrBelow(path, prefix)));
   }
 
+  movedUsage(prefix: Path): CatalogueTotals {
+    return sum(
+      [...this.#files.values()].filter(({ path, moved }) => moved && path !== markerOf(prefix) && isAtOrBelow(path, prefix)),
+    );
+  }
+
   totals(): ReadonlyMap<number, CatalogueTotals> {
     const partitions = new Map<number, CatalogueFile[]>();
     for (const file of this.#live().filter(({ path }) => !isInternalName(path)))
@@ -218,7 +224,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
   }
 
   /** The entries that match the query, in no particular order. */
-  #entries({ prefix, recursive, kind, restorable, partitions }: CatalogueQuery): ListEntry[] {
+  #entries({ prefix, recursive, kind, restorable, withoutMoved, partitions }: CatalogueQuery): ListEntry[] {
     const below = markerOf(prefix);
     const found = new Map<string, ListEntry>();
     for (const file of this.#files.values()) {
@@ -226,6 +232,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
       if (partitions !== undefined && !partitions.has(file.partition)) continue;
       const end = recursive ? -1 : file.path.indexOf("/", below.length);
       if (restorable && end === -1 && file.oldVersions === 0) continue;
+      if (withoutMoved && end === -1 && file.moved) continue;
       const path = end === -1 ? file.path : unmarked(file.path.slice(0, end + 1));
       found.set(`${path}${end === -1 ? "" : "/"}`, end === -1 ? fileEntry(file) : directoryEntry(path));
     }
@@ -242,9 +249,9 @@ function sum(all: readonly CatalogueFile[]): CatalogueTotals {
   };
 }
 
-function fileEntry({ path, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, kind }: CatalogueFile): ListEntry {
+function fileEntry({ path, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, kind, moved }: CatalogueFile): ListEntry {
   const [directory, link] = [isMarker(path), kind === Kind.LINK];
-  return { path, directory, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, link };
+  return { path, directory, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, link, ...(moved && { moved }) };
 }
 
 function nameEntry({ path: name, tombstone: deleted, ...file }: CatalogueFile): NameEntry {

@@ -8,7 +8,7 @@ import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import type { CataloguePage, CatalogueQuery } from "../../../core/supernode-ports.ts";
 import { Kind, type ListEntry, ListKind } from "../../../core/wire/messages.ts";
 import { type DirectoryPath, directoryOf } from "./catalogue-count.ts";
-import { type catalogueStatements, checkedListedRow, type ListedRow } from "./catalogue-schema.ts";
+import { type catalogueStatements, checkedListedRow, type ListedRow, MOVED_BIT } from "./catalogue-schema.ts";
 
 type Statements = ReturnType<typeof catalogueStatements>;
 
@@ -24,7 +24,7 @@ export function listPage(sql: Statements, query: CatalogueQuery): CataloguePage 
 }
 
 /** The key range and filters for recursive and flat listings. The directory's own marker sorts first, and is excluded. */
-function rangeOf({ prefix, after, kind, restorable, partitions }: CatalogueQuery) {
+function rangeOf({ prefix, after, kind, restorable, withoutMoved, partitions }: CatalogueQuery) {
   const directory = directoryOf(markerOf(prefix));
   const from = compareUtf8(after, `${directory}/`) > 0 ? after : `${directory}/`;
   const deleted = kind === ListKind.TRASH ? 1 : 0;
@@ -33,18 +33,19 @@ function rangeOf({ prefix, after, kind, restorable, partitions }: CatalogueQuery
     from,
     deleted,
     oldMin: restorable ? 1 : 0,
+    unwantedBits: withoutMoved ? MOVED_BIT : 0,
     wanted: partitions === undefined ? null : maskOf(partitions),
   } as const;
 }
 
 function entriesBelow(sql: Statements, query: CatalogueQuery): ListEntry[] {
-  const { directory, from, deleted, oldMin, wanted } = rangeOf(query);
-  return sql.filesBelow.rows(deleted, from, behind(directory), oldMin, wanted, query.limit + 1).map(fileEntry);
+  const { directory, from, deleted, oldMin, unwantedBits, wanted } = rangeOf(query);
+  return sql.filesBelow.rows(deleted, from, behind(directory), oldMin, unwantedBits, wanted, query.limit + 1).map(fileEntry);
 }
 
 /** Reads as many files as the page can have, and as many subdirectories, and one more to know whether there are more. */
 function entriesIn(sql: Statements, query: CatalogueQuery): ListEntry[] {
-  const { directory, from, deleted, oldMin, wanted } = rangeOf(query);
+  const { directory, from, deleted, oldMin, unwantedBits, wanted } = rangeOf(query);
   const id = sql.directory.row(directory)?.[0];
   if (id === undefined) return [];
   const children = deleted === 1 ? sql.trashed : sql.listed;
@@ -54,8 +55,8 @@ function entriesIn(sql: Statements, query: CatalogueQuery): ListEntry[] {
   const end = last === undefined ? behind(directory) : `${last.path}\u0001`;
   const isLeaf = children.row(id, "", null, null, 1) === undefined;
   const rows = isLeaf
-    ? sql.filesBelow.rows(deleted, from, end, oldMin, wanted, query.limit + 1)
-    : sql.filesIn.rows(deleted, from, end, [...directory].length + 1, oldMin, wanted, query.limit + 1);
+    ? sql.filesBelow.rows(deleted, from, end, oldMin, unwantedBits, wanted, query.limit + 1)
+    : sql.filesIn.rows(deleted, from, end, [...directory].length + 1, oldMin, unwantedBits, wanted, query.limit + 1);
   // The subdirectory whose own name is empty. Its row is the first one, but its entry stands where its files do.
   const nameless = directoryEntry(`${directory}//`);
   const isNext = compareUtf8(nameless.path, query.after) > 0;
@@ -81,7 +82,8 @@ function fileEntry(row: ListedRow): ListEntry {
     writtenAtMs: written,
     by: author,
     checksum,
-    link: kind === Kind.LINK,
+    link: (kind & ~MOVED_BIT) === Kind.LINK,
+    ...((kind & MOVED_BIT) !== 0 && { moved: true }),
   };
 }
 

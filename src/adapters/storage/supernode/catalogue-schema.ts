@@ -32,6 +32,9 @@
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
 
+/** Set in the column `kind` for the old name of a moved file. Earlier releases take such a row for a deleted regular file. */
+export const MOVED_BIT = 0x80;
+
 /** SQL that empties the catalogue, which is then rebuilt from the DataNodes' change logs. */
 const EMPTIED = "DELETE FROM files; DELETE FROM directories; DELETE FROM totals; DELETE FROM cursors;";
 
@@ -193,7 +196,8 @@ export function catalogueStatements(database: Database) {
     ),
     remove: database.prepare<[]>("DELETE FROM files WHERE deleted = ? AND path = ?"),
     filesBelow: database.prepare<ListedRow>(
-      `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND old >= ? AND ${WANTED} ORDER BY path LIMIT ?`,
+      `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND old >= ? AND kind & ? = 0 AND ${WANTED}
+       ORDER BY path LIMIT ?`,
     ),
     names: database.prepare<ListedRow>(
       `SELECT ${LISTED} FROM files WHERE deleted = ? AND path >= ? AND path < ? ORDER BY path LIMIT ?`,
@@ -243,7 +247,7 @@ export function catalogueStatements(database: Database) {
       )
       SELECT ${LISTED.replace(/\w+/g, "files.$&")} FROM found CROSS JOIN asked CROSS JOIN files
       ON files.deleted = asked.deleted AND files.path = found.path
-      WHERE instr(substr(found.path, skip + 1), '/') = 0 AND old >= ? AND ${WANTED} LIMIT ?
+      WHERE instr(substr(found.path, skip + 1), '/') = 0 AND old >= ? AND kind & ? = 0 AND ${WANTED} LIMIT ?
     `),
     directory: database.prepare<[id: number, files: number, size: number, stored: number, old: number]>(
       "SELECT id, files, size, stored, old FROM directories WHERE path = ?",
@@ -264,7 +268,7 @@ export function catalogueStatements(database: Database) {
     dropChangedAt: database.prepare<[]>("DELETE FROM directory_times WHERE marker = ?"),
     trashBelow: database.prepare<[files: number, size: number, stored: number]>(
       `SELECT count(*), coalesce(sum(size), 0), coalesce(sum(stored), 0) FROM files
-       WHERE deleted = 1 AND path > ? AND path < ? AND written < ?`,
+       WHERE deleted = 1 AND path > ? AND path < ? AND written < ? AND kind & ${MOVED_BIT} >= ?`,
     ),
     totals: database.prepare<[partition: number, files: number, size: number, stored: number]>("SELECT * FROM totals"),
     putTotals: database.prepare<[]>("INSERT OR REPLACE INTO totals VALUES (?, ?, ?, ?)"),

@@ -53,8 +53,9 @@ import {
   checkedListedRow,
   type FileRow,
   type ListedRow,
+  MOVED_BIT,
 } from "./catalogue-schema.ts";
-import { DeletedTotals } from "./deleted-totals.ts";
+import { DeletedTotals, isSelected, type Selection } from "./deleted-totals.ts";
 
 /** Directory ids that the catalogue caches. A directory that was written to is likely to be written to again. */
 const DIRECTORIES_CACHED = 64 * KIB;
@@ -218,15 +219,24 @@ export class SqliteCatalogueStore implements CatalogueStore {
   }
 
   trashUsage(prefix: Path, beforeMs = Number.MAX_SAFE_INTEGER): CatalogueTotals {
+    return this.#tombstoneUsage(prefix, beforeMs);
+  }
+
+  movedUsage(prefix: Path): CatalogueTotals {
+    return this.#tombstoneUsage(prefix, "moved");
+  }
+
+  #tombstoneUsage(prefix: Path, selection: Selection): CatalogueTotals {
     return this.#database.reading(() => {
       const base = directoryOf(markerOf(prefix));
-      const below = this.#deleted.of(base, beforeMs, () => {
+      const below = this.#deleted.of(base, selection, () => {
+        const [beforeMs, bits] = selection === "moved" ? [Number.MAX_SAFE_INTEGER, MOVED_BIT] : [selection, 0];
         // "0" is the character after "/".
-        const [files, sizeBytes, storedBytes] = this.#sql.trashBelow.row(`${base}/`, `${base}0`, beforeMs) ?? [0, 0, 0];
+        const [files, sizeBytes, storedBytes] = this.#sql.trashBelow.row(`${base}/`, `${base}0`, beforeMs, bits) ?? [0, 0, 0];
         return { files, sizeBytes, storedBytes };
       });
       const self = this.#fileAt(prefix);
-      return self?.tombstone && self.writtenAtMs < beforeMs ? sumOf(below, { ...self, files: 1 }) : below;
+      return self?.tombstone && isSelected(self, selection) ? sumOf(below, { ...self, files: 1 }) : below;
     });
   }
 
@@ -331,7 +341,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
       writtenAtMs,
       by,
       checksum,
-      kind | ((file.labels ?? 0) << LABELS_SHIFT),
+      kind | (file.moved ? MOVED_BIT : 0) | ((file.labels ?? 0) << LABELS_SHIFT),
       file.oldVersions,
       file.etag,
       sequenceOf(steps),
@@ -448,7 +458,8 @@ function fileOf(row: FileRow): CatalogueFile {
     writtenAtMs: written,
     by: author,
     checksum,
-    kind: kind === Kind.LINK ? Kind.LINK : Kind.FILE,
+    kind: (kind & ~MOVED_BIT) === Kind.LINK ? Kind.LINK : Kind.FILE,
+    ...((kind & MOVED_BIT) !== 0 && { moved: true }),
     etag,
     ...labelsIn(kind),
   };

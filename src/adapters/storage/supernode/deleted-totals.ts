@@ -8,30 +8,38 @@ import type { CatalogueFile, CatalogueTotals } from "../../../core/supernode-por
 import { ancestorsOf, type DirectoryPath, sumOf } from "./catalogue-count.ts";
 
 const DIRECTORIES_MAX = 20_000;
-/** A bucket needs two totals: all of its deleted files, and those from before its versioning. */
-const TIMES_MAX = 4;
+/** A bucket needs three totals: all of its tombstones, those from before its versioning, and those of moves. */
+const SELECTIONS_MAX = 6;
+
+/** The tombstones from before a time, or those at the old names of moved files. */
+export type Selection = number | "moved";
+
+export function isSelected({ moved = false, writtenAtMs }: CatalogueFile, selection: Selection): boolean {
+  return selection === "moved" ? moved : writtenAtMs < selection;
+}
 
 export class DeletedTotals {
-  readonly #known = new BoundedCache<DirectoryPath, Map<number, CatalogueTotals>>(DIRECTORIES_MAX);
+  readonly #known = new BoundedCache<DirectoryPath, Map<Selection, CatalogueTotals>>(DIRECTORIES_MAX);
 
-  /** The files that were deleted before this time. `scan` counts them in the database. */
-  of(directory: DirectoryPath, beforeMs: number, scan: () => CatalogueTotals): CatalogueTotals {
-    const byTime = this.#known.get(directory) ?? new Map<number, CatalogueTotals>();
-    const totals = byTime.get(beforeMs) ?? scan();
-    if (byTime.size >= TIMES_MAX) byTime.clear();
-    this.#known.set(directory, byTime.set(beforeMs, totals));
+  /** `scan` counts the selected files in the database. */
+  of(directory: DirectoryPath, selection: Selection, scan: () => CatalogueTotals): CatalogueTotals {
+    const known = this.#known.get(directory) ?? new Map<Selection, CatalogueTotals>();
+    const totals = known.get(selection) ?? scan();
+    if (known.size >= SELECTIONS_MAX) known.clear();
+    this.#known.set(directory, known.set(selection, totals));
     return totals;
   }
 
   /** Call this for each row that is added to the catalogue, or removed from it. */
-  add({ path, tombstone, writtenAtMs, sizeBytes, storedBytes }: CatalogueFile, sign: 1 | -1): void {
+  add(file: CatalogueFile, sign: 1 | -1): void {
+    const { path, tombstone, sizeBytes, storedBytes } = file;
     if (!tombstone) return;
     const change = { files: sign, sizeBytes: sign * sizeBytes, storedBytes: sign * storedBytes };
     for (const directory of ancestorsOf(path)) {
-      const byTime = this.#known.get(directory);
+      const known = this.#known.get(directory);
       // The marker of a directory is not below it.
-      if (byTime === undefined || path === `${directory}/`) continue;
-      for (const [beforeMs, totals] of byTime) if (writtenAtMs < beforeMs) byTime.set(beforeMs, sumOf(totals, change));
+      if (known === undefined || path === `${directory}/`) continue;
+      for (const [selection, totals] of known) if (isSelected(file, selection)) known.set(selection, sumOf(totals, change));
     }
   }
 

@@ -6,7 +6,7 @@ import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { formatFiles, formatSize } from "../../../core/base/units.ts";
 import { RECLAIMABLE_COLUMNS } from "../../../core/views/files.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
-import { usageOf } from "../../../frontends/buckets/usage.ts";
+import { bytesUnderKeep, usageOf } from "../../../frontends/buckets/usage.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { habitualFlag } from "../../flags/options.ts";
@@ -15,7 +15,7 @@ import { forEachItem } from "../../output/batch-report.ts";
 import { type Output, sayIncomplete, table } from "../../output/output.ts";
 
 /** The SuperNode computes these sizes from the number of copies. The others are measured on the disks. */
-const COUNTED_AS_COPIES: readonly string[] = ["old-versions", "trash"];
+const COUNTED_AS_COPIES: readonly string[] = ["old-versions", "trash", "moved"];
 
 export class DuCommand extends ClientCommand {
   static override paths = [["du"]];
@@ -25,8 +25,8 @@ export class DuCommand extends ClientCommand {
       With erasure coding, the disk space is an estimate, based on the fraction of the whole cluster's chunks that are
       erasure-coded.
 
-      Old versions and the trash are shown separately, with their logical sizes. In a bucket with versioning or --keep, the
-      versions of deleted objects count as old versions, unless your token is for only a part of the bucket.
+      Old versions and the trash are shown separately, with their logical sizes. The trash has all deleted files, also in a
+      bucket with versioning or --keep. "moved" is what the old names of moved files share with their new names.
 
       --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
       unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
@@ -58,8 +58,11 @@ export class DuCommand extends ClientCommand {
   async #count(client: Client, output: Output, path: Path, share: number): Promise<void> {
     const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
     const buckets = new Buckets(client, realRuntime("quiet"));
-    const { reply: usage, sizes, behindMarkersBytes, keptBytes = 0 } = await usageOf(client, buckets, path);
+    const { reply: usage, sizes } = await usageOf(client, path);
     const { files, sizeBytes, storedBytes, incomplete } = usage;
+    const pastBytes = sizes.oldVersionBytes + sizes.trashBytes + sizes.movedBytes;
+    // During an outage, reading the settings would only wait for timeouts.
+    const keptBytes = pastBytes > 0 && incomplete === "" ? await bytesUnderKeep(client, buckets, path) : 0;
     sayIncomplete(output, { incomplete });
     if (files === 0 && !this.reclaimable) await refuseMissing(client, path);
     const diskBytes = Math.round(share * storedBytes);
@@ -68,11 +71,12 @@ export class DuCommand extends ClientCommand {
         ? `${formatSize(storedBytes)} stored`
         : `about ${formatSize(diskBytes)} stored, ${formatSize(storedBytes)} as copies`;
     const kept = keptBytes > 0 ? ` (${formatSize(keptBytes)} under --keep)` : "";
-    const old = sizes.oldVersionBytes > 0 ? `  old versions: ${formatSize(sizes.oldVersionBytes)}${kept}` : "";
+    const old = sizes.oldVersionBytes > 0 ? `  old versions: ${formatSize(sizes.oldVersionBytes)}` : "";
     const trash = sizes.trashBytes > 0 ? `  trash: ${formatSize(sizes.trashBytes)}` : "";
-    const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${stored})${old}${trash}`;
+    const moved = sizes.movedBytes > 0 ? `  moved: ${formatSize(sizes.movedBytes)}` : "";
+    const words = `${typedName(path)}  ${formatFiles(files)}  ${formatSize(sizeBytes)}  (${stored})${old}${trash}${moved}${kept}`;
     if (!this.reclaimable) return output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes }, words);
-    const isAllKept = keptBytes >= sizes.oldVersionBytes + sizes.trashBytes;
+    const isAllKept = keptBytes >= pastBytes;
     const withKeep = (usual: string): string =>
       keptBytes === 0 ? usual : isAllKept ? "not before the time of --keep is over" : `${usual}, except under --keep`;
     const reclaimable = (usage.reclaimable ?? []).map(({ why, count, sizeBytes: bytes, when }) => ({
@@ -83,8 +87,7 @@ export class DuCommand extends ClientCommand {
       when: COUNTED_AS_COPIES.includes(why) ? withKeep(when) : when,
     }));
     const onDisks = reclaimable.map((row) => ({ ...row, sizeBytes: row.diskBytes }));
-    const note = `\nthe row "trash" includes ${formatSize(behindMarkersBytes)} of old versions behind delete markers`;
-    const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}${behindMarkersBytes > 0 ? note : ""}`;
+    const text = `${words}\n\n${table(onDisks, RECLAIMABLE_COLUMNS)}`;
     output.row({ path, files, sizeBytes, storedBytes, diskBytes, ...sizes, reclaimable }, text);
   }
 }

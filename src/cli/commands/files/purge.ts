@@ -24,6 +24,7 @@ export class PurgeCommand extends ClientCommand {
       The command also works when the disks are full.
 
       --trash, --versions and --uploads choose what is purged. Without any of them, it is the trash and the old versions.
+      What a moved file has left at its old name is purged with the old versions.
       --uploads aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
 
       Locked versions stay. Buckets that have --keep, or have or had versioning, are skipped unless --versioned names them. The

@@ -48,6 +48,7 @@ export class RestoreCommand extends ClientCommand {
   readonly deletes = Option.Boolean("--delete", false, { description: "with -r and --at, delete files that did not exist then" });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "with --at, only print what would be done" });
   readonly force = Option.Boolean("--force", false, { description: "with --delete, delete even if history is missing" });
+  readonly moved = Option.Boolean("--moved", false, { description: "with -r, also restore the old names of moved files" });
   readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
 
   protected override readonly mutates = true;
@@ -58,6 +59,8 @@ export class RestoreCommand extends ClientCommand {
       throw new QdfsError("BAD_USAGE", "--delete needs -r and --at");
     if (this.dryRun && this.at === undefined) throw new QdfsError("BAD_USAGE", "--dry-run needs --at");
     if (this.force && !this.deletes) throw new QdfsError("BAD_USAGE", "--force needs --delete");
+    if (this.moved && (!this.recursive || this.at !== undefined))
+      throw new QdfsError("BAD_USAGE", "--moved needs -r, and cannot be used with --at");
     if (this.recursive) return await this.#restoreTrees(output);
     // The trash lists deleted directories, too, by the names of their markers.
     const wanted = typedItems(this.files, (text) =>
@@ -92,8 +95,9 @@ export class RestoreCommand extends ClientCommand {
         return await rollback.trees(found.map(({ path }) => path));
       }
       const report = new BatchReport(output);
-      const locations = (directory: Path) => withDirectories(restorable(client, directory, false));
-      for (const { path } of await expanded(client, wanted, locations)) await restoreTrash(client, output, report, path);
+      const locations = (directory: Path) => withDirectories(restorable(client, directory, false, this.moved));
+      for (const { path } of await expanded(client, wanted, locations))
+        await restoreTrash(client, output, report, path, this.moved);
       output.notice(`${formatFiles(report.done)} restored`);
       return report.finish();
     });
@@ -101,13 +105,13 @@ export class RestoreCommand extends ClientCommand {
 }
 
 async function isDeletedDirectory(client: Client, path: Path): Promise<boolean> {
-  for await (const deleted of client.trash(path, { limit: 1 })) return deleted.path !== path;
+  for await (const deleted of client.trash(path, { limit: 1, withMoved: true })) return deleted.path !== path;
   return false;
 }
 
 /** The deleted paths below a directory. With `orExists`, the existing ones follow. */
-async function* restorable(client: Client, directory: Path, orExists: boolean): AsyncIterable<Path> {
-  for await (const { path } of client.trash(directory)) yield path;
+async function* restorable(client: Client, directory: Path, orExists: boolean, withMoved = orExists): AsyncIterable<Path> {
+  for await (const { path } of client.trash(directory, { withMoved })) yield path;
   if (orExists) for await (const { path } of client.list(directory, { recursive: true })) yield path;
 }
 
@@ -119,13 +123,21 @@ async function* withDirectories(paths: AsyncIterable<Path>): AsyncIterable<Path>
   }
 }
 
-async function restoreTrash(client: Client, output: Output, report: BatchReport, directory: Path): Promise<void> {
-  const trash = client.trash(directory);
+async function restoreTrash(
+  client: Client,
+  output: Output,
+  report: BatchReport,
+  directory: Path,
+  withMoved: boolean,
+): Promise<void> {
+  const trash = client.trash(directory, { withMoved });
   await manyAtOnce(output, directory, trash, ({ path }) =>
     attemptAny(report, path, () => restoreOne(client, output, { path, version: 0 })),
   );
   sayIncomplete(output, trash);
-  if (report.isEmpty) throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory });
+  if (!report.isEmpty) return;
+  const hint = !withMoved && (await isDeletedDirectory(client, directory)) && "its files were moved; add --moved to restore them";
+  throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory, ...(hint && { hint }) });
 }
 
 async function restoreOne(client: Client, output: Output, file: TypedFile): Promise<void> {

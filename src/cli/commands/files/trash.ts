@@ -13,6 +13,8 @@ export class TrashCommand extends ClientCommand {
     details: `
       Lists deleted files under DIR (default: /), each with its last version before the deletion. \`qdfs restore PATH\`
       undeletes it, and \`qdfs purge\` empties the trash.
+
+      A moved file is not in the trash. Its versions stay at its old name for as long, and can be restored in the same way.
     `,
     examples: [
       ["All deleted files", "$0 trash"],
@@ -21,6 +23,7 @@ export class TrashCommand extends ClientCommand {
   });
 
   readonly limit = Option.String("--limit", { description: "K list at most this many files" });
+  readonly moved = Option.Boolean("--moved", false, { description: "also list the old names of moved files" });
   readonly prefix = Option.String({ name: "DIR", required: false });
 
   override async run(output: Output): Promise<Exit> {
@@ -28,7 +31,7 @@ export class TrashCommand extends ClientCommand {
     const limit = this.limit === undefined ? undefined : parseCount(this.limit, "--limit", 1);
     return await this.withClient(async (client) => {
       let listed = 0;
-      const listing = client.trash(prefix, { limit });
+      const listing = client.trash(prefix, { limit, withMoved: this.moved });
       for await (const entry of listing) {
         const { path, version, sizeBytes, modifiedAtMs, writtenAtMs, by } = entry;
         const row = {
@@ -39,8 +42,9 @@ export class TrashCommand extends ClientCommand {
           deletedAt: isoTime(writtenAtMs),
           deleted: true,
           by,
+          ...(entry.moved && { moved: true }),
         };
-        output.row(row, lineOf(entry, TRASH_COLUMNS));
+        output.row(row, `${lineOf(entry, TRASH_COLUMNS)}${entry.moved ? "  (moved)" : ""}`);
         listed += 1;
         if (listed % 100 === 0) await output.drained();
       }

@@ -5,7 +5,7 @@ import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/error
 import { markerOf } from "../../../core/base/register-name.ts";
 import { formatDuration, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
-import { isKeeping, keptPeriods } from "../../../core/cluster/retention/mirror-keep.ts";
+import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import {
   applyOptions,
@@ -17,7 +17,7 @@ import {
 } from "../../../frontends/buckets/bucket-options.ts";
 import { type Bucket, Buckets } from "../../../frontends/buckets/buckets.ts";
 import { openedByAcls, publicAclsOf } from "../../../frontends/buckets/public-acls.ts";
-import { type SizesByKind, usageInBucket } from "../../../frontends/buckets/usage.ts";
+import { type SizesByKind, usageOf } from "../../../frontends/buckets/usage.ts";
 import { author } from "../../../host/local/author.ts";
 import { windowsOf } from "../../administration/windows.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -112,7 +112,7 @@ class BucketLsCommand extends BucketCommand {
   static override usage = Command.Usage({
     details: `
       Lists the buckets with their settings, and the logical sizes of their current objects, their old versions and their trash.
-      The versions behind delete markers count as old versions. Sizes that cannot be counted are empty, or null in JSON.
+      The versions behind delete markers count as trash. Sizes that cannot be counted are empty, or null in JSON.
     `,
     examples: [["List the buckets and their settings", "$0 bucket ls"]],
   });
@@ -121,8 +121,8 @@ class BucketLsCommand extends BucketCommand {
     return await this.withBuckets(undefined, async (buckets, client) => {
       const all = await buckets.list();
       const sizes = new Map<string, SizesByKind>();
-      await several(all, FILES_IN_FLIGHT, async ({ name, versioned, keep }) => {
-        const usage = await usageInBucket(client, `/${name}`, keptPeriods(versioned, keep, client.timeMs())).catch(ignoreFailure);
+      await several(all, FILES_IN_FLIGHT, async ({ name }) => {
+        const usage = await usageOf(client, `/${name}`).catch(ignoreFailure);
         if (usage?.reply.incomplete === "") sizes.set(name, usage.sizes);
       });
       const rows = all.map((bucket) => ({ ...rowOf(bucket, client.timeMs()), ...(sizes.get(bucket.name) ?? UNKNOWN_SIZES) }));
@@ -290,7 +290,7 @@ async function emptyTrash(client: Client, output: Output, bucket: string): Promi
   const kinds = { trash: true, versions: true, uploads: false };
   try {
     const purged = await client.purge(markerOf(`/${bucket}`), kinds);
-    if (purged.trashFiles + purged.oldVersions > 0) output.notice(formatPurged(purged, kinds, false));
+    if (purged.trashFiles + purged.oldVersions + purged.movedBytes > 0) output.notice(formatPurged(purged, kinds, false));
     for (const { node, why } of purged.absent)
       output.warning(`the setting is stored, but ${node} does not apply it yet: ${why}`, { node });
   } catch (error) {
@@ -300,7 +300,7 @@ async function emptyTrash(client: Client, output: Output, bucket: string): Promi
 }
 
 const KEEP_COLUMN = { title: "keep", cell: ({ keepMs }: Row) => (keepMs ? formatDuration(keepMs) : "off") };
-const UNKNOWN_SIZES = { currentBytes: null, oldVersionBytes: null, trashBytes: null };
+const UNKNOWN_SIZES = { currentBytes: null, oldVersionBytes: null, trashBytes: null, movedBytes: null };
 const SIZE_COLUMNS = (
   [
     ["current", "currentBytes"],

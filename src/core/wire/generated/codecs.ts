@@ -3716,7 +3716,7 @@ function writeHeartbeatReply(w: DirectWriter, m: Message): void {
   if (m.newestSerial != null) w.uint32(24).uint64(m.newestSerial);
 }
 function readListRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, known: "" };
+  const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, withoutMoved: false, known: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3728,6 +3728,7 @@ function readListRequest(r: StrictReader, outer: number): Message {
       case 48: m.eventual = r.bool(); break;
       case 56: m.kind = r.enum("ListKind", [0,1]); break;
       case 64: m.restorable = r.bool(); break;
+      case 72: m.withoutMoved = r.bool(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
     }
@@ -3744,10 +3745,11 @@ function writeListRequest(w: DirectWriter, m: Message): void {
   if (m.eventual != null) w.uint32(48).bool(m.eventual);
   if (m.kind != null) w.uint32(56).int32(m.kind);
   if (m.restorable != null) w.uint32(64).bool(m.restorable);
+  if (m.withoutMoved != null) w.uint32(72).bool(m.withoutMoved);
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readListEntry(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", directory: false, sizeBytes: 0, version: 0, modifiedAtMs: 0, writtenAtMs: 0, by: "", checksum: "", link: false };
+  const m: Message = { path: "", directory: false, sizeBytes: 0, version: 0, modifiedAtMs: 0, writtenAtMs: 0, by: "", checksum: "", link: false, moved: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3760,6 +3762,7 @@ function readListEntry(r: StrictReader, outer: number): Message {
       case 58: m.by = r.string(); break;
       case 66: m.checksum = r.string(); break;
       case 72: m.link = r.bool(); break;
+      case 80: m.moved = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3776,6 +3779,7 @@ function writeListEntry(w: DirectWriter, m: Message): void {
   if (m.by != null) w.uint32(58).string(m.by);
   if (m.checksum != null) w.uint32(66).string(m.checksum);
   if (m.link != null) w.uint32(72).bool(m.link);
+  if (m.moved != null) w.uint32(80).bool(m.moved);
 }
 function readListReply(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], more: false, incomplete: "", ageMs: 0, prefixIsFile: false, tag: "" };
@@ -4030,7 +4034,7 @@ function writeUsageRequest(w: DirectWriter, m: Message): void {
   if (m.versionedSinceMs != null) w.uint32(248).uint64(m.versionedSinceMs);
 }
 function readUsageReply(r: StrictReader, outer: number): Message {
-  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [], earlierTrashBytes: 0 };
+  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [], earlierTrashBytes: 0, oldNames: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4040,6 +4044,7 @@ function readUsageReply(r: StrictReader, outer: number): Message {
       case 34: m.incomplete = r.string(); break;
       case 242: m.reclaimable.push(readReclaimable(r, r.enter())); break;
       case 248: m.earlierTrashBytes = r.uint64(); break;
+      case 258: m.oldNames = m.oldNames == null && !r.merges ? readOldNames(r, r.enter()) : r.merged(tag, m.oldNames, readOldNames); break;
       default: r.skip(tag);
     }
   }
@@ -4053,6 +4058,26 @@ function writeUsageReply(w: DirectWriter, m: Message): void {
   if (m.incomplete != null) w.uint32(34).string(m.incomplete);
   if (m.reclaimable != null) for (const value of m.reclaimable) { w.uint32(242).fork(); writeReclaimable(w, value); w.ldelim(); }
   if (m.earlierTrashBytes != null) w.uint32(248).uint64(m.earlierTrashBytes);
+  if (m.oldNames != null) { w.uint32(258).fork(); writeOldNames(w, m.oldNames); w.ldelim(); }
+}
+function readOldNames(r: StrictReader, outer: number): Message {
+  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.files = r.uint64(); break;
+      case 16: m.sizeBytes = r.uint64(); break;
+      case 24: m.storedBytes = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeOldNames(w: DirectWriter, m: Message): void {
+  if (m.files != null) w.uint32(8).uint64(m.files);
+  if (m.sizeBytes != null) w.uint32(16).uint64(m.sizeBytes);
+  if (m.storedBytes != null) w.uint32(24).uint64(m.storedBytes);
 }
 function readReclaimable(r: StrictReader, outer: number): Message {
   const m: Message = { why: "", count: 0, sizeBytes: 0, when: "" };
@@ -5268,13 +5293,14 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
   if (m.absent?.length > 0) { w.uint32(82).fork(); for (const value of m.absent) w.uint32(value); w.ldelim(); }
 }
 function readPurgeReply(r: StrictReader, outer: number): Message {
-  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [] };
+  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.done = r.bool(); break;
       case 16: m.trashFiles = r.uint64(); break;
       case 24: m.trashBytes = r.uint64(); break;
+      case 160: m.movedBytes = r.uint64(); break;
       case 32: m.oldVersions = r.uint64(); break;
       case 40: m.oldVersionBytes = r.uint64(); break;
       case 48: m.abortedUploads = r.uint64(); break;
@@ -5305,6 +5331,7 @@ function writePurgeReply(w: DirectWriter, m: Message): void {
   if (m.failures != null) w.uint32(88).uint64(m.failures);
   if (m.skipped != null) for (const value of m.skipped) w.uint32(98).string(value);
   if (m.causes != null) for (const value of m.causes) w.uint32(106).string(value);
+  if (m.movedBytes != null) w.uint32(160).uint64(m.movedBytes);
 }
 function readAuditedRequests(r: StrictReader, outer: number): Message {
   const m: Message = { requests: [], dropped: 0 };
@@ -5885,6 +5912,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   RevisionsReply: { read: readRevisionsReply, write: writeRevisionsReply },
   UsageRequest: { read: readUsageRequest, write: writeUsageRequest },
   UsageReply: { read: readUsageReply, write: writeUsageReply },
+  OldNames: { read: readOldNames, write: writeOldNames },
   Reclaimable: { read: readReclaimable, write: writeReclaimable },
   BackupRequest: { read: readBackupRequest, write: writeBackupRequest },
   BackupReply: { read: readBackupReply, write: writeBackupReply },

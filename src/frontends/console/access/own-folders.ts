@@ -3,14 +3,18 @@ import { markerOf } from "../../../core/base/register-name.ts";
 import { type Statement, writtenConditions } from "../../iam/policy/parse.ts";
 import { fixedBeginning, parsePattern } from "../../iam/policy/pattern.ts";
 import type { UncheckedRequest } from "../requests/call.ts";
-import { onFolder } from "../requests/needs.ts";
+import { type Need, onFolder } from "../requests/needs.ts";
 
 const CANDIDATES_MAX = 1_000;
 
 /** The paths come from the caller's policies, and so tell nothing about what is stored. */
-export async function ownFolders({ rights }: UncheckedRequest, path: string): Promise<readonly string[]> {
+export async function ownFolders(
+  { rights }: UncheckedRequest,
+  path: string,
+  toList: (folder: string) => Need = (folder) => onFolder("ListBucket", folder),
+): Promise<readonly string[]> {
   const { bucket } = onFolder("ListBucket", path);
-  if (bucket === "" || (await rights.allows(onFolder("ListBucket", path)))) return [];
+  if (bucket === "" || (await rights.allows(toList(path)))) return [];
   const statements = await rights.statementsFor(bucket);
   const prefixes = statements.flatMap((statement) => prefixesIn(statement, bucket, rights.user));
   const candidates = new Set(
@@ -18,7 +22,7 @@ export async function ownFolders({ rights }: UncheckedRequest, path: string): Pr
   );
   const found: string[] = [];
   for (const folder of [...candidates].sort().slice(0, CANDIDATES_MAX))
-    if (await rights.allows(onFolder("ListBucket", folder))) found.push(folder);
+    if (await rights.allows(toList(folder))) found.push(folder);
   return found;
 }
 

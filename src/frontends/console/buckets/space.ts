@@ -1,13 +1,17 @@
 /** The web console's API calls that count the space of a bucket or folder, and free it. */
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { ROOT } from "../../../core/base/path.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
-import { isKeeping, keptPeriods } from "../../../core/cluster/retention/mirror-keep.ts";
+import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
-import { usageInBucket } from "../../buckets/usage.ts";
-import type { FreedSpace, Space } from "../models/admin-model.ts";
+import { type SizesByKind, unfinishedUploadBytes, usageOf } from "../../buckets/usage.ts";
+import type { FreedSpace, KeptSizes, Space, StoreSpace } from "../models/admin-model.ts";
 import type { ConsoleRequest, Rights } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
 import { type Need, onFolder, onObject } from "../requests/needs.ts";
+
+/** How many deleted buckets are named. The totals include all. */
+const DELETED_BUCKETS_MAX = 100;
 
 /** A caller that may list all of a folder could add up its sizes itself. */
 export function toCount(folder: string): Need {
@@ -29,34 +33,55 @@ export async function spaceOf(request: ConsoleRequest, folder: string): Promise<
   const path = unmarked(folder);
   const showsKept = path === `/${bucketOf(markerOf(path))}` && (await maySeeKeptSpace(rights, path));
   const count = async (): Promise<Space> => {
-    const { versioned = [], keep } = (await settingsOf(request, markerOf(path))) ?? {};
-    const { reply, sizes } = showsKept
-      ? await usageInBucket(client, path, keptPeriods(versioned, keep, client.timeMs()))
-      : { reply: await client.usage(path), sizes: undefined };
+    const { versioned = [] } = (await settingsOf(request, markerOf(path))) ?? {};
+    const { reply, sizes } = showsKept ? await usageOf(client, path) : { reply: await client.usage(path), sizes: undefined };
     // The usage of a path includes a file of that name, which the right to list the folder does not cover.
     const file = await client.head(path).catch(rights.isOperator ? ignoreFailure : undefined);
     if (reply.incomplete !== "") return { count: null };
     return {
       count: { objects: reply.files - (file ? 1 : 0), sizeBytes: reply.sizeBytes - (file?.sizeBytes ?? 0) },
       ...(sizes && {
-        kept: { oldVersionBytes: sizes.oldVersionBytes, trashBytes: sizes.trashBytes, hadVersioning: versioned.length > 0 },
+        kept: { ...(await keptSizes(request, path, sizes)), hadVersioning: versioned.length > 0 },
       }),
     };
   };
   return (await count().catch(ignoreFailure)) ?? { count: null };
 }
 
+async function keptSizes({ client }: ConsoleRequest, path: string, sizes: SizesByKind): Promise<KeptSizes> {
+  const { oldVersionBytes, trashBytes, movedBytes } = sizes;
+  const uploadBytes = (await unfinishedUploadBytes(client, path).catch(ignoreFailure)) ?? null;
+  return { oldVersionBytes, trashBytes, movedBytes, uploadBytes };
+}
+
+export async function storeSpace(request: ConsoleRequest): Promise<StoreSpace> {
+  const { client } = request;
+  const whole = await usageOf(client, ROOT).catch(ignoreFailure);
+  if (whole?.reply.incomplete !== "") return { sizes: null, deletedBuckets: [] };
+  const existing = new Set(await Array.fromAsync(client.list(ROOT), ({ path }) => path));
+  const deletedBuckets: StoreSpace["deletedBuckets"][number][] = [];
+  let counted = 0;
+  for await (const { path, directory } of client.trash(ROOT, { recursive: false })) {
+    if (!directory || existing.has(path)) continue;
+    const { trashBytes } = (await usageOf(client, path)).sizes;
+    if (trashBytes > 0) deletedBuckets.push({ name: path.slice(1), sizeBytes: trashBytes });
+    if (++counted === DELETED_BUCKETS_MAX) break;
+  }
+  return { sizes: { ...whole.sizes, ...(await keptSizes(request, ROOT, whole.sizes)) }, deletedBuckets };
+}
+
 /**
- * Does what `qdfs purge` does for a bucket. The query has `trash`, `versions` or both, and `versioned` if the user has agreed to
- * delete what versioning keeps. @throws QdfsError BAD_USAGE, WRONG_STATE, QUORUM_UNAVAILABLE
+ * Does what `qdfs purge` does for a bucket. The query has some of `trash`, `versions` and `uploads`, and `versioned` if the user
+ * has agreed to delete what versioning keeps. @throws QdfsError BAD_USAGE, WRONG_STATE, QUORUM_UNAVAILABLE
  */
 export async function freeSpace(request: ConsoleRequest, name: string): Promise<FreedSpace> {
   const { query } = request;
   const path = `/${name}`;
   const { client, buckets } = await request.permit(onObject("DeleteObjectVersion", `${path}/*`));
-  const kinds = { trash: query.has("trash"), versions: query.has("versions") };
-  if (!kinds.trash && !kinds.versions) throw new QdfsError("BAD_USAGE", "Choose what to delete.");
-  if (isKeeping((await buckets.requireCurrent(name)).keep, client.timeMs()))
+  const kinds = { trash: query.has("trash"), versions: query.has("versions"), uploads: query.has("uploads") };
+  const deletesPast = kinds.trash || kinds.versions;
+  if (!deletesPast && !kinds.uploads) throw new QdfsError("BAD_USAGE", "Choose what to delete.");
+  if (isKeeping((await buckets.requireCurrent(name)).keep, client.timeMs()) && deletesPast)
     throw new QdfsError("WRONG_STATE", "Nothing was deleted, because --keep protects the past of this bucket.");
   const purged = await client.purge(path, { ...kinds, versioned: query.has("versioned") ? [path] : [] });
   const { skipped, absent, failures, waitingTombstones, movingPartitions, causes, lockedVersions } = purged;
@@ -69,5 +94,9 @@ export async function freeSpace(request: ConsoleRequest, name: string): Promise<
     const reasons = [...absent.map(({ node }) => `${node} did not take part`), ...causes].join("; ") || "data is being moved";
     throw new QdfsError("QUORUM_UNAVAILABLE", `Not all of the space was freed: ${reasons}. Try again later.`);
   }
-  return { sizeBytes: purged.trashBytes + purged.oldVersionBytes, lockedVersions };
+  return {
+    sizeBytes: purged.trashBytes + purged.oldVersionBytes,
+    lockedVersions,
+    ...(kinds.uploads && { abortedUploads: purged.abortedUploads }),
+  };
 }

@@ -3,52 +3,41 @@
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
-import { ROOT } from "../../../core/base/path.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { isLocked } from "../../../core/cluster/retention/locks.ts";
 import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
+import { moveOf } from "../../../core/wire/move-record.ts";
 import { protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { keptVersions, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry, TrashPage } from "../models/file-model.ts";
-import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
+import type { UncheckedRequest } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
-import { visibleTrash } from "../requests/hidden-versions.ts";
-import { onFolder, onObject } from "../requests/needs.ts";
+import { isVisibleInTrash } from "../requests/hidden-versions.ts";
+import { onObject } from "../requests/needs.ts";
 import type { Page } from "./files.ts";
 import { trashEntry } from "./trash-entry.ts";
+import { type Deleted, TrashListing, timeCursor } from "./trash-listing.ts";
 
-/** The deleted files below a folder. For a user, the root folder covers the buckets whose versions they may list. */
-export async function trash(request: UncheckedRequest, path: string, page: Page): Promise<TrashPage> {
-  if (path !== ROOT || request.rights.isOperator) return await trashBelow(await request.permit(listing(path)), path, page);
-  const entries: TrashEntry[] = [];
-  let incomplete = "";
-  for (const marker of (await request.rights.visibleBuckets()).map(({ name }) => `/${name}/`).sort()) {
-    const isBegun = page.after.startsWith(marker);
-    if ((marker < page.after && !isBegun) || !(await request.rights.allows(listing(marker)))) continue;
-    const rest = { after: isBegun ? page.after : "", limit: page.limit - entries.length };
-    const found = await trashBelow(await request.permit(listing(marker)), marker, rest);
-    entries.push(...found.entries);
-    incomplete ||= found.incomplete;
-    if (found.next !== "") return { entries, next: found.next, incomplete };
-    if (entries.length === page.limit) return { entries, next: entries.at(-1)?.path ?? "", incomplete };
+/**
+ * A page of the deleted files below a folder that the caller may see. The query can have `newestFirst`, and for operators
+ * `withMoved`. Hidden files are skipped before the page ends, so that no cursor names one.
+ */
+export async function trash(request: UncheckedRequest, path: string, { after, limit }: Page): Promise<TrashPage> {
+  const listing = await TrashListing.of(request, path);
+  const isByTime = request.query.has("newestFirst");
+  const found: Deleted[] = [];
+  for await (const deleted of isByTime ? listing.newestFirst(after) : listing.byName(after)) {
+    if (request.rights.isOperator || (await isVisibleInTrash(deleted.request, deleted.entry))) found.push(deleted);
+    if (found.length > limit || request.signal.aborted) break;
   }
-  return { entries, next: "", incomplete };
-}
-
-function listing(path: string): ReturnType<typeof onFolder> {
-  return onFolder("ListBucketVersions", path, { isRecursive: true });
-}
-
-async function trashBelow(request: ConsoleRequest, path: string, { after, limit }: Page): Promise<TrashPage> {
-  const { found, incomplete } = await visibleTrash(request, path, after, limit + 1);
-  const shown = found.slice(0, limit);
   const entries: TrashEntry[] = [];
-  await forEachConcurrently(shown.entries(), FILES_IN_FLIGHT, async ([index, entry]) => {
-    entries[index] = await trashEntry(request, entry);
+  await forEachConcurrently(found.slice(0, limit).entries(), FILES_IN_FLIGHT, async ([index, { request: permitted, entry }]) => {
+    entries[index] = await trashEntry(permitted, request.rights.isOperator ? entry : { ...entry, by: "" });
   });
-  return { entries, next: found.length > limit ? (found[limit - 1]?.path ?? "") : "", incomplete };
+  const last = found.length > limit ? found[limit - 1]?.entry : undefined;
+  return { entries, next: last === undefined ? "" : isByTime ? timeCursor(last) : last.path, incomplete: listing.incomplete };
 }
 
 /**
@@ -62,6 +51,9 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   if (deletion === undefined) return;
   if (!deletion.tombstone || deletion.version !== listed + 1)
     throw new QdfsError("VERSION_DIFFERS", "it has been restored or written meanwhile, and was left alone", { path });
+  // Only operators may delete what a move has left. Its tombstone also keeps the versions before it from being read.
+  const isSpared = (version: typeof deletion): boolean => !request.rights.isOperator && moveOf(version) !== undefined;
+  if (isSpared(deletion)) throw new QdfsError("NOT_ALLOWED", "it was moved, so only an operator can delete it here", { path });
   let [deleted, locked] = [0, 0];
   const erase = async (version: typeof deletion): Promise<void> => {
     const { client, by } = await unchecked.permit(onObject("DeleteObjectVersion", path, version.version));
@@ -70,6 +62,7 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   };
   try {
     for await (const version of storedVersions(request, path, deletion.version)) {
+      if (isSpared(version)) break;
       if (isLocked(version.headers, request.client.timeMs(), false)) locked += 1;
       else deleted += await erase(version).then(() => 1);
     }

@@ -20,13 +20,32 @@ export interface Space {
   /** The current objects, without old versions. Null if the cluster cannot count all of them now. */
   readonly count: { readonly objects: number; readonly sizeBytes: number } | null;
   /** Only for a whole bucket, and only for callers that may manage users. */
-  readonly kept?: { readonly oldVersionBytes: number; readonly trashBytes: number; readonly hadVersioning: boolean };
+  readonly kept?: KeptSizes & { readonly hadVersioning: boolean };
+}
+
+/** What is stored besides the current files. See `SizesByKind`. */
+export interface KeptSizes {
+  readonly oldVersionBytes: number;
+  readonly trashBytes: number;
+  readonly movedBytes: number;
+  /** The parts of open multipart uploads. Null if they cannot be counted. */
+  readonly uploadBytes: number | null;
+}
+
+/** The answer to `GET /api/store-space`. */
+export interface StoreSpace {
+  /** Everything, also outside buckets. Null if the cluster cannot count it now, or the token covers only a part of it. */
+  readonly sizes: (KeptSizes & { readonly currentBytes: number }) | null;
+  /** The deleted buckets that still have a trash, which `sizes` includes. */
+  readonly deletedBuckets: readonly { readonly name: string; readonly sizeBytes: number }[];
 }
 
 /** The answer to `POST /api/free-space`. */
 export interface FreedSpace {
   readonly sizeBytes: number;
   readonly lockedVersions: number;
+  /** Only if uploads were chosen. `sizeBytes` does not include them. */
+  readonly abortedUploads?: number;
 }
 
 /** The S3 actions that the view of one bucket offers. */

@@ -11,6 +11,7 @@ import { idOf, keptVersions, NULL } from "../../buckets/versions.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import { type Arrival, type CallerContext, contextFor } from "../../iam/condition-values.ts";
 import { isManager, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
+import { refuseMovedAway } from "../../iam/moved-away.ts";
 import { permissionFor, type RequiredPermission } from "../../iam/needs.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import { isRead } from "../../iam/policy/actions.ts";
@@ -21,12 +22,12 @@ import type { Change } from "../../iam/users/changes.ts";
 import { encryptionHeaders } from "../../s3/gateway/encryption.ts";
 import type { GatewayAuthority } from "../../s3/gateway/gateway.ts";
 import { PUBLIC_ACL } from "../../s3-protocol/attributes.ts";
-import { versionIfAny } from "../../s3-protocol/find-version.ts";
+import { isShownByS3, versionIfAny } from "../../s3-protocol/find-version.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { nameOf } from "../../s3-protocol/target.ts";
 import { notManager, type OwnGateway, type PermittedAccess, type Rights } from "../requests/call.ts";
 import { isOfEarlierBucket } from "../requests/earlier-bucket.ts";
-import { isShownByS3, onHiddenVersions } from "../requests/hidden-versions.ts";
+import { onHiddenVersions } from "../requests/hidden-versions.ts";
 import type { Need, Needs } from "../requests/needs.ts";
 import { type Principal, refuseChangeOfCopy } from "../requests/principal.ts";
 
@@ -142,6 +143,7 @@ export class SignedInUser implements Principal {
     const access = await authorizer.permit();
     // A version that is written after this check has not been judged.
     if (stored === undefined) throw new QdfsError("NOT_FOUND", `${key} has no version ${version}`);
+    if (isRead(action)) await refuseMovedAway(authorizer, permission, version);
     return { access, authorizer, permission };
   }
 

@@ -5,6 +5,7 @@
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { keptVersions } from "../../buckets/versions.ts";
+import { isMovedOutOfReach } from "../../iam/moved-away.ts";
 import { type OperationRequest, permissionFor } from "../../iam/needs.ts";
 import { headersOf, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
 import { nameOf } from "../../s3-protocol/target.ts";
@@ -51,6 +52,7 @@ async function elementsOf(call: Call, { key, versionId, version: number }: Liste
   const [version] = await keptVersions(call, nameOf(target), { below: number + 1, limit: 1 });
   if (version?.version !== number) return {}; // the version was deleted after it was listed
   if (!(await authorizer.allowsFor(version, permissionFor("GetObject", target)))) return {};
+  if (target.atMs !== undefined && (await isMovedOutOfReach(authorizer, target, number))) return {};
   const showsTags = await authorizer.allowsFor(version, permissionFor("GetObjectTagging", target));
   const headers = Object.entries(headersOf(request, version)).filter(([name]) => SHOWN.test(name));
   const tags = new URLSearchParams([...tagsOf(version.headers[TAGGING] ?? "")]);

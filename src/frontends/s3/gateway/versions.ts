@@ -3,7 +3,8 @@
 import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion, ReadOptions } from "../../../client/types.ts";
 import { codeOf, ignoreFailure } from "../../../core/base/errors.ts";
-import { hasBegun, keptVersions, storedId } from "../../buckets/versions.ts";
+import { hasBegun, idOf, keptVersions, NULL, storedId } from "../../buckets/versions.ts";
+import { refuseMovedAway } from "../../iam/moved-away.ts";
 import { storedAs, versionIfAny } from "../../s3-protocol/find-version.ts";
 import { makingRoom } from "../../s3-protocol/part-checksums.ts";
 import { noSuchObject, S3Error } from "../../s3-protocol/s3-error.ts";
@@ -19,6 +20,7 @@ export async function requiredVersion(call: Call, target: Target): Promise<FileV
     const current = await versionIfAny(call, target);
     if (current === undefined) throw await missing(call, target);
     call.authorizer.requireJudged(target, current);
+    if (target.atMs !== undefined) await refuseMovedAway(call.authorizer, target, current.version);
     return current;
   }
   const { versioned } = await call.buckets.require(target.bucket);
@@ -26,6 +28,8 @@ export async function requiredVersion(call: Call, target: Target): Promise<FileV
   if (version === undefined) throw await missing(call, target);
   if (!version.tombstone) {
     call.authorizer.requireJudged(target, version);
+    // The store's own ID also finds a version that S3 does not list.
+    if (idOf(versioned, version) === NULL) await refuseMovedAway(call.authorizer, target, version.version);
     return version;
   }
   const headers = {

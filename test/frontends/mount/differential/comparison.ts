@@ -136,7 +136,9 @@ export class Comparison implements AsyncDisposable {
   }
 
   async #checkTrash(root: string, { removed, kept }: History, { contents }: Outcome): Promise<Difference | undefined> {
-    const trash = (await Array.fromAsync(this.#client.trash(root))).map(({ path }) => path.slice(root.length + 1));
+    const trash = (await Array.fromAsync(this.#client.trash(root, { withMoved: true }))).map(({ path }) =>
+      path.slice(root.length + 1),
+    );
     const gone = [...removed].filter((name) => contents[name] === "ENOENT");
     const isRight = trash.every((name) => gone.includes(name)) && gone.every((name) => !kept[name].size || trash.includes(name));
     return isRight ? undefined : { kind: "trash", detail: `the trash has [${trash}], and the program has removed [${gone}]` };

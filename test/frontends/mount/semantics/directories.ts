@@ -164,14 +164,14 @@ describe("renaming a file", () => {
     expect([(await a.stat("doc")).inode, (await b.stat("doc")).inode]).toEqual([inode, inode]);
   });
 
-  it("only a temporary name stays out of the trash", async ({ a, client, root, wait }) => {
+  it("only a temporary name keeps no versions after a rename", async ({ a, client, root, wait }) => {
     await a.writeFile("unpacked", "x", "wx");
     await wait(FRESH_MS);
     await a.writeFile("temporary", "x", "wx");
     await a.writeFile("saved", "x");
     await putAll(client, root, ["old"]);
     for (const name of ["temporary", "saved", "old", "unpacked"]) await a.rename(name, `${name}~`);
-    const trash = (await Array.fromAsync(client.trash(root))).map(({ path }) => path.slice(root.length + 1));
+    const trash = (await Array.fromAsync(client.trash(root, { withMoved: true }))).map(({ path }) => path.slice(root.length + 1));
     expect(trash).toEqual(["old", "saved", "unpacked"]);
   });
 

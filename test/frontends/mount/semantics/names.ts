@@ -200,7 +200,7 @@ describe("a name that a file and a directory want at the same time", () => {
     expect(await errnoOf(a.mkdir("2"))).toBe("EEXIST");
     before(a.client, "move", () => b.mkdir("3"));
     expect(await errnoOf(a.rename("2", "3"))).toBe("EISDIR");
-    expect([await names(), await Array.fromAsync(client.trash(root))]).toEqual([["1/", "2", "3/"], []]);
+    expect([await names(), await Array.fromAsync(client.trash(root, { withMoved: true }))]).toEqual([["1/", "2", "3/"], []]);
   });
 
   it("a large file that has backed off for a directory that then does the same is stored", async ({ a, client, root, text }) => {
@@ -273,13 +273,18 @@ describe("after the rename of a directory", () => {
     expect(await inodes(b)).toEqual(await inodes(a));
   });
 
-  it("the trash has only the files whose earlier versions would otherwise be lost", async ({ a, client, root, text }) => {
+  it("old names are kept only for the files whose earlier versions would otherwise be lost", async ({
+    a,
+    client,
+    root,
+    text,
+  }) => {
     for (const name of ["d", "d/sub"]) await a.mkdir(name);
     await a.writeFile("d/sub/exclusive", "x", "wx");
     await client.put(`${root}/d/put`, Buffer.from("x"));
     for (const content of ["first", "second"]) await a.writeFile("d/edited", content);
     await a.rename("d", "e");
-    const trash = (await Array.fromAsync(client.trash(root))).map(({ path }) => path.slice(root.length + 1));
+    const trash = (await Array.fromAsync(client.trash(root, { withMoved: true }))).map(({ path }) => path.slice(root.length + 1));
     expect([trash, await text("d/edited", 1), await text("e/edited")]).toEqual([["d/edited"], "first", "second"]);
   });
 });

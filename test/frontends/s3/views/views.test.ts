@@ -234,3 +234,25 @@ test("the suffix is reserved, but an existing bucket wins and is reported", asyn
   const found = bucketNameFindings({ invalidBuckets: await invalidBuckets(world.served.client, runtime) });
   expect(found).toMatchObject([{ kind: "bucket-hides-view", examples: [old] }]);
 });
+
+test("a moved object is listed at its old name, and is read there only with the right at its new one", async () => {
+  const { client } = world.served;
+  const { version, operation } = await client.head("/photos/changed", { version: 1 });
+  await client.move("/photos/changed", "/plain/secret");
+  const answersFor = async (key) => [
+    await statusOf(key, `${view}/changed`),
+    await statusOf(key, `${view}/changed`, { query: { tagging: "" } }),
+    await statusOf(key, "/photos/copy", copyOf(`${view}/changed`)),
+    await statusOf(key, "/photos/changed", { query: { versionId: `${version}-${operation.random}` } }),
+  ];
+  const local = await world.user([allow("s3:*", "photos*")]);
+  expect(await answersFor(local)).toEqual([403, 403, 403, 403]);
+  const listed = await world.must(local, {
+    method: "GET",
+    path: view,
+    query: { "list-type": "2", prefix: "ch", metadata: "true" },
+  });
+  expect([namesIn(listed), listed.text.includes("team=old")]).toEqual([["changed"], false]);
+  for (const key of [world.keys.root, await world.user([allow("s3:*", "photos*"), allow("s3:GetObject", "plain/secret")])])
+    expect(await answersFor(key)).toEqual([200, 200, 200, 200]);
+});

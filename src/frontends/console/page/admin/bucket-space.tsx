@@ -1,12 +1,11 @@
-/** The space that a bucket takes, and the dialog that frees it. */
+/** The space that a bucket or the whole store takes, and the dialog that frees it. */
 import { useState } from "preact/hooks";
 import { formatMany, formatSize } from "../../../../core/base/units.ts";
-import type { FreedSpace, Space } from "../../models/admin-model.ts";
+import type { FreedSpace, KeptSizes, Space, StoreSpace } from "../../models/admin-model.ts";
 import type { MeasuredBucket } from "../../models/model.ts";
 import { Confirmation } from "../common/dialog.tsx";
 import { Failure, useNotice } from "../common/notice.tsx";
 import { routeOf } from "../common/routes.ts";
-import { Section } from "../common/section.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 
@@ -19,22 +18,16 @@ export function SpaceSection({ bucket, onChange }: { readonly bucket: MeasuredBu
   const { count, kept } = answer ?? {};
   const free = async (kinds: readonly string[]): Promise<void> => {
     const query = { name, ...Object.fromEntries(kinds.map((kind) => [kind, ""])) };
-    const { sizeBytes, lockedVersions } = await post<FreedSpace>("free-space", query).finally(again);
+    const { sizeBytes, lockedVersions, abortedUploads } = await post<FreedSpace>("free-space", query).finally(again);
     onChange();
-    say(
-      `Deleted ${formatSize(sizeBytes)}.${lockedVersions > 0 ? ` Object lock protects ${formatMany(lockedVersions, "version")}.` : ""}`,
-    );
+    const aborted = abortedUploads ? ` and ${formatMany(abortedUploads, "unfinished upload")}` : "";
+    const locked = lockedVersions > 0 ? ` Object lock protects ${formatMany(lockedVersions, "version")}.` : "";
+    say(`Deleted ${formatSize(sizeBytes)}${aborted}.${locked}`);
   };
   return (
-    <Section heading="Space" about="Replaced and deleted files take space for as long as they are kept.">
+    <section class="space" aria-label="Space">
       <Failure>{failure ?? (count === null ? "The bucket cannot be counted at the moment." : undefined)}</Failure>
-      {count && (
-        <dl class="facts">
-          <Size label="Current files" sizeBytes={count.sizeBytes} />
-          {kept && <Size label="Old versions" sizeBytes={kept.oldVersionBytes} />}
-          {kept && <Size label="Trash" sizeBytes={kept.trashBytes} />}
-        </dl>
-      )}
+      {count && <Sizes currentBytes={count.sizeBytes} kept={kept} />}
       {quotaBytes && usedBytes !== null ? (
         <p>
           The quota counts {formatSize(usedBytes)} of {formatSize(quotaBytes)}.
@@ -45,38 +38,76 @@ export function SpaceSection({ bucket, onChange }: { readonly bucket: MeasuredBu
           <a class="button" href={routeOf("trash", `/${name}`)}>
             Open the trash
           </a>
-          {isOperator && kept.oldVersionBytes + kept.trashBytes > 0 && (
+          {isOperator && kept.oldVersionBytes + kept.trashBytes + kept.movedBytes + (kept.uploadBytes ?? 1) > 0 && (
             <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setOpen(true)}>
               Free space
             </button>
           )}
         </div>
       )}
-      {isOpen && (
-        <FreeDialog name={name} hadVersioning={kept?.hadVersioning === true} onConfirm={free} onClose={() => setOpen(false)} />
-      )}
+      {isOpen && kept && <FreeDialog name={name} kept={kept} onConfirm={free} onClose={() => setOpen(false)} />}
       {notice}
-    </Section>
+    </section>
   );
 }
 
-function Size({ label, sizeBytes }: { readonly label: string; readonly sizeBytes: number }) {
+/** The figures of the whole store, for operators. */
+export function StoreSpaceFacts() {
+  const { answer, failure } = useAnswer("store-space", () => ask<StoreSpace>("store-space"));
+  const { sizes, deletedBuckets = [] } = answer ?? {};
+  return (
+    <>
+      <Failure>{failure}</Failure>
+      {sizes === null && <p class="soft">The whole store cannot be counted at the moment, or not with your token.</p>}
+      {sizes && <Sizes currentBytes={sizes.currentBytes} kept={sizes} />}
+      {deletedBuckets.length > 0 && (
+        <p>
+          The trash includes the files of deleted buckets:
+          {deletedBuckets.map(({ name, sizeBytes }, at) => (
+            <span key={name}>
+              {at > 0 && ","} <a href={routeOf("trash", `/${name}`)}>{name}</a> ({formatSize(sizeBytes)})
+            </span>
+          ))}
+          .
+        </p>
+      )}
+    </>
+  );
+}
+
+function Sizes({ currentBytes, kept }: { readonly currentBytes: number; readonly kept: KeptSizes | undefined }) {
+  return (
+    <>
+      <dl class="facts">
+        <Size label="Current files" sizeBytes={currentBytes} />
+        {kept && <Size label="Old versions" sizeBytes={kept.oldVersionBytes} />}
+        {kept && <Size label="Trash" sizeBytes={kept.trashBytes} />}
+        {kept && <Size label="Unfinished uploads" sizeBytes={kept.uploadBytes} />}
+      </dl>
+      {kept?.movedBytes ? (
+        <p class="soft">The old names of moved files also keep {formatSize(kept.movedBytes)}, shared with their new names.</p>
+      ) : null}
+    </>
+  );
+}
+
+function Size({ label, sizeBytes }: { readonly label: string; readonly sizeBytes: number | null }) {
   return (
     <div>
       <dt>{label}</dt>
-      <dd>{formatSize(sizeBytes)}</dd>
+      <dd>{sizeBytes === null ? "unknown" : formatSize(sizeBytes)}</dd>
     </div>
   );
 }
 
 interface FreeProps {
   readonly name: string;
-  readonly hadVersioning: boolean;
+  readonly kept: NonNullable<Space["kept"]>;
   readonly onConfirm: (kinds: readonly string[]) => Promise<void>;
   readonly onClose: () => void;
 }
 
-function FreeDialog({ name, hadVersioning, onConfirm, onClose }: FreeProps) {
+function FreeDialog({ name, kept, onConfirm, onClose }: FreeProps) {
   const [kinds, setKinds] = useState<readonly string[]>(["versions", "trash"]);
   const box = (kind: string, label: string) => (
     <label class="check">
@@ -97,9 +128,10 @@ function FreeDialog({ name, hadVersioning, onConfirm, onClose }: FreeProps) {
       onClose={onClose}
     >
       <p>Current files and locked versions stay. This deletes:</p>
-      {box("versions", "Old versions of existing files")}
-      {box("trash", "Deleted files with all their versions")}
-      {hadVersioning && box("versioned", "Delete them although versioning keeps them")}
+      {box("versions", `Old versions (${formatSize(kept.oldVersionBytes)}), and the old names of moved files`)}
+      {box("trash", `The trash (${formatSize(kept.trashBytes)}): deleted files with all their versions`)}
+      {kept.hadVersioning && box("versioned", "Delete them although versioning keeps them")}
+      {kept.uploadBytes !== 0 && box("uploads", "Unfinished uploads. Those that are still running fail")}
     </Confirmation>
   );
 }

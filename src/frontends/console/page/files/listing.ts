@@ -81,7 +81,9 @@ export function useListing<Item extends Entry>(source: Source | undefined, wante
       )
       .finally(() => setLoading(false));
   }, [key, loaded, isLoading, isStale, isShort]);
-  const isPolled = own !== undefined && (own.failure !== undefined || (own.listed?.entries.length ?? 0) <= FIRST_PAGE);
+  // The server reads the whole trash to sort it, so a large one is not polled.
+  const isSmall = (own?.listed?.entries.length ?? 0) <= FIRST_PAGE && !(source?.call === "trash" && own?.listed?.next);
+  const isPolled = own !== undefined && (own.failure !== undefined || isSmall);
   useEffect(() => {
     const timer = isPolled ? setInterval(() => document.hidden || setPolls((before) => before + 1), AGAIN_MS) : undefined;
     return () => clearInterval(timer);

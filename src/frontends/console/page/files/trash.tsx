@@ -8,6 +8,7 @@ import { Icon, iconOfFile } from "../common/icons.tsx";
 import { ExactName } from "../common/parts.tsx";
 import { routeOf } from "../common/routes.ts";
 import { useAnswer } from "../common/server.ts";
+import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
 import { formatTotal, Notice, useClosing, wholeListing } from "./file-dialogs.tsx";
 import { Above } from "./files.tsx";
@@ -42,7 +43,10 @@ export function Trash({ path }: { readonly path: string }) {
   const [search, setSearch] = useState("");
   const [selection, select] = useState<ReadonlySet<string>>(new Set());
   const wanted = searchable(search.trim());
-  const { listed, failure } = useListing<TrashEntry>({ call: "trash", query: { path } }, wanted === "" ? shown : LISTED_MAX);
+  const { isOperator } = useSession();
+  const [withMoved, setWithMoved] = useState(false);
+  const query = { path, newestFirst: "", ...(withMoved && { withMoved: "" }) };
+  const { listed, failure } = useListing<TrashEntry>({ call: "trash", query }, wanted === "" ? shown : LISTED_MAX);
   const entries = (listed?.entries ?? []).filter((entry) => searchable(entry.path).includes(wanted));
   const visible = entries.slice(0, shown);
   const selected = visible.filter((entry) => selection.has(keyOf(entry)));
@@ -67,12 +71,12 @@ export function Trash({ path }: { readonly path: string }) {
                 value={search}
                 onInput={(event) => setSearch(event.currentTarget.value)}
               />
-              {rights.mayWrite && wanted === "" && (
+              {rights.mayWrite && wanted === "" && !withMoved && (
                 <button type="button" aria-haspopup="dialog" onClick={() => setOpen("restore")}>
                   Restore all
                 </button>
               )}
-              {rights.mayPurge && wanted === "" && (
+              {rights.mayPurge && wanted === "" && !withMoved && (
                 <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setOpen("purge")}>
                   Empty trash
                 </button>
@@ -81,9 +85,15 @@ export function Trash({ path }: { readonly path: string }) {
           )}
         </div>
         <p class="soft">
-          Deleted files{path === "/" ? "" : ` of ${path} and its subfolders`}, and the old names of moved files.{" "}
+          Deleted files{path === "/" ? "" : ` of ${path} and its subfolders`}, most recently deleted first.{" "}
           {path !== "/" && <a href="#/trash">Show all deleted files</a>}
         </p>
+        {isOperator && (
+          <label class="check">
+            <input type="checkbox" checked={withMoved} onChange={() => setWithMoved(!withMoved)} />
+            Also show the old names of moved files
+          </label>
+        )}
       </header>
       {open !== undefined && <WholeTrash path={path} action={open} onClose={() => setOpen(undefined)} />}
       {failure !== undefined && <p class="banner warning">{failure}</p>}

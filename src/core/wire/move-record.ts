@@ -1,0 +1,38 @@
+/**
+ * The tombstone that a move leaves at the old name says where the file went. The record is a header of that tombstone, because
+ * earlier releases preserve headers, and would drop a new field.
+ */
+import type { Path } from "../base/ids.ts";
+import type { Version } from "./messages.ts";
+
+export const MOVED_TO = "qdfs-moved-to";
+
+export interface MoveRecord {
+  readonly to: Path;
+  /** The number of the version that the move has made there. */
+  readonly version: number;
+  readonly fileId: string;
+}
+
+export function moveHeaders({ to, version, fileId }: MoveRecord): Version["headers"] {
+  return { [MOVED_TO]: `${fileId} ${version} ${to}` };
+}
+
+/** Undefined for content, for a deletion, and for a move that a release before 0.5.0 has coordinated. */
+export function moveOf({ tombstone, headers }: Pick<Version, "tombstone" | "headers">): MoveRecord | undefined {
+  const [, fileId = "", version, to] = (tombstone && /^(\S*) (\d+) (.+)$/s.exec(headers[MOVED_TO] ?? "")) || [];
+  return to === undefined ? undefined : { to, version: Number(version), fileId };
+}
+
+/**
+ * Whether a name is the old name of a moved file, and so not in the trash: the newest content that it keeps, if any, was moved
+ * away. `versions` are those of its head, newest first.
+ */
+export function isOldName<One extends Pick<Version, "version" | "tombstone">>(
+  versions: readonly One[],
+  isMove: (version: One) => boolean,
+): boolean {
+  const at = versions.findIndex(({ tombstone }) => !tombstone);
+  const [content, end] = [versions[at], versions[at === -1 ? 0 : at - 1]];
+  return end !== undefined && isMove(end) && (content === undefined || content.version === end.version - 1);
+}
