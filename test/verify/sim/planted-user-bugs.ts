@@ -54,8 +54,8 @@ export const USER_PART_BUGS: readonly PartBug[] = [
     "users-aged-from-the-answer",
     "the age of the users counts from the end of the read, so a removed user is accepted after its removal was answered",
     `${GATEWAY}/known-users.ts`,
-    "snapshot, readAtMs, directory:",
-    "snapshot, readAtMs: this.#clock.monotonicMs(), directory:",
+    "snapshot, readAtMs, generation,",
+    "snapshot, readAtMs: this.#clock.monotonicMs(), generation,",
     "known-users",
   ),
   bug(
