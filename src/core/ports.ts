@@ -215,6 +215,8 @@ export interface AuditEvent {
   readonly source?: Path | undefined;
   /** The version that was created. */
   readonly version?: number | undefined;
+  /** The settings that a bucket has after the change. */
+  readonly value?: string | undefined;
   /** The author that the client names. It is logged only if the caller may act for users (cluster/user-authors.ts). */
   readonly by?: string | undefined;
   /** "done", or an error code. */

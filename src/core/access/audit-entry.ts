@@ -21,6 +21,8 @@ export interface AuditEntry {
   readonly path?: Path | undefined;
   readonly source?: Path | undefined;
   readonly version?: number | undefined;
+  /** What the change has set, as in `public=on`. */
+  readonly value?: string;
   readonly outcome: string;
   /** How often the event occurred in the second that began at `time`. */
   readonly times: number;
@@ -30,11 +32,14 @@ export interface AuditEntry {
   /** For temporary credentials, the access key that began the session. */
   readonly parentKey?: string;
   readonly requestId?: string;
+  /** For a call of the web console, the S3 operation with the same effect. */
+  readonly s3Operation?: string;
+  readonly versionId?: string;
   /** Why access was denied, with the deciding statement if there is one. */
   readonly reason?: string;
 }
 
-const REQUEST_FIELDS = ["via", "accessKey", "parentKey", "requestId", "reason"] as const;
+const OPTIONAL_TEXTS = ["via", "accessKey", "parentKey", "requestId", "reason", "s3Operation", "versionId", "value"] as const;
 
 /** `times`: as in AuditEntry. `fields`: the others. */
 export function lineOf(time: string, fields: object, times = 1): string {
@@ -58,8 +63,8 @@ function entryOf(fields: Record<string, unknown>, server: string): AuditEntry | 
   if (typeof time !== "string" || typeof who !== "string" || typeof from !== "string") return undefined;
   if (typeof what !== "string" || typeof outcome !== "string") return undefined;
   const version = typeof fields.version === "number" ? fields.version : undefined;
-  const ofRequest = Object.fromEntries(
-    REQUEST_FIELDS.flatMap((name) => (typeof fields[name] === "string" ? [[name, fields[name]]] : [])),
+  const texts = Object.fromEntries(
+    OPTIONAL_TEXTS.flatMap((name) => (typeof fields[name] === "string" ? [[name, fields[name]]] : [])),
   );
   return {
     time,
@@ -72,7 +77,7 @@ function entryOf(fields: Record<string, unknown>, server: string): AuditEntry | 
     version,
     outcome,
     times: typeof times === "number" ? times : 1,
-    ...ofRequest,
+    ...texts,
   };
 }
 

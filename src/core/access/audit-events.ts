@@ -1,10 +1,12 @@
 /** Turns requests and their outcomes into events for the audit log (audit-log.ts). */
+
 import { codeOf } from "../base/errors.ts";
-import { BACKUP_RUNS, isMirror, isUpload, isWebhook } from "../base/register-name.ts";
+import { BACKUP_RUNS, bucketName, isMirror, isUpload, isWebhook } from "../base/register-name.ts";
 import { claimedAuthor } from "../cluster/user-authors.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
 import type { Mutate } from "../wire/messages.ts";
 import { type AnswerBody, type RequestBody, Want } from "../wire/messages.ts";
+import { summaryOfSettings } from "./audit-values.ts";
 import { changeIn, kindOf } from "./table.ts";
 
 /** Runs `work`, and records `event`, if there is one, with the outcome. Rejects if `work` does. */
@@ -45,10 +47,12 @@ export function noteAnswer({ note, grant }: Caller, request: RequestBody, answer
 
 /** Undefined: this is only a step of an upload or of a file lock, or a gateway records how far it has notified a webhook. */
 function changeOf(mutate: Mutate, { failure, mutated }: AnswerBody): AuditEvent | undefined {
-  const { path, copy } = mutate;
+  const { path, copy, put } = mutate;
   const outcome = failure?.code ?? (mutated?.outcome.refusal || "done");
   if (mutate.lease && outcome !== "ACCESS_DENIED") return undefined;
   if (outcome === "done" && (isUpload(path) || isWebhook(path) || isMirror(path))) return undefined;
   const version = outcome === "done" ? mutated?.outcome.version : undefined;
-  return { what: changeIn(mutate), path, source: copy?.from, version, outcome, by: claimedAuthor(mutate) };
+  const value =
+    put && outcome !== "ACCESS_DENIED" && path.startsWith(bucketName("/")) ? summaryOfSettings(put.content) : undefined;
+  return { what: changeIn(mutate), path, source: copy?.from, version, value, outcome, by: claimedAuthor(mutate) };
 }

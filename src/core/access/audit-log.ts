@@ -93,7 +93,7 @@ export class AuditLog {
 
   /** Records an event. Never throws, and never waits. */
   note(caller: Caller, event: AuditEvent): void {
-    const { what, version, outcome, isRead } = event;
+    const { what, version, value, outcome, isRead } = event;
     // DataNodes read all the time, to repair copies.
     if (isRead && outcome !== "ACCESS_DENIED" && (!this.#parts.reads || caller.node !== 0)) return;
     // A gateway uses its own account for requests that nobody has signed.
@@ -107,7 +107,7 @@ export class AuditLog {
     }
     const { address: from, grant } = caller;
     const who = grant === undefined ? "" : authorFor(grant, event.by);
-    const fields = { who, from, what, path, source: event.source?.slice(0, PATH_BYTES_MAX), version, outcome };
+    const fields = { who, from, what, path, source: event.source?.slice(0, PATH_BYTES_MAX), version, value, outcome };
     if (!isRead && (outcome === "done" || outcome === "OUTCOME_UNKNOWN")) this.#writeChange(this.#now(), fields);
     else this.#gather(who === "" || isGateway ? this.#ofStrangers : this.#failures, fields, () => this.#now());
   }

@@ -282,3 +282,10 @@ export function formatTime(ms: number): string {
 export function roundedMs(ms: number): number {
   return Math.round(ms * 1000) / 1000;
 }
+
+/** As in `30d`. The text is not rounded, so `parseDuration` gives the same duration back. */
+export function formatExactDuration(ms: number): string {
+  const units = Object.entries({ d: DAY_MS, h: 3_600_000, m: 60_000, s: 1_000 });
+  const [unit, unitMs] = units.find(([, one]) => ms % one === 0) ?? ["ms", 1];
+  return `${ms / unitMs}${unit}`;
+}

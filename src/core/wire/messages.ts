@@ -2852,6 +2852,9 @@ export interface AuditedRequest {
   readonly outcome: string;
   readonly reason: string;
   readonly requestId: string;
+  readonly s3Operation: string;
+  readonly value: string;
+  readonly versionId: string;
 }
 
 export interface AuditRequestsReply {

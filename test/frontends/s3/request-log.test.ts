@@ -6,12 +6,14 @@ import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { openAccessLog } from "../../../src/adapters/storage/files/access-log-file.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { logged } from "../../../src/frontends/console/requests/logged-request.ts";
 import { serveSharedPage } from "../../../src/frontends/console/serve.ts";
 import { RequestLog, requestLogMetrics, STRANGERS_PER_SEC_MAX } from "../../../src/frontends/s3/log/request-log.ts";
 import { newRecord } from "../../../src/frontends/s3/log/request-record.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { Visitor } from "../console/shared-console.ts";
 import { ServedS3 } from "./served.ts";
 
 const REVOKED = "QDFS0123456789ABCDEF";
@@ -104,6 +106,49 @@ test.if(LONG)("each request has one line without secrets, and changes and refusa
     expect(entries).toContainEqual(expect.objectContaining(expected));
   expect(entries.filter(({ what, outcome }) => what === "s3:GetObject" && outcome === "done")).toEqual([]);
   await expect(s3.client.auditSender(0)({ requests: [], dropped: 1 })).rejects.toMatchObject({ code: "ACCESS_DENIED" });
+});
+
+test.if(LONG)("the logs name each change and its new value", async () => {
+  const [file, runtime, addresses] = [join(newDir(), "access.log"), realRuntime("warn"), [] as string[]];
+  await using s3 = await ServedS3.start({}, (admin) => {
+    addresses.push(admin);
+    return serveUpS3(runtime, admin, 0, { accessLog: { file, sizeBytesMax: 2 ** 20 } });
+  });
+  const buckets = new Buckets(s3.client, runtime);
+  await buckets.create("vault", "test", true);
+  const versionId = (await s3.send("PUT", "/vault/a", "old")).headers.get("x-amz-version-id");
+  await s3.send("PUT", "/vault/a", "new");
+  const page = await serveSharedPage({ runtime, addresses, host: "127.0.0.1", port: 0, gateway: s3.gateway });
+  const { headers } = await new Visitor(page.link).trySignIn(s3.gateway.accessKey, s3.gateway.secretKey);
+  const root = new Visitor(page.link, headers.get("set-cookie")?.split(";")[0]);
+  await root.call("GET content", { path: "/vault/a", version: "1" });
+  for (const status of ["ON", "OFF"]) await root.call("POST legal-hold", { path: "/vault/a", current: "2", status });
+  await root.call("POST public", { path: "/vault/", public: "on" });
+  await root.call("POST change-bucket", { name: "vault", public: "none", quota: "1 MiB" });
+  await root.call("POST cors-rule", { name: "vault" }, { origins: "https://example.com", methods: "GET" });
+  await root.call("POST create-user", { name: "anna" }, { secretKey: "never-logged", path: "vault", level: "read" });
+  await root.call("POST bucket-policy", { name: "vault" }, { text: "never-logged" });
+  await s3.send("PUT", "/vault/a?legal-hold", "<LegalHold><Status>ON</Status></LegalHold>");
+  for (const forMs of [3_600_000, 0]) await buckets.change("vault", () => ({ keep: { forMs, isOwn: true } }), "test");
+  await page.drain();
+
+  const changes = [
+    { s3Operation: "PutObjectLegalHold", value: "status=ON" },
+    { s3Operation: "PutObjectLegalHold", value: "status=OFF" },
+    { s3Operation: "PutBucketPolicy", value: "public=on" },
+    { s3Operation: "PutBucketPolicy", value: 'public=none quota="1 MiB"' },
+    { s3Operation: "PutBucketCors", value: expect.stringContaining("https://example.com") },
+    { value: "path=vault level=read" },
+    { value: "Status=ON" },
+  ];
+  const text = readFileSync(file, "utf8");
+  expect(text).not.toContain("never-logged");
+  expect(linesIn(text).filter(({ value }) => value)).toMatchObject([{ s3Operation: "GetObject", versionId }, ...changes]);
+  const entries = await Array.fromAsync(s3.client.audit(0, () => {}));
+  expect(entries.filter(({ via, value }) => via && value)).toMatchObject(changes);
+  const [kept, ended] = entries.filter(({ path }) => path === "bucket /vault").slice(-2);
+  expect(kept.value).toContain("keep=1h");
+  expect(ended.value).toStartWith("public=none versions=on trash=on keep=off quota=1048576");
 });
 
 test("a download from the web console that breaks off has one line, with the bytes that were sent", async () => {

@@ -5351,7 +5351,7 @@ function writeAuditedRequests(w: DirectWriter, m: Message): void {
   if (m.dropped != null) w.uint32(16).uint64(m.dropped);
 }
 function readAuditedRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { timeMs: 0, who: "", from: "", accessKey: "", parentKey: "", what: "", path: "", source: "", outcome: "", reason: "", requestId: "" };
+  const m: Message = { timeMs: 0, who: "", from: "", accessKey: "", parentKey: "", what: "", path: "", source: "", outcome: "", reason: "", requestId: "", s3Operation: "", value: "", versionId: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5366,6 +5366,9 @@ function readAuditedRequest(r: StrictReader, outer: number): Message {
       case 74: m.outcome = r.string(); break;
       case 82: m.reason = r.string(); break;
       case 90: m.requestId = r.string(); break;
+      case 98: m.s3Operation = r.string(); break;
+      case 106: m.value = r.string(); break;
+      case 114: m.versionId = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5384,6 +5387,9 @@ function writeAuditedRequest(w: DirectWriter, m: Message): void {
   if (m.outcome != null) w.uint32(74).string(m.outcome);
   if (m.reason != null) w.uint32(82).string(m.reason);
   if (m.requestId != null) w.uint32(90).string(m.requestId);
+  if (m.s3Operation != null) w.uint32(98).string(m.s3Operation);
+  if (m.value != null) w.uint32(106).string(m.value);
+  if (m.versionId != null) w.uint32(114).string(m.versionId);
 }
 function readAuditRequestsReply(r: StrictReader, outer: number): Message {
   const m: Message = { recorded: false };

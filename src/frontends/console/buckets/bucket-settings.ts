@@ -1,9 +1,11 @@
 /** The web console's API calls for a bucket's lifecycle rules, CORS rules, notifications and default retention. */
+
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { checkedMode, defaultRetention } from "../../s3/gateway/object-lock.ts";
 import type { Notification, Retention, ShownRule } from "../models/admin-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { atField, fieldError, fieldsIn, parseField } from "../requests/fields.ts";
+import { recordValues } from "../requests/logged-change.ts";
 import { CORS_FORM } from "./cors-form.ts";
 import { LIFECYCLE_FORM } from "./lifecycle-form.ts";
 import { text } from "./query.ts";
@@ -30,8 +32,13 @@ export async function removeLifecycleRule(request: ConsoleRequest, name: string)
 
 type Edit<Setting extends keyof BucketSettings> = (before: BucketSettings[Setting]) => BucketSettings[Setting];
 
+function recorded(request: ConsoleRequest, change: Partial<BucketSettings>): Partial<BucketSettings> {
+  recordValues(request.record, change);
+  return change;
+}
+
 async function changeLifecycle(request: ConsoleRequest, name: string, edit: Edit<"lifecycle">): Promise<object> {
-  await request.buckets.changeEverywhere(name, ({ lifecycle }) => ({ lifecycle: edit(lifecycle) }), request.by);
+  await request.buckets.changeEverywhere(name, ({ lifecycle }) => recorded(request, { lifecycle: edit(lifecycle) }), request.by);
   return {};
 }
 
@@ -49,7 +56,7 @@ export async function removeCorsRule(request: ConsoleRequest, name: string): Pro
 }
 
 async function changeCors(request: ConsoleRequest, name: string, edit: Edit<"cors">): Promise<object> {
-  await request.buckets.change(name, ({ cors }) => ({ cors: edit(cors) }), request.by);
+  await request.buckets.change(name, ({ cors }) => recorded(request, { cors: edit(cors) }), request.by);
   await request.settingsChanged();
   return {};
 }

@@ -10,12 +10,15 @@ import { makingRoom } from "../../s3-protocol/part-checksums.ts";
 import { count, path, text } from "../buckets/query.ts";
 import { jsonIn } from "../requests/batch.ts";
 import type { UncheckedRequest } from "../requests/call.ts";
+import { recordValues } from "../requests/logged-change.ts";
 import { type Need, onObject } from "../requests/needs.ts";
 
 const TagList = v.array(v.strictTuple([v.string(), v.string()]));
 
 export async function setTags(request: UncheckedRequest): Promise<object> {
-  return await amend(request, "PutObjectTagging", { [TAGGING]: checkedTags(await jsonIn(request.body, TagList)) });
+  const tags = checkedTags(await jsonIn(request.body, TagList));
+  recordValues(request.record, { tags });
+  return await amend(request, "PutObjectTagging", { [TAGGING]: tags });
 }
 
 export async function setLegalHold(request: UncheckedRequest): Promise<object> {

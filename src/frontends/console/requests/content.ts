@@ -16,6 +16,7 @@ import { contentTypeOf } from "../../s3-protocol/attributes.ts";
 import type { FileDetails } from "../models/file-model.ts";
 import { LATE_ANSWER_HEADER, PREVIEW_BYTES_MAX } from "../models/model.ts";
 import type { ConsoleRequest } from "./call.ts";
+import { recordVersion } from "./logged-change.ts";
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -53,6 +54,7 @@ export function mediaOf(path: string, version: Pick<Version, "contentType">): Me
 export async function download(request: ConsoleRequest, path: string, version: number): Promise<Response> {
   const found = await request.client.get(path, { version });
   request.requireJudged(path, found.version);
+  if (version !== 0) await recordVersion(request, found.version);
   return await contentAnswer(request, path, found.passingBody, {
     ...attachment(baseName(path)),
     ...lengthOf(found.version.sizeBytes),
@@ -65,6 +67,7 @@ export async function preview(request: ConsoleRequest, path: string, version: nu
   const whole = await request.client.get(path, { version });
   const found = whole.version.sizeBytes === 0 ? whole : whole.withRange({ start: 0, end });
   request.requireJudged(path, found.version);
+  if (version !== 0) await recordVersion(request, found.version);
   return await contentAnswer(request, path, found.passingBody, {
     ...attachment(baseName(path)),
     ...lengthOf(Math.min(end + 1, found.version.sizeBytes)),

@@ -1,4 +1,5 @@
 /** Reads the fields of a form from a request, and marks errors with the field that they concern. */
+
 import { createHash } from "node:crypto";
 import * as v from "valibot";
 import { QdfsError } from "../../../core/base/errors.ts";
@@ -7,6 +8,7 @@ import { type Refusal, UsersError } from "../../iam/users/users-error.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { capital } from "../models/capital.ts";
 import type { ConsoleRequest } from "./call.ts";
+import { recordForm } from "./logged-change.ts";
 
 /** Enough for the largest policy document, even if JSON escapes each of its characters. */
 const FORM_BYTES_MAX = 256 * 1024;
@@ -15,7 +17,7 @@ export type Sent<Name extends string> = Readonly<Partial<Record<Name, string>>>;
 
 /** The body is a JSON object of strings. Each field is optional. @throws QdfsError BAD_REQUEST, also for an unknown field */
 export async function fieldsIn<Name extends string>(
-  { body }: Pick<ConsoleRequest, "body">,
+  { body, record }: Pick<ConsoleRequest, "body" | "record">,
   names: readonly Name[],
 ): Promise<Sent<Name>> {
   const pieces: Buffer[] = [];
@@ -27,7 +29,10 @@ export async function fieldsIn<Name extends string>(
   }
   const schema = v.pipe(v.string(), v.parseJson(), v.record(v.picklist(names), v.string()));
   const result = v.safeParse(schema, Buffer.concat(pieces).toString() || "{}");
-  if (result.success) return result.output as Sent<Name>;
+  if (result.success) {
+    recordForm(record, result.output);
+    return result.output as Sent<Name>;
+  }
   throw new QdfsError("BAD_REQUEST", `The body must be a JSON object of strings, with these fields at most: ${names.join(", ")}`);
 }
 

@@ -4,6 +4,7 @@ import type { Runtime } from "../../../core/ports.ts";
 import type { RequestLog } from "../../s3/log/request-log.ts";
 import { newRecord, type RequestRecord, recordFailure, type Subject, targetIn } from "../../s3/log/request-record.ts";
 import { isStreamed } from "./content.ts";
+import { changeOf } from "./logged-change.ts";
 
 /** In these calls, the parameter `name` is a bucket. */
 const BUCKET_CALL = /bucket|free-space|lifecycle|cors|notifications|retention/;
@@ -32,6 +33,8 @@ export async function logged<Answer extends Response | undefined>(
   const { status, headers } = response;
   headers.set("x-amz-request-id", record.requestId);
   record.status = status;
+  // A refused document may be anything that was in the clipboard.
+  if (status >= 400) record.value = describe(request).value;
   if (status < 400) record.receivedBytes = lengthOf(request);
   const write = (): void => log.write(record, startMs);
   if (request.method !== "HEAD") {
@@ -88,13 +91,14 @@ export function subjectAt(path: string): Subject {
   return { bucket, key: key.join("/") };
 }
 
-function describe({ method, url }: Request): Subject & Pick<RequestRecord, "operation" | "target"> {
+function describe({ method, url }: Request): Subject & Pick<RequestRecord, "operation" | "s3Operation" | "value" | "target"> {
   const parsed = URL.parse(url);
   if (parsed === null) return { operation: method };
   const { pathname, searchParams: query } = parsed;
   const operation = `${method} ${pathname.replace(/^\/api\//, "")}`;
-  if (BUCKET_CALL.test(pathname)) return { operation, bucket: query.get("name") ?? undefined };
-  return { operation, ...subjectAt(query.get("path") ?? ""), target: targetIn(query) };
+  const call = { operation, ...changeOf(operation, query) };
+  if (BUCKET_CALL.test(pathname)) return { ...call, bucket: query.get("name") ?? undefined };
+  return { ...call, ...subjectAt(query.get("path") ?? ""), target: targetIn(query) };
 }
 
 function lengthOf({ headers }: Request | Response): number {

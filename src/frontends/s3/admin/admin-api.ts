@@ -191,6 +191,7 @@ export class AdminApi implements AdminEndpoint {
       change,
       cluster,
       setQuota: async (bucket, quotaBytes) => {
+        if (record !== undefined) record.value = `quota=${quotaBytes ?? "off"}`;
         await cluster().buckets.change(bucket, () => withQuota(quotaBytes), by);
         owners.forgetSettings();
         await siblings?.tell({ kind: "settings" });

@@ -42,7 +42,10 @@ export async function putBucketPolicy(call: Call): Promise<S3Response> {
   if (call.signer?.caller.kind === "user") await (await call.currentAuthorizer()).permit();
   if (!isUtf8(bytes)) throw new S3Error("MalformedPolicy", "The policy is not UTF-8.");
   const known = { hasKeyNamed: (name: string) => owners.hasKeyNamed(name), users: async () => (await callers.users()).users };
-  return await replacePolicy(call, await checkedPolicy(new TextDecoder().decode(bytes), call.request.bucket, known));
+  const text = new TextDecoder().decode(bytes);
+  const policy = await checkedPolicy(text, call.request.bucket, known);
+  if (call.record !== undefined) call.record.value = text;
+  return await replacePolicy(call, policy);
 }
 
 /** The names that a policy may use as principals. */

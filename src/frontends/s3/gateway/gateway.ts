@@ -41,7 +41,7 @@ import { type ListenerNews, Listeners } from "./listeners.ts";
 import { memoryNeedOf, reserving } from "./memory-needs.ts";
 import { operationOf } from "./operations.ts";
 import { isPageRead, servePage } from "./pages.ts";
-import { recordExchange } from "./record-exchange.ts";
+import { recordDocument, recordExchange } from "./record-exchange.ts";
 import type { Siblings } from "./siblings.ts";
 import { headersOfView, mayNameView, Views } from "./views.ts";
 
@@ -459,7 +459,9 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
     // A user may have been removed or disabled while it held back the body.
     if (signer?.caller.kind === "user") await received.identifyAgain();
     if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
-    if (request.method === "PUT") requireXmlText(sent); // only these documents are stored
+    if (request.method !== "PUT") return sent; // other documents are not stored
+    requireXmlText(sent);
+    recordDocument(received.record, sent);
     return sent;
   };
   const document: Call["document"] = (ifEmpty) => {

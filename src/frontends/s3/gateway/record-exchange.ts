@@ -1,5 +1,7 @@
 /** Completes the record of a request with what its URL, its headers and its response say. */
 
+import { formatValues } from "../../../core/access/audit-values.ts";
+import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { type S3Request, uriDecoded, withHeadersOfUrl } from "../../s3-protocol/request.ts";
 import { type RequestRecord, targetIn } from "../log/request-record.ts";
 import type { S3Response } from "./call.ts";
@@ -24,6 +26,8 @@ export function recordExchange(
   record.bucket ??= request.bucket;
   record.key ??= request.key;
   record.versionId = headers?.["x-amz-version-id"] ?? query.get("versionId");
+  const acl = request.headers.get("x-amz-acl") ?? query.get("x-amz-acl");
+  if (acl !== undefined) record.value = `${formatValues({ acl })} ${record.value ?? ""}`.trim();
   const source = request.headers.get("x-amz-copy-source") ?? query.get("x-amz-copy-source");
   try {
     // A request with a wrong signature is refused before its operation is looked up.
@@ -32,4 +36,15 @@ export function recordExchange(
   } catch {
     // A malformed request is recorded without these fields.
   }
+}
+
+/** Records a document that is stored as a setting, as in `Status=ON`. */
+export function recordDocument(record: RequestRecord | undefined, document: XmlNode): void {
+  if (record !== undefined) record.value = elementsIn(document);
+}
+
+function elementsIn({ children }: XmlNode): string {
+  return children
+    .map((one) => (one.children.length > 0 ? `${one.name}(${elementsIn(one)})` : formatValues({ [one.name]: one.text })))
+    .join(" ");
 }

@@ -106,6 +106,8 @@ function accessLine(record: RequestRecord, time: string, durationMs: number): st
     user: record.who && userNameIn(record.who),
     method: record.method,
     operation: bounded(record.operation),
+    s3Operation: bounded(record.s3Operation),
+    value: loggedValue(record),
     bucket: bounded(record.bucket),
     key: bounded(record.key),
     versionId: bounded(record.versionId),
@@ -126,6 +128,12 @@ function accessLine(record: RequestRecord, time: string, durationMs: number): st
     }),
   };
   return `${JSON.stringify(fields)}\n`;
+}
+
+/** Only a successful change of a bucket's setting gets room for a whole policy, so that other requests cannot flood the logs. */
+function loggedValue({ value, status, who, bucket, key, objects }: RequestRecord): string | undefined {
+  const isOfBucket = Boolean(bucket) && !key && objects === undefined;
+  return bounded(value, isOfBucket && status < 400 && who !== undefined ? 32_768 : undefined);
 }
 
 function firstRefusal(record: RequestRecord): Subject {
@@ -149,5 +157,8 @@ function auditEntry(record: RequestRecord, subject: Subject, timeMs: number): Au
     outcome: reason === undefined ? (error ?? (hasFailed ? `HTTP ${status}` : "done")) : "ACCESS_DENIED",
     reason: bounded(statement === undefined ? reason : `${reason} ${JSON.stringify(statement)}`) ?? "",
     requestId: record.requestId,
+    s3Operation: record.s3Operation ?? "",
+    value: loggedValue(record) ?? "",
+    versionId: bounded(subject.versionId) ?? "",
   };
 }

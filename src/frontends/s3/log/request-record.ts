@@ -1,6 +1,6 @@
 /**
  * What is known about one request to S3 or to the web console. Each step of the request fills in what it finds out, and
- * request-log.ts writes the result. Query strings, headers and bodies are never copied as a whole, because they contain secrets.
+ * request-log.ts writes the result. Requests contain secrets, so only chosen parameters, headers and documents are copied.
  */
 import { codeOf } from "../../../core/base/errors.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
@@ -31,6 +31,10 @@ export interface RequestRecord extends Subject {
   client: string;
   requestId: string;
   operation: string;
+  /** For a call of the web console, the S3 operation with the same effect. */
+  s3Operation?: string | undefined;
+  /** What the request sets: a policy, an XML document, or pairs such as `public=on`. */
+  value?: string | undefined;
   /** An unknown key is not recorded, because it may be a secret that was typed into the wrong field. */
   accessKey?: string | undefined;
   /** For temporary credentials, the access key that began the session. */
@@ -111,7 +115,7 @@ export function targetIn(query: { get(name: string): string | null | undefined }
   return TARGET_PARAMETERS.flatMap((name) => query.get(name) || []).join(" ") || undefined;
 }
 
-/** Cuts a text that a client has chosen to the length of the longest valid key. */
-export function bounded(text: string | undefined): string | undefined {
-  return text !== undefined && text.length > 1_024 ? `${text.slice(0, 1_024).toWellFormed()}…` : text || undefined;
+/** Cuts a text that a client has chosen, by default to the length of the longest valid key. */
+export function bounded(text: string | undefined, max = 1_024): string | undefined {
+  return text !== undefined && text.length > max ? `${text.slice(0, max).toWellFormed()}…` : text || undefined;
 }

@@ -1,5 +1,5 @@
 /** How long a bucket keeps its exact past. Only operators see this. */
-import { DAY_MS } from "../../../../core/base/units.ts";
+import { formatExactDuration } from "../../../../core/base/units.ts";
 import type { KeptPast } from "../../models/past-model.ts";
 import { type Fields, Input } from "../common/form.tsx";
 import { pastRoute } from "../common/routes.ts";
@@ -7,17 +7,9 @@ import { ask, post, useAnswer } from "../common/server.ts";
 import { FormSetting } from "../common/summary.tsx";
 import { when } from "../common/times.ts";
 
-const UNITS = Object.entries({ d: DAY_MS, h: 3_600_000, m: 60_000, s: 1_000 });
-
-/** The text is not rounded, so that saving it changes nothing. */
-function periodText(keepMs: number): string {
-  const [unit, unitMs] = UNITS.find(([, ms]) => keepMs % ms === 0) ?? ["ms", 1];
-  return keepMs === 0 ? "off" : `${keepMs / unitMs}${unit}`;
-}
-
 export function PastSetting({ name, onChange }: { readonly name: string; readonly onChange: () => void }) {
   const { answer, failure, again } = useAnswer(name, () => ask<KeptPast>("bucket-keep", { name }));
-  const period = periodText(answer?.keepMs ?? 0);
+  const period = answer?.keepMs ? formatExactDuration(answer.keepMs) : "off";
   const save = async (fields: Fields): Promise<string> => {
     if (fields.keep === period) return "Nothing was changed.";
     await post("bucket-keep", { name }, fields).finally(again);
