@@ -65,6 +65,8 @@ test.if(LONG && BROWSER !== undefined)(
 
     await served.changeUsers(setUserEnabled("anna", false));
     await page.getByLabel("Secret key").waitFor();
+    await Bun.sleep(3_000); // With a session, the page polls once a second.
+    expect(failed.filter((url) => url.includes("api/session"))).toHaveLength(1);
 
     await page.getByLabel("Access key").fill("somebody");
     await page.getByLabel("Secret key").fill("wrong");

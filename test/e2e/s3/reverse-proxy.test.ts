@@ -102,6 +102,7 @@ for (const language of ["nginx", "caddyfile"] as const) {
     const signIn = `-H 'Origin: ${web}' -d 'accessKey=my-key&secretKey=my-secret' ${web}/api/sign-in`;
     expect(await client(`curl -f --compressed ${web}/`)).toContain("<title>qdfs");
     expect(await client(`curl -f -i -c cookies ${signIn}`)).toMatch(/set-cookie: .*; Secure/i);
+    expect(await client(`curl -f -b cookies ${web}/api/sharing`)).toContain('"endpoint":"https://s3.example.com"');
     await client(`curl -f -b cookies -H 'Origin: ${web}' -T large '${web}/api/content?path=/photos/uploaded'
       qdfs cat /photos/uploaded | cmp - large`);
 

@@ -12,6 +12,8 @@ setDefaultTimeout(600_000);
 const KEY = { accessKey: "-o'neil$HOME", secretKey: `-it's "$HOME" \\ \`id\` #=é;` };
 
 test("the endpoint is one that a client can use", () => {
+  expect(reachableEndpoint("http://127.0.0.1:9000", "console.example.com")).toBe("");
+  expect(reachableEndpoint("http://127.0.0.1:9000", "[::1]")).toBe("http://127.0.0.1:9000");
   expect(reachableEndpoint("http://0.0.0.0:9000", "nas.example")).toBe("http://nas.example:9000");
   expect(reachableEndpoint("https://[::]:9000", "[fd00::1]")).toBe("https://[fd00::1]:9000");
   expect(reachableEndpoint("http://10.0.0.0:9000", "nas.example")).toBe("http://10.0.0.0:9000");

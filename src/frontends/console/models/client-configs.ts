@@ -1,4 +1,5 @@
 /** The configuration of common S3 clients, as text to copy. It runs in the browser, so a secret need not be sent back. Pure. */
+import { isLoopback } from "../../../core/base/units.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 
 export interface Connection {
@@ -78,9 +79,11 @@ export function clientConfigs({ endpoint, region, accessKey, secretKey, bucket }
 
 /**
  * The S3 endpoint as a client on the browser's machine reaches it. A gateway that listens on all addresses is reached under the
- * host name of the web console.
+ * host name of the web console. Empty if the browser is elsewhere and the gateway listens on loopback, as behind a proxy.
  */
 export function reachableEndpoint(endpoint: string, consoleHost: string): string {
+  const isLocal = (host = ""): boolean => isLoopback(host.replace(/^\[|\]$/g, ""));
+  if (isLocal(URL.parse(endpoint)?.hostname) && !isLocal(consoleHost)) return "";
   return endpoint.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/, consoleHost);
 }
 

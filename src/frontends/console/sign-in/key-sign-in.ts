@@ -92,6 +92,8 @@ export class KeySignIn {
     if (session === undefined) throw notSignedIn();
     const { accessKey, user, secret } = session;
     if (user === undefined) return undefined;
+    // That call checks the current secret key, which a stolen session could otherwise guess.
+    if (new URL(request.url).pathname === "/api/own-secret") this.#limit.attemptChange(accessKey);
     const { endpoint, region } = this.#gateway;
     const current = async (): Promise<KnownUser> => {
       const again = await this.#verify(cookie);

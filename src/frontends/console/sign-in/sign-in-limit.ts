@@ -1,4 +1,4 @@
-/** Limits how fast secret keys can be guessed at the sign-in form. */
+/** Limits how fast secret keys can be guessed in the web console. */
 import { isIPv6 } from "node:net";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
@@ -39,14 +39,19 @@ export class SignInLimit {
     };
   }
 
-  #withRoom(name: string, failuresMax: number): Counter {
+  /** Only a session of this key gets here, so attempts from all addresses count together. @throws QdfsError OVERLOADED */
+  attemptChange(accessKey: string): void {
+    this.#withRoom(`change ${accessKey}`, FAILURES_PER_KEY, "You have tried to change your secret key too often.").failures++;
+  }
+
+  #withRoom(name: string, failuresMax: number, refusal = "Too many sign-ins have failed."): Counter {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#counters.get(name);
     const counter = known !== undefined && nowMs < known.untilMs ? known : { untilMs: nowMs + WINDOW_MS, failures: 0 };
     this.#counters.set(name, counter);
     if (counter.failures < failuresMax) return counter;
     const retryAfterSec = Math.ceil((counter.untilMs - nowMs) / 1_000);
-    throw new QdfsError("OVERLOADED", `Too many sign-ins have failed. Try again in ${retryAfterSec} s.`, { retryAfterSec });
+    throw new QdfsError("OVERLOADED", `${refusal} Try again in ${retryAfterSec} s.`, { retryAfterSec });
   }
 }
 

@@ -87,7 +87,8 @@ interface Told<Answer> {
 
 /**
  * A hook that fetches data when the component mounts, and whenever `key` changes. With `everyMs`, it also polls at that interval
- * after each answer, while the browser tab is visible.
+ * after each answer, while the browser tab is visible. The server logs each refusal, so after the end of the session it waits
+ * for a sign-in, or for the user to return from another tab in which it may have signed in.
  */
 export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, everyMs?: number): QueryState<Answer> {
   const [told, tell] = useState<Told<Answer>>({ key, atMs: 0 });
@@ -99,21 +100,23 @@ export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, 
     const wait = (): void => {
       if (isWanted && everyMs !== undefined) timer = setTimeout(() => (document.hidden ? wait() : again()), everyMs);
     };
-    question()
-      .then(
-        (answer) => isWanted && tell({ key, answer, atMs: Date.now() }),
-        (error: unknown) =>
-          isWanted &&
-          tell((before) => ({
-            ...(before.key === key ? before : { key, atMs: 0 }),
-            failure: reasonOf(error),
-            needsKey: error instanceof NeedsKey,
-          })),
-      )
-      .finally(wait);
+    const fail = (error: unknown): void => {
+      if (!isWanted) return;
+      const needsKey = error instanceof NeedsKey;
+      tell((before) => ({ ...(before.key === key ? before : { key, atMs: 0 }), failure: reasonOf(error), needsKey }));
+      if (needsKey) {
+        addEventListener("focus", again);
+        void signedIn.promise.then(() => isWanted && again());
+      } else wait();
+    };
+    question().then((answer) => {
+      if (isWanted) tell({ key, answer, atMs: Date.now() });
+      wait();
+    }, fail);
     return () => {
       isWanted = false;
       clearTimeout(timer);
+removeEventListener("focus", again);
     };
   }, [key, times]);
   const { answer, failure, needsKey = false, atMs } = told.key === key ? told : { atMs: 0 };
