@@ -1,6 +1,7 @@
 /** The configuration of common S3 clients, as text to copy. It runs in the browser, so a secret need not be sent back. Pure. */
-import { isLoopback } from "../../../core/base/units.ts";
+
 import { shellCommand } from "../../../core/base/shell.ts";
+import { isLoopback } from "../../../core/base/units.ts";
 
 export interface Connection {
   readonly endpoint: string;

@@ -105,7 +105,7 @@ function Versioning(props: OptionProps) {
       mayChange={allowed.includes("PutBucketVersioning")}
       onSave={(fields) => saveOption(props, "versions", versions, fields.versions)}
     >
-      <Choice label="Status" name="versions" first={versions} options={Object.entries(labels)} />
+      <Choice key={versions} label="Status" name="versions" first={versions} options={Object.entries(labels)} />
     </FormSetting>
   );
 }
@@ -125,7 +125,7 @@ function Quota(props: OptionProps) {
       mayChange
       onSave={save}
     >
-      <Input label="Largest size" name="quota" first={shown} placeholder="none" hint="For example 500 GiB." />
+      <Input key={shown} label="Largest size" name="quota" first={shown} placeholder="none" hint="For example 500 GiB." />
     </FormSetting>
   );
 }

@@ -35,6 +35,7 @@ export function PastSetting({ name, onChange }: { readonly name: string; readonl
       onSave={save}
     >
       <Input
+        key={period}
         label="Keep the past for"
         name="keep"
         first={period}

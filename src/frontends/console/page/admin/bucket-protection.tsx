@@ -29,6 +29,7 @@ export function RetentionSetting({ bucket: { name, versions, allowed } }: { read
   );
   return (
     <FormSetting
+      key={JSON.stringify(answer)}
       label="Default retention"
       value={value}
       failure={failure}
@@ -134,8 +135,8 @@ export function PolicySetting({ bucket: { name, allowed }, changedAtMs, onChange
           onCancel={close}
         >
           <TextArea label="Policy document (JSON)" name="text" first={indented(text)} rows={14} />
-          {removal}
         </Form>
+        {removal && <div class="row footer">{removal}</div>}
       </>
     );
   };

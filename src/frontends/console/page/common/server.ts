@@ -116,7 +116,7 @@ export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, 
     return () => {
       isWanted = false;
       clearTimeout(timer);
-removeEventListener("focus", again);
+      removeEventListener("focus", again);
     };
   }, [key, times]);
   const { answer, failure, needsKey = false, atMs } = told.key === key ? told : { atMs: 0 };

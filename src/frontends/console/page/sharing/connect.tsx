@@ -100,7 +100,8 @@ function Connection({ credentials }: { readonly credentials: UserCredentials }) 
     return (
       <div class="connect">
         <p>
-          This console does not know the address at which clients reach S3. Enter that of your reverse proxy, or the one that <code>qdfs up</code> or <code>qdfs s3</code> printed at its start.
+          This console does not know the address at which clients reach S3. Enter that of your reverse proxy, or the one that{" "}
+          <code>qdfs up</code> or <code>qdfs s3</code> printed at its start.
         </p>
         {form}
       </div>
