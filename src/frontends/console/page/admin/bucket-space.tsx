@@ -52,11 +52,12 @@ export function SpaceSection({ bucket, onChange }: { readonly bucket: MeasuredBu
 }
 
 /** The figures of the whole store, for operators. */
-export function StoreSpaceFacts() {
+export function WholeStoreSpace() {
   const { answer, failure } = useAnswer("store-space", () => ask<StoreSpace>("store-space"));
   const { sizes, deletedBuckets = [] } = answer ?? {};
   return (
-    <>
+    <section class="space">
+      <h2>The whole store</h2>
       <Failure>{failure}</Failure>
       {sizes === null && <p class="soft">The whole store cannot be counted at the moment, or not with your token.</p>}
       {sizes && <Sizes currentBytes={sizes.currentBytes} kept={sizes} />}
@@ -71,7 +72,7 @@ export function StoreSpaceFacts() {
           .
         </p>
       )}
-    </>
+    </section>
   );
 }
 

@@ -11,9 +11,10 @@ import { ask, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
 import { ReachBadge } from "../sharing/public.tsx";
+import { WholeStoreSpace } from "./bucket-space.tsx";
 
 export function Buckets() {
-  const { mayCreateBuckets } = useSession();
+  const { mayCreateBuckets, isOperator } = useSession();
   const { answer: buckets, failure } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
   // Counting takes longer, so the names appear first.
   const sizes = useAnswer("sizes", () => ask<readonly BucketSize[]>("bucket-sizes"));
@@ -79,6 +80,7 @@ export function Buckets() {
           </tbody>
         </table>
       ) : null}
+      {isOperator && <WholeStoreSpace />}
     </>
   );
 }
