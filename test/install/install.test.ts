@@ -491,7 +491,7 @@ describe.if(LONG)("installation", () => {
       const putGetList = { public: "200 200 200 ", download: "403 200 200 ", upload: "200 403 403 ", none: "403 403 403 " };
       for (const [access, statuses] of Object.entries(putGetList)) {
         await container.run(`mc anonymous set ${access} local/site`);
-        await eventually(async () => expect(await network.run(`${curl}/a -T /etc/passwd; ${curl}/a; ${curl}`)).toBe(statuses));
+        expect(await network.run(`${curl}/a -T /etc/passwd; ${curl}/a; ${curl}`)).toBe(statuses);
       }
     });
 
