@@ -1,9 +1,11 @@
 /** A further gateway of `--gateways`. It gets its options from the first one (gateway-group.ts), not from flags. */
+
 import { createInterface } from "node:readline";
 import { Exit } from "../../core/base/errors.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { News, Sibling, Siblings } from "../../frontends/s3/gateway/siblings.ts";
 import { serveS3 } from "../../frontends/s3/serve.ts";
+import { trustAuthoritiesIn } from "../../host/local/authorities.ts";
 import { takeSignals } from "../process/signals.ts";
 import { DROPPED, GatewayLink, lastingKeyOf, type Message, type Start } from "./gateway-link.ts";
 import { type LogFlags, serverRuntime } from "./server-runtime.ts";
@@ -60,6 +62,7 @@ export async function serveAsChild(flags: LogFlags): Promise<Exit> {
     tell: async (news) => void (await link.call(news, SETTINGS_KNOWN_MS)),
     metrics: () => link.call({ kind: "metrics" }, METRICS_MS),
   };
+  if (options.authoritiesDir !== undefined) trustAuthoritiesIn(options.authoritiesDir);
   const { drain } = await serveS3({ ...options, siblings, runtime });
   takeSignals(() => stopped.resolve());
   void link.call({ kind: "ready" }, 0);

@@ -2,7 +2,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
-import { homeDirectory } from "../../core/base/home.ts";
 import { unquoted } from "../../core/base/text.ts";
 import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
@@ -149,7 +148,7 @@ export function isDirectoryList([first, ...more]: readonly string[]): boolean {
 }
 
 /** MinIO speaks HTTPS if it finds these files. @throws QdfsError LOCAL_FILE: only one of them is there */
-export function certificateIn(directory = join(homeDirectory(), ".minio", "certs")): { tlsCert?: string; tlsKey?: string } {
+export function certificateIn(directory: string): { tlsCert?: string; tlsKey?: string } {
   const files = { tlsCert: join(directory, "public.crt"), tlsKey: join(directory, "private.key") };
   const missing = Object.values(files).filter((file) => !existsSync(file));
   if (missing.length === 1) throw localFailure(missing.join(), "it is missing, and HTTPS needs both public.crt and private.key");

@@ -21,6 +21,18 @@ export function minioWebhooksOf(env: Environment, onRead?: (variable: string) =>
   return enabled.sort().map((variable) => targetOf(variable, read));
 }
 
+/** Applies the value of --webhook-format. @throws QdfsError BAD_USAGE */
+export function withFormat(webhooks: readonly WebhookOptions[], format: string | undefined): readonly WebhookOptions[] {
+  if (format !== undefined && format !== "minio" && format !== "aws")
+    throw new QdfsError("BAD_USAGE", `--webhook-format takes minio or aws, not ${JSON.stringify(format)}`);
+  if (format !== undefined && webhooks.length === 0)
+    throw new QdfsError(
+      "BAD_USAGE",
+      "--webhook-format applies only to the webhooks of MINIO_NOTIFY_WEBHOOK_*, and none is enabled",
+    );
+  return webhooks.map((webhook) => ({ ...webhook, format: format ?? "stored" }));
+}
+
 /** Errors never show a value, because URLs often contain secrets. */
 function targetOf(enable: string, read: (variable: string) => string): WebhookOptions {
   const variable = (setting: string): string => enable.replace("ENABLE", setting);

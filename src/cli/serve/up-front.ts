@@ -32,6 +32,7 @@ export interface FrontFlags extends GatewayFlags, LogFlags {
   readonly consoleUrl?: UpS3Options["consoleUrl"];
   /** The webhooks from MinIO's variables. A --webhook of the same name takes precedence. */
   readonly minioWebhooks?: readonly WebhookOptions[];
+  readonly authoritiesDir?: string;
 }
 
 interface Port {
@@ -87,6 +88,7 @@ export function frontOf(flags: FrontFlags, port: number): WantedFront | undefine
       ...settings,
       consoleUrl: flags.consoleUrl,
       webhooks,
+      authoritiesDir: flags.authoritiesDir,
       host: host ?? HOST_DEFAULT,
       buckets,
       key,

@@ -20,6 +20,7 @@
  *     webhook name             how far the S3 gateways have got in notifying a webhook
  *     webhook __backup_runs    the outcomes of the latest backups
  *     webhook __backup_timer   the lease of the server that runs a scheduled backup
+ *     webhook __record_format  the format of the records for the webhooks that MinIO's variables define
  */
 import { PATH_BYTES_MAX } from "../limits.ts";
 import { codeOf, QdfsError } from "./errors.ts";
@@ -37,6 +38,7 @@ export const USERS: Path = "users";
  */
 export const BACKUP_RUNS: Path = "webhook __backup_runs";
 export const BACKUP_SCHEDULE: Path = "webhook __backup_timer";
+export const WEBHOOK_FORMAT: Path = "webhook __record_format";
 
 /** The register of an unfinished upload to `path`. `key`: 16 hex digits. */
 export function uploadName(path: Path, key: string): Path {

@@ -21,7 +21,7 @@ import { backupFindings } from "./store-backups.ts";
 import { trashFindings } from "./trash.ts";
 import { unservedDirectoryFindings } from "./unserved-directory.ts";
 import { waitingRepairFindings } from "./waiting-repairs.ts";
-import { webhookFindings } from "./webhooks.ts";
+import { webhookFindings, webhookFormatFindings } from "./webhooks.ts";
 import { windowFindings } from "./windows.ts";
 
 export function diagnose(observations: Observations): readonly DoctorFinding[] {
@@ -46,6 +46,7 @@ export function diagnose(observations: Observations): readonly DoctorFinding[] {
     pausedRuleFindings,
     bucketNameFindings,
     webhookFindings,
+    webhookFormatFindings,
     mirrorFindings,
     backupFindings,
   ];

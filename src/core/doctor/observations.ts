@@ -138,6 +138,8 @@ export interface Observations {
   readonly usersProblem?: "unadopted" | "corrupt" | undefined;
   /** About how much automatic purging could free, in all copies. Undefined: it was not checked. */
   readonly purgeableBytes?: number | undefined;
+  /** The webhooks of MinIO's variables still get the records of an earlier release. */
+  readonly inheritsWebhookFormat?: boolean | undefined;
   /** The notifications that webhooks refuse. Undefined: unknown. */
   readonly refusals?: readonly WebhookRefusals[] | undefined;
   /** The mirrors that copy buckets into this cluster. Undefined: unknown. */

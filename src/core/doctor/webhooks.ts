@@ -1,4 +1,4 @@
-/** Findings about webhooks that refuse the notifications of some objects. */
+/** Findings about webhooks. */
 import { formatMany } from "../base/units.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
@@ -11,4 +11,11 @@ export function webhookFindings({ refusals = [] }: Observations): readonly Docto
     const examples = objects.map(({ key, status }) => `${bucket}/${key}: HTTP status ${status}`);
     return finding("webhook-refuses", "warning", `${what}. ${advice}`, { count, examples });
   });
+}
+
+export function webhookFormatFindings({ inheritsWebhookFormat }: Observations): readonly DoctorFinding[] {
+  if (!inheritsWebhookFormat) return [];
+  const what = "the webhooks of MINIO_NOTIFY_WEBHOOK_* get Amazon's records, as in qdfs 0.4.0, and not MinIO's";
+  const advice = "Restart each server once with `--webhook-format minio` to switch, or with `--webhook-format aws` to keep them";
+  return [finding("webhook-format", "note", `${what}. ${advice}`)];
 }

@@ -50,10 +50,11 @@ import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
 import { answerServiceRoute, type ServiceRoutes } from "./service-routes.ts";
 import { currentTraceparent } from "./tracing.ts";
+import { type EventSource, EventSources } from "./webhooks/event-sources.ts";
+import { WebhookFormats } from "./webhooks/formats.ts";
 import { webhookMetrics } from "./webhooks/metrics.ts";
 import { Notifier } from "./webhooks/notifier.ts";
 import { ReadNotifier } from "./webhooks/read-notifier.ts";
-import { SourceAddresses } from "./webhooks/source-addresses.ts";
 import { Webhook, type WebhookOptions } from "./webhooks/webhook.ts";
 
 interface CacheOptions {
@@ -94,6 +95,8 @@ export interface S3Options {
   readonly consoleUrl?: string | false | undefined;
   /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
   readonly webhooks?: readonly WebhookOptions[];
+  /** The directory with the certificate authorities that this process trusts, for the further gateway processes of the port. */
+  readonly authoritiesDir?: string | undefined;
   /** Who may read the metrics of the whole cluster through this gateway. */
   readonly metricsAccess?: MetricsAccess;
   readonly accessLog?: AccessLogOptions | undefined;
@@ -198,7 +201,8 @@ interface AssembledGateway extends Resources {
   readonly gateway: Gateway;
   readonly keys: AccessKeys;
   readonly newestKey: AccessKey;
-  readonly sources: SourceAddresses | undefined;
+  readonly sources: EventSources | undefined;
+  readonly formats: WebhookFormats;
   readonly readNotifier: ReadNotifier;
   readonly requestLog: RequestLog | undefined;
 }
@@ -212,9 +216,10 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
     ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
     : await openKeys(client, runtime, key, options.keyUse);
   const names = new Set(webhooks.map(({ name }) => name));
-  const forward = (operation: string, address: string): void => void siblings?.tell({ kind: "source", operation, address });
-  const sources = webhooks.length === 0 ? undefined : new SourceAddresses(isFirstOnPort(options) ? undefined : forward);
-  const readNotifier = new ReadNotifier(webhooks, runtime, region);
+  const forward = (operation: string, source: EventSource): void => void siblings?.tell({ kind: "source", operation, source });
+  const sources = webhooks.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
+  const formats = new WebhookFormats(client, webhooks, options);
+  const readNotifier = new ReadNotifier(webhooks, runtime, formats);
   const common = { client, runtime, region, sources, readNotifier };
   const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
   const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
@@ -224,7 +229,7 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
   const requestLog = (access ?? audit) && new RequestLog(runtime, { access, audit });
   const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, requiredRegion, webhooks: names, siblings });
-  return { ...resources, gateway, keys, newestKey: newest, sources, readNotifier, requestLog };
+  return { ...resources, gateway, keys, newestKey: newest, sources, formats, readNotifier, requestLog };
 }
 
 /** The HTTP server of a gateway, and the background work that runs while it listens. */
@@ -338,14 +343,14 @@ class S3Listener {
     if (news.kind === "alias") keys.addAlias(news.alias);
     else if (news.kind === "certificate") this.#useCertificate(news.certificate);
     else if (news.kind === "accessLog") requestLog?.append(news.lines);
-    else if (news.kind === "source") sources?.add(news.operation, news.address);
+    else if (news.kind === "source") sources?.add(news.operation, news.source);
     else gateway.hear(news);
   }
 
   #startNotifiers(): void {
-    const { webhooks = [], region, runtime } = this.#options;
-    const { client, sources } = this.#parts;
-    const common = { client, runtime, region, sources, buckets: new Buckets(client, runtime) };
+    const { webhooks = [], runtime } = this.#options;
+    const { client, sources, formats } = this.#parts;
+    const common = { client, runtime, formats, sources, buckets: new Buckets(client, runtime) };
     this.#notifiers = webhooks.map((webhook) => new Notifier({ ...common, webhook: new Webhook(webhook, runtime) }));
   }
 

@@ -58,6 +58,13 @@ test("a listener hears of writes, reads and deletes from then on, within its pre
   expect(listener.records()[0].s3.object).toMatchObject({ size: 2, userMetadata: { "X-Amz-Meta-A": "b" } });
 });
 
+test("a listener gets names as they are, in MinIO's records", async () => {
+  using listener = await listen(`/data?${ALL}&prefix=odd`);
+  await s3.client.put("/data/odd/a b+é=%20", Buffer.from("1"));
+  await until(() => listener.records().length === 1);
+  expect(listener.records()).toMatchObject([{ eventSource: "minio:s3", s3: { object: { key: "odd/a b+é=%20" } } }]);
+});
+
 test.each([
   ["/missing?events=s3%3AObjectCreated%3A%2A", 404],
   ["/data?events=s3%3AObjectCreated%3APutTagging", 501],

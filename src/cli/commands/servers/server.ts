@@ -1,7 +1,9 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
+import { homeDirectory } from "../../../core/base/home.ts";
 import { isMinioVolume } from "../../../host/minio/move-record.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
@@ -19,6 +21,7 @@ import {
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
 import { givenKey, minioKey } from "../../serve/s3-access.ts";
 import { chooseVolumes } from "../../serve/server-volumes.ts";
+import { withFormat } from "../../serve/minio-webhooks.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
 import { childArguments, UpCommand } from "./up.ts";
 
@@ -72,9 +75,14 @@ export class MinioServerCommand extends UpCommand {
     description: "[HOST]:PORT address of the web console (default: the host of S3, and the next port)",
   });
   readonly certsDir = Option.String("-S,--certs-dir", {
-    description: "DIR serve HTTPS if this directory has public.crt and private.key (default: ~/.minio/certs)",
+    description:
+      "DIR serve HTTPS if this directory has public.crt and private.key, and trust the certificates in its folder CAs (default: ~/.minio/certs)",
   });
   readonly configDir = Option.String("-C,--config-dir", { description: "DIR the same as --certs-dir DIR/certs" });
+  readonly webhookFormat = Option.String("--webhook-format", {
+    description:
+      "minio|aws the records for the webhooks of MINIO_NOTIFY_WEBHOOK_*; the cluster remembers it (default: minio, or aws if qdfs 0.4.0 served them)",
+  });
   /** MinIO's --compat has no effect here, because ETags are always S3-compatible. */
   readonly compat = habitualFlag("--compat");
   /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
@@ -108,7 +116,12 @@ export class MinioServerCommand extends UpCommand {
     const page = parseListenAddress(this.consoleAddress ?? minio.consoleAddress, "--console-address");
     const volumes = await this.volumesOf(minio, output);
     const notices = [...minio.notices, ...(this.noS3 || (givenKey(this) ?? minioKey()) ? [] : [NO_DEFAULT_KEY])];
-    const certsDir = this.certsDir ?? (this.configDir === undefined ? undefined : join(this.configDir, "certs"));
+    const certsDir = this.certsDir ?? join(this.configDir ?? join(homeDirectory(), ".minio"), "certs");
+    const authoritiesDir = join(certsDir, "CAs");
+    if (existsSync(authoritiesDir)) {
+      const { trustAuthoritiesIn } = await import("../../../host/local/authorities.ts");
+      for (const notice of trustAuthoritiesIn(authoritiesDir)) output.notice(notice);
+    }
     const wildcard = await everyAddress();
     const host = s3.host ?? this.host ?? DEFAULTS.server.host;
     const front = {
@@ -126,7 +139,8 @@ export class MinioServerCommand extends UpCommand {
       bucket: [...minio.buckets, ...this.bucket],
       publicEndpoint: minio.publicEndpoint,
       consoleUrl: minio.consoleUrl,
-      minioWebhooks: minio.webhooks,
+      minioWebhooks: withFormat(minio.webhooks, this.webhookFormat),
+      authoritiesDir,
     };
     if (isDirectoryList(volumes)) {
       const { runMachine } = await import("../../machines/run-machine.ts");

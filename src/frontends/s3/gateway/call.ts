@@ -15,8 +15,8 @@ import { invalidValue } from "../../s3-protocol/s3-error.ts";
 import { header } from "../../s3-protocol/target.ts";
 import { isTrue } from "../../s3-protocol/values.ts";
 import type { RequestRecord } from "../log/request-record.ts";
+import type { EventSources } from "../webhooks/event-sources.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
-import type { SourceAddresses } from "../webhooks/source-addresses.ts";
 import type { Listeners } from "./listeners.ts";
 import type { Views } from "./views.ts";
 
@@ -46,10 +46,12 @@ export interface Call extends ClusterAccess {
   readonly origin: string;
   /** The region that the gateway reports to clients. */
   readonly region: string;
+  /** The region that the operator has set, if any. */
+  readonly requiredRegion?: string | undefined;
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
   readonly readNotifier?: ReadNotifier | undefined;
-  readonly sources?: SourceAddresses | undefined;
+  readonly sources?: EventSources | undefined;
   /** The object comes from an HTML form. */
   readonly isForm?: boolean;
   /** The body, which is verified while it is read. Can be called once. `wanted`: a checksum to compute, even if none is sent. */

@@ -34,6 +34,7 @@ import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { header, nameOf } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
+import { sourceOf } from "../webhooks/event-sources.ts";
 import type { Call, S3Response } from "./call.ts";
 import { conditionally, untilUnchanged } from "./conditions.ts";
 import { expirationHeaders } from "./expiration.ts";
@@ -134,7 +135,7 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = unchanged(before)) =>
       client.uploads.complete(upload, parts, attributes, { ...condition, by }),
     );
-    call.sources?.add(done.random, call.authorizer.context.address);
+    call.sources?.add(done.random, sourceOf(call));
     await write.confirm(done);
     return await completed(call, { sizeBytes, headers }, doneHeaders(await call.buckets.versioned(request.bucket), done));
   });

@@ -28,6 +28,7 @@ import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { copySource, header, nameOf, type Target } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
+import { sourceOf } from "../webhooks/event-sources.ts";
 import { aclHeaders } from "./acl.ts";
 import type { Call, S3Response } from "./call.ts";
 import { checkConditions, conditionally, untilVersionStays } from "./conditions.ts";
@@ -107,7 +108,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
       attributes: { contentType, metadata, modifiedAtMs, headers: withinLimit(headers) },
     }),
   );
-  call.sources?.add(done.random, call.authorizer.context.address);
+  call.sources?.add(done.random, sourceOf(call));
   await write.confirm(done);
   // The ETag of a file that was not written through S3 contains the version.
   const etag = etagOf({ ...version, version: done.version });

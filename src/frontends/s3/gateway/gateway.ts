@@ -31,8 +31,8 @@ import type { RequestLog } from "../log/request-log.ts";
 import { type RequestRecord, recordFailure, recordingKey, recordSigner } from "../log/request-record.ts";
 import type { Reservation } from "../request-memory.ts";
 import { currentTraceparent } from "../tracing.ts";
+import type { EventSources } from "../webhooks/event-sources.ts";
 import type { ReadNotifier } from "../webhooks/read-notifier.ts";
-import type { SourceAddresses } from "../webhooks/source-addresses.ts";
 import { NO_DOCUMENT } from "./acl.ts";
 import type { Call, Handler, S3Response } from "./call.ts";
 import { corsHeaders, preflight } from "./cors.ts";
@@ -55,7 +55,7 @@ export interface GatewayParts {
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
   readonly readNotifier?: ReadNotifier | undefined;
-  readonly sources?: SourceAddresses | undefined;
+  readonly sources?: EventSources | undefined;
   /** The domain for virtual-hosted-style requests, whose host names the bucket, as in `photos.DOMAIN`. */
   readonly domain?: string | undefined;
   /** Web pages from these origins may use buckets that have no CORS rules. */
@@ -286,6 +286,7 @@ export class Gateway {
     const common = {
       nowMs,
       region,
+      requiredRegion,
       webhooks,
       readNotifier: this.#parts.readNotifier,
       sources: this.#parts.sources,

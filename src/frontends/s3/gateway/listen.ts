@@ -16,7 +16,8 @@ import {
 import { USER_RECHECK_MS } from "../../iam/known-users.ts";
 import { permissionFor } from "../../iam/needs.ts";
 import { asS3Error, invalidValue, refused, S3Error } from "../../s3-protocol/s3-error.ts";
-import { eventNameOf, type ObjectChange, recordOf, storedVersionOf } from "../webhooks/notification.ts";
+import { minioRecordOf } from "../webhooks/minio-record.ts";
+import { eventNameOf, type ObjectChange, storedVersionOf } from "../webhooks/notification.ts";
 import type { Call, S3Response } from "./call.ts";
 import type { Listener, Read } from "./listeners.ts";
 
@@ -130,7 +131,7 @@ async function lineOf(call: Call, filter: Filter, happened: WatchEvent | Read): 
   const eventName = happened.kind === "read" ? `ObjectAccessed:${happened.how}` : eventNameOf(change);
   if (!isAboutEvent(filter, eventName)) return undefined;
   const read = happened.kind === "read" ? happened : undefined;
-  const record = recordOf({ ...change, read, hidesMetadata: !mayRead }, `s3:${eventName}`, "Config", call.region);
+  const record = minioRecordOf({ ...change, read, hidesMetadata: !mayRead }, eventName, "listener", call);
   return `${JSON.stringify({ Records: [record] })}\n`;
 }
 

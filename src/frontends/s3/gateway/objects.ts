@@ -13,6 +13,7 @@ import { fits } from "../../s3-protocol/part-checksums.ts";
 import type { PayloadSummary } from "../../s3-protocol/payload.ts";
 import { refused } from "../../s3-protocol/s3-error.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
+import { sourceOf } from "../webhooks/event-sources.ts";
 import { aclHeaders } from "./acl.ts";
 import { type Call, lockOptions, type S3Response } from "./call.ts";
 import { checkConditions, conditionally } from "./conditions.ts";
@@ -55,7 +56,7 @@ export async function putObject(call: Call): Promise<S3Response> {
     const done = await conditionally(call, path, (condition) =>
       client.put(path, body, { ...attributes, ...condition, by, sizeHintBytes: payload.sizeBytes, headers: written }),
     );
-    call.sources?.add(done.random, call.authorizer.context.address);
+    call.sources?.add(done.random, sourceOf(call));
     await write.confirm(done);
     const { md5, checksums } = payload.summary();
     const expiration = await expirationHeaders(call, { sizeBytes: done.sizeBytes, headers });
@@ -97,7 +98,7 @@ async function deleteCurrent(call: Call, periods: Periods): Promise<S3Response> 
     const done = await conditionally(call, path, (condition) =>
       client.remove(path, { by, ifVersion: condition?.ifVersion, always }),
     );
-    call.sources?.add(done.random, call.authorizer.context.address);
+    call.sources?.add(done.random, sourceOf(call));
     return { status: 204, headers: deletedHeaders(periods, done) };
   } catch (error) {
     if (codeOf(error) !== "NOT_FOUND") throw error;

@@ -8,6 +8,7 @@ import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../../s3-protocol/at
 import { partChecksums } from "../../s3-protocol/part-checksums.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
+import { sourceOf } from "../webhooks/event-sources.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
 import { expirationHeaders } from "./expiration.ts";
@@ -52,9 +53,11 @@ export async function getObject(call: Call): Promise<S3Response> {
       stored: found.version,
       by: call.by,
       atMs: call.nowMs,
+      range: header(call, "range"),
+      contentLength: answer.headers?.["content-length"],
     } as const;
     call.listeners.noteRead(target.bucket, read);
-    if (settings !== undefined) call.readNotifier?.notify(target.bucket, settings, read);
+    if (settings?.notifications.length) call.readNotifier?.notify(target.bucket, settings, read, sourceOf(call));
     return { ...answer, headers, ...body };
   } catch (error) {
     if (codeOf(error) === "NOT_FOUND" && target.atMs === undefined) throw await missing(call, target);

@@ -2,7 +2,9 @@
  * Several gateway processes can share one port (`--gateways`). A client must not notice which of them has accepted its
  * connection, so they tell each other what a single gateway would know. src/cli/serve/gateway-group.ts carries the messages.
  */
+
 import type { KeyAlias } from "../../iam/access-keys.ts";
+import type { EventSource } from "../webhooks/event-sources.ts";
 import type { ListenerNews } from "./listeners.ts";
 
 /** A TLS certificate and its private key, in PEM. */
@@ -17,7 +19,7 @@ export type News =
   /** Lines for the access log. Only the first gateway hears them, because it writes the log. */
   | { readonly kind: "accessLog"; readonly lines: string }
   /** The client that has made a change. This is also only for the first gateway. */
-  | { readonly kind: "source"; readonly operation: string; readonly address: string }
+  | { readonly kind: "source"; readonly operation: string; readonly source: EventSource }
   | ListenerNews;
 
 /** A gateway, as the others on its port see it. */

@@ -16,19 +16,20 @@ import { type Mark, type Progress, resumePoint } from "../../../core/bucket-sett
 import type { Runtime } from "../../../core/ports.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
 import { storedVersions } from "../../buckets/versions.ts";
+import type { EventSources } from "./event-sources.ts";
+import type { WebhookFormats } from "./formats.ts";
 import { InOrder } from "./in-order.ts";
-import { eventNameOf, notificationOf, storedVersionOf } from "./notification.ts";
+import { eventNameOf, storedVersionOf } from "./notification.ts";
 import { RefusedObjects, type RetryPorts } from "./refused.ts";
-import type { SourceAddresses } from "./source-addresses.ts";
 import type { Webhook } from "./webhook.ts";
 
 export interface NotifierParts {
   readonly client: Client;
   readonly buckets: Buckets;
   readonly runtime: Runtime;
-  readonly region: string;
+  readonly formats: WebhookFormats;
   readonly webhook: Webhook;
-  readonly sources?: SourceAddresses | undefined;
+  readonly sources?: EventSources | undefined;
 }
 
 /** The pause before the next try grows from RETRY_MS to RETRY_MS_MAX. */
@@ -182,7 +183,7 @@ export class BucketNotifier {
 
   /** Resolves with the HTTP status of a refusal. Undefined: the webhook has accepted the change, or no rule asks for it. */
   async #send(key: string, watched: WatchedVersion, stored: () => Promise<FileVersion | undefined>): Promise<number | undefined> {
-    const { buckets, webhook, region } = this.#parts;
+    const { buckets, webhook, formats } = this.#parts;
     const bucket = this.#bucket;
     const { notifications, versioned = [] } = (await buckets.settings(bucket)) ?? {};
     const rules = rulesFor(webhook.name, notifications).filter((rule) => isAboutKey(rule, key));
@@ -190,8 +191,8 @@ export class BucketNotifier {
     const change = { bucket, key, watched, stored: await stored(), versioned };
     const eventName = eventNameOf(change);
     const rule = rules.find((one) => isAboutEvent(one, eventName));
-    const sourceAddress = change.stored && this.#parts.sources?.of(change.stored.operation.random);
-    return rule && (await webhook.notify(notificationOf({ ...change, sourceAddress }, eventName, rule.id, region)));
+    const source = change.stored && this.#parts.sources?.of(change.stored.operation.random);
+    return rule && (await webhook.notify(await formats.notificationOf(webhook.name, { ...change, source }, eventName, rule.id)));
   }
 
   #warn(limit: LineLimit, message: string, why: Readonly<Record<string, unknown>>): void {

@@ -37,11 +37,15 @@ export class WebhookLease {
     this.#lease = new Lease(runtime, webhookRegister(client, webhook), CODEC, { timeoutMs: LEASE_RENEW_MS });
   }
 
-  /** Waits until this gateway has acquired the lease, and returns the stored progress. Undefined if aborted first. */
-  async take(signal: AbortSignal): Promise<ProgressByBucket | undefined> {
+  /**
+   * Waits until `prepare` has succeeded and this gateway has acquired the lease, and returns the stored progress. Undefined if
+   * aborted first.
+   */
+  async take(signal: AbortSignal, prepare?: () => Promise<unknown>): Promise<ProgressByBucket | undefined> {
     const { timers, log } = this.#runtime;
     for (let hasFailed = false; !signal.aborted; await pause(timers, LEASE_RENEW_MS, signal)) {
       try {
+        await prepare?.();
         const found = await this.#lease.read();
         const stored = await this.#lease.tryAcquire(found, found?.value ?? { gateway: "", places: {} });
         if (stored !== undefined) return stored.places;

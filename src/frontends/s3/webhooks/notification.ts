@@ -1,10 +1,10 @@
-/** What a webhook is told. The records are those of Amazon S3. `EventName` and `Key` around them follow MinIO. */
+/** The events that webhooks and listeners are told of. aws-record.ts and minio-record.ts format them. */
 
 import type { FileVersion, WatchedVersion } from "../../../client/types.ts";
-import { uriEncoded } from "../../../core/base/uri.ts";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
-import { hasBegun, idOf, keptVersions, type WithClient } from "../../buckets/versions.ts";
-import { contentTypeOf, etagOf, MADE_BY, OWNER, PARTS } from "../../s3-protocol/attributes.ts";
+import { hasBegun, keptVersions, type WithClient } from "../../buckets/versions.ts";
+import { contentTypeOf, MADE_BY, PARTS } from "../../s3-protocol/attributes.ts";
+import type { EventSource } from "./event-sources.ts";
 
 /** A GetObject or HeadObject that a gateway has answered. */
 export interface ObjectRead {
@@ -13,6 +13,9 @@ export interface ObjectRead {
   readonly stored: FileVersion;
   readonly by: string;
   readonly atMs: number;
+  readonly range: string | undefined;
+  /** The length of the response body. */
+  readonly contentLength: string | undefined;
 }
 
 export interface ObjectChange {
@@ -25,8 +28,8 @@ export interface ObjectChange {
   readonly versioned: Periods;
   /** The receiver may not read the object, so it does not get its content type and metadata. */
   readonly hidesMetadata?: boolean;
-  /** The address of the client that has made the change, if it is known. */
-  readonly sourceAddress?: string | undefined;
+  /** The request behind the event, if it is known. */
+  readonly source?: EventSource | undefined;
   /** The event is this read of the version, and not its write. */
   readonly read?: ObjectRead | undefined;
 }
@@ -47,57 +50,13 @@ export function eventNameOf({ watched, stored, versioned }: ObjectChange): strin
   return `ObjectCreated:${madeBy ?? (parts === undefined ? "Put" : "CompleteMultipartUpload")}`;
 }
 
-/** `rule`: the id of the rule that asks for it. */
-export function notificationOf(change: ObjectChange, eventName: string, rule: string, region: string): string {
-  const Records = [recordOf(change, eventName, rule, region)];
-  return JSON.stringify({ EventName: `s3:${eventName}`, Key: `${change.bucket}/${change.key}`, Records });
-}
-
-/** One element of `Records`. */
-export function recordOf(change: ObjectChange, eventName: string, rule: string, region: string): object {
-  const { bucket, key, watched, stored, versioned, read } = change;
-  const { deleted, sizeBytes, writtenAtMs, by } = watched;
-  return {
-    eventVersion: "2.1",
-    eventSource: "aws:s3",
-    awsRegion: region,
-    eventTime: new Date(read?.atMs ?? writtenAtMs).toISOString(),
-    eventName,
-    userIdentity: { principalId: read?.by ?? by },
-    requestParameters: { sourceIPAddress: change.sourceAddress ?? "" },
-    // The ID of the request is not stored, but some programs need these fields.
-    responseElements: { "x-amz-request-id": "", "x-amz-id-2": "" },
-    s3: {
-      s3SchemaVersion: "1.0",
-      configurationId: rule,
-      bucket: { name: bucket, ownerIdentity: { principalId: OWNER.ID }, arn: `arn:aws:s3:::${bucket}` },
-      object: {
-        key: uriEncoded(key, "/").replaceAll("%20", "+"),
-        ...(!deleted && { size: sizeBytes, eTag: stored && etagOf(stored) }),
-        ...(!deleted && stored && !change.hidesMetadata && metadataOf(key, stored)),
-        ...(versioned.length > 0 && { versionId: stored && idOf(versioned, stored) }),
-        sequencer: sequencerOf(watched),
-      },
-    },
-  };
-}
-
 /** The fields that MinIO adds to Amazon's record. Its receivers expect the names of user metadata as in `X-Amz-Meta-Room`. */
-function metadataOf(key: string, stored: FileVersion): { contentType: string; userMetadata: Record<string, string> } {
+export function metadataOf(key: string, stored: FileVersion): { contentType: string; userMetadata: Record<string, string> } {
   const contentType = contentTypeOf(key, stored);
-  const capitalized = (name: string): string => name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
   const own = Object.entries(stored.metadata).map(([name, value]) => [`X-Amz-Meta-${capitalized(name)}`, value]);
   return { contentType, userMetadata: { ...Object.fromEntries(own), "content-type": contentType } };
 }
 
-/**
- * Receivers compare these texts to find out which change of an object came later. No version is older than the one before it. The
- * numbers alone would not do, because they begin anew after a deleted file was erased.
- */
-function sequencerOf({ writtenAtMs, version }: WatchedVersion): string {
-  return `${hex(writtenAtMs, 12)}${hex(version, 10)}`;
-}
-
-function hex(number: number, digits: number): string {
-  return number.toString(16).toUpperCase().padStart(digits, "0");
+function capitalized(header: string): string {
+  return header.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
 }

@@ -54,7 +54,7 @@ export class Notifier {
     const { timers, log } = this.#parts.runtime;
     while (!signal.aborted) {
       try {
-        const cursors = await this.#lease.take(signal);
+        const cursors = await this.#lease.take(signal, () => this.#parts.formats.formatOf(this.webhook.name));
         if (cursors !== undefined) await this.#notify(cursors);
       } catch (error) {
         log.warn("notifications have stopped for a moment because of a bug", { webhook: this.webhook.name, error });

@@ -7,7 +7,9 @@ import { isAboutEvent, isAboutKey, rulesFor } from "../../../core/bucket-setting
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { WARNED_MS } from "./bucket-notifier.ts";
-import { notificationOf, type ObjectRead } from "./notification.ts";
+import type { EventSource } from "./event-sources.ts";
+import type { WebhookFormats } from "./formats.ts";
+import type { ObjectRead } from "./notification.ts";
 import { Webhook, type WebhookOptions } from "./webhook.ts";
 
 /** The limit for each webhook. Further notifications are dropped. */
@@ -22,9 +24,9 @@ interface Target {
 export class ReadNotifier {
   readonly #targets: readonly Target[];
   readonly #runtime: Runtime;
-  readonly #region: string;
+  readonly #formats: WebhookFormats;
 
-  constructor(webhooks: readonly WebhookOptions[], runtime: Runtime, region: string) {
+  constructor(webhooks: readonly WebhookOptions[], runtime: Runtime, formats: WebhookFormats) {
     // These have their own limits on concurrent requests, so reads never delay the notifications of changes.
     this.#targets = webhooks.map((options) => ({
       webhook: new Webhook(options, runtime),
@@ -32,11 +34,11 @@ export class ReadNotifier {
       warnings: new LineLimit(1, WARNED_MS),
     }));
     this.#runtime = runtime;
-    this.#region = region;
+    this.#formats = formats;
   }
 
   /** Does not wait for the webhooks. */
-  notify(bucket: string, { notifications, versioned }: BucketSettings, read: ObjectRead): void {
+  notify(bucket: string, { notifications, versioned }: BucketSettings, read: ObjectRead, source: EventSource): void {
     const { path, stored, how } = read;
     const key = path.slice(bucket.length + 2);
     const eventName = `ObjectAccessed:${how}`;
@@ -45,9 +47,9 @@ export class ReadNotifier {
         (one) => isAboutKey(one, key) && isAboutEvent(one, eventName),
       );
       if (rule === undefined) continue;
-      const change = { bucket, key, watched: watchedVersionOf(path, stored), stored, versioned, read };
+      const change = { bucket, key, watched: watchedVersionOf(path, stored), stored, versioned, read, source };
       if (target.pending.size >= PENDING_MAX) this.#warn(target, "too many notifications are waiting");
-      else this.#send(target, notificationOf(change, eventName, rule.id, this.#region));
+      else this.#send(target, this.#formats.notificationOf(target.webhook.name, change, eventName, rule.id));
     }
   }
 
@@ -56,9 +58,9 @@ export class ReadNotifier {
     await Promise.all(this.#targets.flatMap(({ pending }) => [...pending]));
   }
 
-  #send(target: Target, notification: string): void {
-    const sent: Promise<void> = target.webhook
-      .notify(notification)
+  #send(target: Target, notification: Promise<string>): void {
+    const sent: Promise<void> = notification
+      .then((body) => target.webhook.notify(body))
       .then((status) => (status === undefined ? undefined : `the webhook answered with status ${status}`), messageOf)
       .then((failure) => {
         target.pending.delete(sent);

@@ -5,6 +5,8 @@ import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import type { Runtime } from "../../../core/ports.ts";
 
+export type RecordFormat = "minio" | "aws";
+
 export interface WebhookOptions {
   /** Letters, digits, "-" and "_". Clients name it in their rules. */
   readonly name: string;
@@ -13,6 +15,8 @@ export interface WebhookOptions {
   readonly token?: string | undefined;
   /** The word before the token in the Authorization header. Default: Bearer. */
   readonly scheme?: string | undefined;
+  /** Only for a webhook from MinIO's variables: the format that the operator asks for, or the one that the cluster has stored. */
+  readonly format?: RecordFormat | "stored";
 }
 
 const ANSWER_MS = 15_000;

@@ -1,0 +1,80 @@
+/**
+ * Chooses the format of each webhook's records. A `--webhook` gets Amazon's. The webhooks of MinIO's variables get MinIO's,
+ * unless they were already served in Amazon's format, as release 0.4.0 did. The cluster stores that choice.
+ */
+
+import * as v from "valibot";
+import type { Client } from "../../../client/client.ts";
+import { ignoreFailure } from "../../../core/base/errors.ts";
+import { WEBHOOK_FORMAT } from "../../../core/base/register-name.ts";
+import { LEASE_RENEW_MS } from "../../buckets/lease.ts";
+import { json, StoredValue } from "../../buckets/stored-value.ts";
+import { awsRecordOf } from "./aws-record.ts";
+import { readLease } from "./lease.ts";
+import { minioRecordOf } from "./minio-record.ts";
+import type { ObjectChange } from "./notification.ts";
+import type { RecordFormat, WebhookOptions } from "./webhook.ts";
+
+/** `isInherited`: the format is that of an earlier release, and no operator has chosen one. */
+const Choice = v.looseObject({ format: v.picklist(["minio", "aws"]), isInherited: v.boolean() });
+type Choice = v.InferOutput<typeof Choice>;
+
+interface Regions {
+  readonly region: string;
+  readonly requiredRegion?: string | undefined;
+}
+
+export class WebhookFormats {
+  readonly #client: Client;
+  readonly #ofMinio: readonly WebhookOptions[];
+  readonly #regions: Regions;
+  #chosen: Promise<RecordFormat> | undefined;
+
+  constructor(client: Client, webhooks: readonly WebhookOptions[], regions: Regions) {
+    this.#client = client;
+    this.#ofMinio = webhooks.filter(({ format }) => format !== undefined);
+    this.#regions = regions;
+  }
+
+  /** This must succeed before the webhook's lease is taken, because a lease without a choice stands for an earlier release. */
+  async formatOf(webhook: string): Promise<RecordFormat> {
+    if (!this.#ofMinio.some(({ name }) => name === webhook)) return "aws";
+    this.#chosen ??= this.#choose().catch((error: unknown) => {
+      this.#chosen = undefined;
+      throw error;
+    });
+    return await this.#chosen;
+  }
+
+  /** The body of a request to the webhook. `rule` is the ID of the rule that asks for it. */
+  async notificationOf(webhook: string, change: ObjectChange, eventName: string, rule: string): Promise<string> {
+    const { region, requiredRegion } = this.#regions;
+    const record =
+      (await this.formatOf(webhook)) === "aws"
+        ? awsRecordOf(change, eventName, rule, region)
+        : minioRecordOf(change, eventName, "webhook", { client: this.#client, requiredRegion });
+    return JSON.stringify({ EventName: `s3:${eventName}`, Key: `${change.bucket}/${change.key}`, Records: [record] });
+  }
+
+  async #choose(): Promise<RecordFormat> {
+    const asked = this.#ofMinio[0]?.format ?? "stored";
+    const { format } = await choiceRegister(this.#client).update(async (stored): Promise<Choice> => {
+      if (asked !== "stored")
+        return stored?.format === asked && !stored.isInherited ? stored : { ...stored, format: asked, isInherited: false };
+      if (stored !== undefined) return stored;
+      const leases = await Promise.all(this.#ofMinio.map(({ name }) => readLease(this.#client, name)));
+      const isInherited = leases.some((lease) => lease !== undefined);
+      return { format: isInherited ? "aws" : "minio", isInherited };
+    });
+    return format;
+  }
+}
+
+/** Returns undefined if nothing is stored, or the caller cannot read it. */
+export async function inheritsWebhookFormat(client: Client): Promise<boolean | undefined> {
+  return (await choiceRegister(client).read(LEASE_RENEW_MS).catch(ignoreFailure))?.value.isInherited;
+}
+
+function choiceRegister(client: Client): StoredValue<Choice> {
+  return new StoredValue(client, WEBHOOK_FORMAT, json(Choice, "the format of the webhooks"));
+}
