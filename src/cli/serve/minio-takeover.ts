@@ -110,15 +110,22 @@ export class MinioTakeover implements StartupHooks {
     signal.addEventListener("abort", () => cancel(), { once: true });
   }
 
-  #sayRemoved({ deletedObjects, keptObjects, withoutCopy, areRecordsKept }: Removed): void {
+  #sayRemoved({ deletedObjects, keptObjects, withoutCopy, fetched, areRecordsKept }: Removed): void {
     if (withoutCopy > 0) {
       const text = `--remove-minio kept ${formatMany(withoutCopy, "object")} whose copy is missing or damaged`;
       const advice = "If `qdfs doctor` finds nothing, they were deleted in qdfs, and you can delete MinIO's buckets yourself";
       this.#output.warning(`${text}. ${advice}`, { minioWithoutCopy: withoutCopy });
     }
-    const kept = keptObjects === 0 ? "" : `; kept ${formatMany(keptObjects, "object")} that qdfs lacks or that changed`;
+    if (fetched > 0) {
+      const text = `--remove-minio kept MinIO's files of ${formatMany(fetched, "object")} that \`qdfs import --left-out\` has fetched`;
+      this.#output.notice(
+        `${text}, because it cannot compare them with the copies. Check the copies, and delete those files yourself`,
+      );
+    }
+    const kept =
+      keptObjects === fetched ? "" : `; kept ${formatMany(keptObjects - fetched, "object")} that qdfs lacks or that changed`;
     const rest = areRecordsKept
-      ? "MinIO's users and settings stay, because it has something that was not copied"
+      ? "MinIO's users and settings stay, because it has something that the move itself has not copied"
       : `${join(this.volume.root, SYSTEM)} now holds only MinIO's server settings and temporary files, which qdfs does not need`;
     this.#output.notice(`--remove-minio deleted ${formatMany(deletedObjects, "object")}${kept}. ${rest}`);
   }

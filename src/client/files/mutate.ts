@@ -30,7 +30,7 @@ import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
 import { Attempts } from "./attempts.ts";
-import { alreadyExists, versionDiffers } from "./preconditions.ts";
+import { alreadyExists, notArrived, versionDiffers } from "./preconditions.ts";
 
 /** Replaces HEDGE_MS while the coordinator still answers other requests, since it may have a queue of writes to this file. */
 export const BUSY_HEDGE_MS = 1_000;
@@ -385,7 +385,7 @@ function refusalError({ path, precondition, change }: Mutation, { refusal, versi
   }
   switch (refusal) {
     case "WRONG_STATE":
-      return leaseGone(path);
+      return change.lease || change.fence?.length ? leaseGone(path) : notArrived(path);
     case "ALREADY_EXISTS":
       return alreadyExists(path, version);
     case "VERSION_DIFFERS":

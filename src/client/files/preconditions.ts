@@ -28,6 +28,12 @@ export function alreadyExists(path: Path, version: number): QdfsError {
   return new QdfsError("ALREADY_EXISTS", `${path} exists (version ${version})`, { path, version });
 }
 
+/** The error for a read or a conditional write of an object that a move has left out (P62). */
+export function notArrived(path: Path): QdfsError {
+  const message = `${path} exists, but the move from MinIO has left it out, and \`qdfs import --left-out\` has not fetched it yet`;
+  return new QdfsError("WRONG_STATE", message, { path, leftOut: true });
+}
+
 export function versionDiffers(path: Path, version: number, expected: number | undefined): QdfsError {
   const found = version === 0 ? "does not exist" : `has version ${version}`;
   const wanted = version === expected ? "another id or other attributes were" : `version ${expected} was`;

@@ -13,7 +13,7 @@ import { featureOfName, type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { newVersion } from "./new-version.ts";
 import { checkPrecondition, preconditionOf } from "./preconditions.ts";
-import { type ReadPorts, readStrong } from "./read.ts";
+import { type ReadPorts, readStrong, requireArrived } from "./read.ts";
 import { closeUpload, openUpload, type UnfinishedUpload } from "./unfinished-upload.ts";
 
 export type PutPorts = MutatePorts & ReadPorts & UploadPorts & LevelPorts;
@@ -35,8 +35,10 @@ export async function put(ports: PutPorts, path: Path, content: Content, options
       signal: limit.signal,
       onProgress: options.onProgress,
       beforeChunks: async () => {
-        const current = await currentVersion(ports, path);
+        const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs: ports.holder.budgetMs });
+        const current = head?.current;
         // Check the condition before a large upload, to fail early. The register makes the final decision.
+        if (precondition !== undefined && !options.leftOut) requireArrived(head, path, 0);
         if (precondition !== undefined) checkPrecondition(path, current, precondition);
         if (!canShareChunks(ports)) return {};
         if (options.resumeKey !== undefined) unfinished = await openUpload(ports, path, options.resumeKey, options.by ?? "");
@@ -154,10 +156,6 @@ function checkOptions({ holder }: PutPorts, { ack, metadata, sizeHintBytes = 0 }
   if (metadataBytes > METADATA_BYTES_MAX) {
     throw new QdfsError("BAD_USAGE", `the metadata has ${metadataBytes} bytes; at most ${METADATA_BYTES_MAX} are allowed`);
   }
-}
-
-async function currentVersion(ports: ReadPorts, path: Path): Promise<Version | undefined> {
-  return (await readStrong(ports, { path, version: 0, want: "head", budgetMs: ports.holder.budgetMs })).head?.current;
 }
 
 /** Combines the caller's signal and time limit into one signal for the upload. */

@@ -29,6 +29,7 @@ import { askReplicas, waitBeforeRetry } from "../cluster/fresh-map.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
+import { notArrived } from "./preconditions.ts";
 
 export interface ReadPorts {
   readonly holder: MapHolder;
@@ -201,10 +202,11 @@ export function ageOf({ ageMs }: HeadRead): { readonly ageMs?: number } {
 
 /**
  * The requested version, if it is kept and not a deletion.
- * @throws QdfsError NOT_FOUND, with the versions that are kept
+ * @throws QdfsError NOT_FOUND, with the versions that are kept; WRONG_STATE as requireArrived
  */
 export function versionIn(read: HeadRead, path: Path, version: number): { readonly head: Head; readonly version: Version } {
   const { head } = read;
+  requireArrived(head, path, version);
   if (head === undefined || head.current.version === 0) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   const found = keptVersion(head, version);
   if (found !== undefined && !found.tombstone && found.kind !== Kind.DELETED) return { head, version: found };
@@ -214,6 +216,11 @@ export function versionIn(read: HeadRead, path: Path, version: number): { readon
   const instead = kept.length === 0 ? "no version is kept" : `kept: ${kept.map((number) => `@${number}`).join(" ")}`;
   const what = found === undefined ? `${path}@${version} is not kept` : `${path} was deleted by version ${found.version}`;
   throw new QdfsError("NOT_FOUND", `${what}; ${instead}`, { path, version, kept });
+}
+
+/** Of a left-out object, only the versions that have been fetched can be read, by number. @throws QdfsError WRONG_STATE */
+export function requireArrived(head: Head | undefined, path: Path, version: number): void {
+  if (head?.leftOut && (version === 0 || version > head.current.version)) throw notArrived(path);
 }
 
 /** Numbers of the readable versions, newest first. */

@@ -13,7 +13,7 @@ import type { LockOptions, VersionId } from "../objects.ts";
 import type { ChangeResult, HeadOptions, VersionsOptions } from "../types.ts";
 import { type LevelPorts, requireFeature } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
-import { type ReadPorts, readStrong } from "./read.ts";
+import { type ReadPorts, readStrong, requireArrived } from "./read.ts";
 
 /** A sanity limit: a head that lists more archived versions is damaged. It allows 100 writes a second for a year. */
 const ARCHIVED_MAX = 2 ** 32;
@@ -24,7 +24,10 @@ const MISSING_MAX = 100_000;
 export async function versionsOf(ports: ReadPorts, path: Path, options: VersionsOptions): Promise<readonly Version[]> {
   const { below = Number.POSITIVE_INFINITY, limit = Number.POSITIVE_INFINITY, timeoutMs = ports.holder.budgetMs } = options;
   const head = await headOf(ports, path, timeoutMs);
-  if (head === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+  if (!head?.current.version) {
+    const why = head?.leftOut ? "has no versions here yet, because the move from MinIO has left it out" : "does not exist";
+    throw new QdfsError("NOT_FOUND", `${path} ${why}`, { path });
+  }
   const found: Version[] = [head.current, ...head.history].filter(({ version }) => version > 0 && version < below);
   checkedCount(head, path);
   const archived = archivedBelow(head, below);
@@ -44,7 +47,8 @@ export async function versionsOf(ports: ReadPorts, path: Path, options: Versions
 export async function findVersion(ports: ReadPorts, path: Path, options: HeadOptions): Promise<Version | undefined> {
   const { version: number = 0, timeoutMs = ports.holder.budgetMs } = options;
   const head = await headOf(ports, path, timeoutMs);
-  if (head === undefined) return undefined;
+  requireArrived(head, path, number);
+  if (!head?.current.version) return undefined;
   const found =
     keptVersion(head, number) ?? (isArchived(head, number) ? await readArchived(ports, path, number, timeoutMs) : undefined);
   return found?.tombstone ? undefined : found;
@@ -127,5 +131,5 @@ async function readArchived(ports: ReadPorts, path: Path, number: number, budget
 
 async function headOf(ports: ReadPorts, path: Path, budgetMs: number): Promise<Head | undefined> {
   const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs });
-  return head !== undefined && head.current.version > 0 ? head : undefined;
+  return head !== undefined && (head.current.version > 0 || head.leftOut) ? head : undefined;
 }

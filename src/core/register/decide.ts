@@ -74,6 +74,9 @@ function checkExpectations(base: Head, mutate: Mutate): ErrorCode | undefined {
   if (mutate.lease) return undefined;
   // A claim of a missing file is answered with NOT_FOUND even if its precondition fails, too.
   if (mutate.claim && !isLive(base)) return "NOT_FOUND";
+  // P62: the current version of a left-out object is unknown, so only its fetch may add a version under a condition.
+  const isConditional = mutate.precondition?.absent || mutate.precondition?.version;
+  if (base.leftOut && isConditional && !mutate.leftOut && (mutate.put || mutate.remove || mutate.restore)) return "WRONG_STATE";
   const refusal = mutate.precondition ? checkPrecondition(base, mutate.precondition) : undefined;
   if (refusal !== undefined) return refusal;
   if (mutate.leftOut?.expected && mutate.leftOut.expected !== base.leftOut) return "VERSION_DIFFERS";

@@ -1,5 +1,6 @@
 /** Finds the versions of objects by the ids that S3 gives them. */
 
+import { notArrived } from "../../client/files/preconditions.ts";
 import type { VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -109,4 +110,10 @@ export async function versionIfAny(store: WithBuckets, target: Target): Promise<
   if (target.versionId === undefined) return await currentVersion(store, path);
   const { value } = await storedAs(store, path, await store.buckets.versioned(target.bucket), target.versionId).next();
   return value?.tombstone ? undefined : value;
+}
+
+/** Call this before a lookup, because a fetch may end in between. @throws QdfsError WRONG_STATE: a move has left the object out */
+export async function refuseLeftOut({ client, buckets }: WithBuckets, bucket: string, path: Path): Promise<void> {
+  if ((await buckets.settings(bucket))?.leftOut === "pending" && (await client.leftOut.read(path)) !== undefined)
+    throw notArrived(path);
 }

@@ -2,6 +2,10 @@
 
 import type { Client } from "../../client/client.ts";
 import { codeOf } from "../../core/base/errors.ts";
+import { ifFound } from "../../core/base/if-found.ts";
+import { hasFeature } from "../../core/cluster/levels/features.ts";
+import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import { LeftOutRecord } from "../../frontends/buckets/left-out.ts";
 import { storedVersions } from "../../frontends/buckets/versions.ts";
 import { originIn } from "../../frontends/s3-protocol/attributes.ts";
 import type { Pace } from "./pace.ts";
@@ -29,4 +33,17 @@ export async function isCopyIntact(client: Client, path: string, { versions }: S
     if (codeOf(error) === "CORRUPT" || codeOf(error) === "NOT_FOUND") return false;
     throw error;
   }
+}
+
+/** The objects of a bucket that the move has recorded as left out. */
+export async function leftOutPaths(client: Client, bucket: string): Promise<readonly string[]> {
+  if (!isBucketName(bucket) || !hasFeature(client.map, "leftOutObjects")) return [];
+  return (await ifFound(Array.fromAsync(new LeftOutRecord(client, bucket).paths()))) ?? [];
+}
+
+/** Whether a left-out object has lost its mark, and has a version that comes from MinIO. */
+export async function isFetched(client: Client, name: string): Promise<boolean> {
+  if ((await client.leftOut.read(name)) !== undefined) return false;
+  for await (const { headers } of storedVersions({ client }, name)) if (originIn(headers) !== undefined) return true;
+  return false;
 }

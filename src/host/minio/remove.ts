@@ -10,12 +10,12 @@ import { bucketsIn, hasObject, hasRunSince, isModifiedSince } from "./directory.
 import { type Item, modifiedMs, partFilesOf, readInventory } from "./inventory.ts";
 import { type DoneRecord, SYSTEM } from "./move-record.ts";
 import type { Pace } from "./pace.ts";
-import { isCopyIntact } from "./read-back.ts";
+import { isCopyIntact, isFetched, leftOutPaths } from "./read-back.ts";
 import { requireMinioStopped } from "./running.ts";
 import { readObject, type StoredObject } from "./stored-object.ts";
 import { reasonOf } from "./unreadable.ts";
 import { userRecordsIn } from "./users.ts";
-import { walk, XL_META } from "./walk.ts";
+import { keyAt, walk, XL_META } from "./walk.ts";
 
 /** The server answers clients meanwhile, so only a few copies are read at a time. */
 const READERS = { count: 4, weight: 0 };
@@ -34,6 +34,8 @@ export interface Removed {
   readonly keptObjects: number;
   /** Those of the kept objects whose copy is missing or damaged. */
   readonly withoutCopy: number;
+  /** Those of the kept objects that were left out and fetched later. The inventory cannot say whether they have changed since. */
+  readonly fetched: number;
   /** The records of users and bucket settings stay as long as MinIO has something that qdfs lacks. */
   readonly areRecordsKept: boolean;
 }
@@ -46,7 +48,7 @@ export async function removeCopied(parts: RemoveParts): Promise<Removed> {
   const { root, inventory, record, client, pace } = parts;
   requireMinioStopped(root);
   const records: Item[] = [];
-  const counts = { deletedObjects: 0, keptObjects: 0, withoutCopy: 0 };
+  const counts = { deletedObjects: 0, keptObjects: 0, withoutCopy: 0, fetched: 0 };
   const visit = async (item: Item): Promise<void> => {
     await pace.next();
     if (item[0].startsWith(`${SYSTEM}/`)) return void records.push(item);
@@ -57,11 +59,15 @@ export async function removeCopied(parts: RemoveParts): Promise<Removed> {
   };
   await inParallel(readInventory(inventory), READERS, () => 0, visit);
   const buckets = bucketsIn(root);
-  for (const { name, isLink } of buckets)
-    for (const { kind } of isLink ? [] : walk(root, name)) {
+  for (const { name, isLink } of buckets) {
+    const leftOut = new Set(record.leftOut > 0 ? await leftOutPaths(client, name) : []);
+    for (const { kind, path } of isLink ? [] : walk(root, name)) {
       await pace.next();
       if (kind !== "stray") counts.keptObjects += 1;
+      const file = `/${name}/${keyAt(path)}`;
+      if (kind === "object" && leftOut.has(file) && (await isFetched(client, file))) counts.fetched += 1;
     }
+  }
   const hasMore = counts.keptObjects > 0 || record.leftOut > 0 || buckets.some(({ isLink }) => isLink);
   if (hasMore || haveChanged(root, records)) return { ...counts, areRecordsKept: true };
   for (const item of records) removeIfUnchanged(parts, item);

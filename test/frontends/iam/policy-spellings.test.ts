@@ -77,6 +77,19 @@ test.each(["s3:versionid", "aws:Referer", "aws:UserAgent"])("a request without %
   }
 });
 
+test("the conditions that the warning about an empty version ID names let only plain deletes through", () => {
+  const [warning] = policyWarnings("it", ofUser(when("StringEquals", "s3:versionid", "")));
+  const Condition = JSON.parse(/\{.*\}/.exec(warning)[0]);
+  const Action = ["s3:DeleteObject", "s3:DeleteObjectVersion"];
+  const deny = { Action, Effect: "Deny", Condition: { StringLike: Condition.StringNotLike } };
+  for (const parse of [ofUser, ofBucket, (...all) => parseUserPolicy(textOf(...all), true)])
+    for (const policy of [parse({ Action, Condition }), parse({}, deny)]) {
+      expect(policyWarnings("it", policy)).toEqual([]);
+      expect(effectOf(policy, "DeleteObject")).toBe("Allow");
+      expect(effectOf(policy, "DeleteObjectVersion", ["1"])).not.toBe("Allow");
+    }
+});
+
 test("a shared policy with Null is stricter only for the user that comes from MinIO", () => {
   const text = textOf({}, when("Null", "s3:versionid", false, "Deny"));
   const usersOf = (...ids) => ({

@@ -1,10 +1,16 @@
 /** The record of the objects that a move has left out, and their fetch, with a cluster and a source in memory. */
+
 import { expect, test } from "bun:test";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../src/frontends/buckets/left-out.ts";
+import { keptVersions } from "../../../src/frontends/buckets/versions.ts";
 import { fetchLeftOut } from "../../../src/frontends/s3/import/left-out.ts";
+import { isFetched } from "../../../src/host/minio/read-back.ts";
 import { BUCKET, openSite } from "../../frontends/s3/mirror/site.ts";
+import { ServedS3 } from "../../frontends/s3/served.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 
@@ -53,7 +59,7 @@ test.if(LONG)("only recorded keys are fetched, and none that was written or dele
   for (const key of ["deleted", "both"]) await until(client.remove(pathOf(key)));
   await until(client.move(pathOf("temporary"), pathOf("renamed")));
   expect(await until(site.buckets.strikeLeftOut(pathOf("dir")))).toBe(1);
-  expect(await until(codeFrom(client.put(pathOf("dir2"), NEW, { ifVersion: { version: 1 } })))).toBe("VERSION_DIFFERS");
+  expect(await until(codeFrom(client.put(pathOf("dir2"), NEW, { ifVersion: { version: 1 } })))).toBe("WRONG_STATE");
   await until(client.purge("/", { trash: true, versions: true }));
   site.cluster.crash(1);
   site.cluster.restart(1);
@@ -93,9 +99,11 @@ test.if(LONG)("an interrupted fetch resumes despite lifecycle rules, and two fet
   const versions = ["1", undefined, "2", "3", "4"];
   const site = await moved(["a"], versions, { lifecycle: [{ id: "all", prefix: "", tags: {}, expireAfterMs: DAY_MS }] });
   site.source.onRequest = async () => {
-    if ((await site.client.head(pathOf("a")))?.version === 3) throw new QdfsError("NODE_UNREACHABLE", "cut");
+    if ((await keptVersions(site, pathOf("a"), {}))[0]?.version === 3) throw new QdfsError("NODE_UNREACHABLE", "cut");
   };
   expect((await site.until(site.fetch())).failures).toEqual(["/photos/a NODE_UNREACHABLE"]);
+  expect(await site.until(codeFrom(site.client.get(pathOf("a"))))).toBe("WRONG_STATE");
+  expect(await site.until(codeFrom(site.client.put(pathOf("a"), NEW, { ifVersion: { version: 3 } })))).toBe("WRONG_STATE");
   await site.until(site.client.put(pathOf("expires"), NEW));
   site.passMonths();
   expect(await site.contents("expires")).toEqual(["new", undefined]);
@@ -124,4 +132,45 @@ test("an object that MinIO serves but does not list is fetched, too", async () =
   site.source.unlisted.add("a/b");
   expect(await site.until(site.fetch())).toMatchObject({ copied: 2, failures: [] });
   expect(await site.versions("a/b")).toMatchObject([{ sizeBytes: 3, writtenAtMs: 1e12 }]);
+});
+
+test("reads and conditional writes say that an object is left out, until it is fetched", async () => {
+  const { client, until, fetch, contents } = await moved(["a", "replaced"]);
+  const path = pathOf("a");
+  await until(client.put(pathOf("replaced"), NEW));
+  for (const attempt of [
+    () => client.get(path),
+    () => client.stat(path),
+    () => client.head(path),
+    () => client.move(path, pathOf("b")),
+    () => client.move(pathOf("replaced"), path, { ifAbsent: true }),
+    () => client.put(path, NEW, { ifAbsent: true }),
+    () => client.remove(path, { ifVersion: { version: 1 } }),
+  ])
+    expect(await until(attempt().catch((error) => error.details))).toMatchObject({ leftOut: true });
+  expect(await until(isFetched(client, path))).toBe(false);
+  await until(fetch());
+  expect([await contents("a"), await contents("replaced")]).toEqual([["old"], ["new"]]);
+  expect([await until(isFetched(client, path)), await until(isFetched(client, pathOf("replaced")))]).toEqual([true, false]);
+});
+
+test.if(LONG)("S3 never answers that a left-out object is absent", async () => {
+  await using s3 = await ServedS3.start();
+  await s3.client.requireFeature("leftOutObjects", "it works");
+  await s3.client.leftOut.add("/data/a");
+  await new Buckets(s3.client, realRuntime("quiet")).create("data", "", false, { leftOut: "pending" });
+  for (const [method, path, headers] of [
+    ["GET", "/data/a"],
+    ["HEAD", "/data/a"],
+    ["GET", "/data/a?tagging"],
+    ["GET", `/data/a?versionId=${crypto.randomUUID()}`],
+    ["PUT", "/data/b", { "x-amz-copy-source": "/data/a" }],
+    ["PUT", "/data/a", { "if-none-match": "*" }],
+    ["PUT", "/data/a", { "if-match": "*" }],
+    ["DELETE", "/data/a", { "if-match": "*" }],
+  ])
+    expect((await s3.send(method, path, undefined, headers)).status, `${method} ${path}`).toBe(503);
+  expect((await s3.send("GET", "/data/b")).status).toBe(404);
+  expect((await s3.send("PUT", "/data/a", "new")).status).toBe(200);
+  expect((await s3.send("GET", "/data/a")).status).toBe(200);
 });

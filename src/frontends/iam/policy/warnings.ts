@@ -86,7 +86,7 @@ function conditionFaults(
   if (refusesIfAbsent(written, dialect)) {
     const why = "MinIO compares an empty value there, and S3 none";
     const how = /versionid/i.test(key)
-      ? "Name actions such as s3:DeleteObjectVersion instead"
+      ? `So such requests, including plain deletes, can be refused. Write {"StringNotLike": {"s3:versionid": "?*"}} for requests without a version, and StringLike for those with one`
       : "Use an operator with IfExists instead";
     return [`${what} ${effect === "Deny" ? "always" : "never"} matches a request without that key: ${why}. ${how}`];
   }

@@ -7,6 +7,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { type Condition, unchanged } from "../../buckets/unchanged.ts";
 import { currentVersion } from "../../buckets/versions.ts";
 import { etagOf, validatorsOf } from "../../s3-protocol/attributes.ts";
+import { refuseLeftOut } from "../../s3-protocol/find-version.ts";
 import { invalidValue, noSuchObject, S3Error } from "../../s3-protocol/s3-error.ts";
 import { header } from "../../s3-protocol/target.ts";
 import type { Call } from "./call.ts";
@@ -99,6 +100,7 @@ export async function conditionally<Result>(
 /** Checks the conditions of a write, and returns the current version, if any. @throws S3Error NoSuchKey, PreconditionFailed */
 async function matching(call: Call, path: Path): Promise<FileVersion | undefined> {
   const { "if-match": match, "if-none-match": noneMatch } = writeConditions(call);
+  await refuseLeftOut(call, call.request.bucket, path);
   const current = await currentVersion(call, path);
   if (current === undefined && match !== undefined) throw noSuchObject({ Key: call.request.key });
   if (current === undefined) return undefined;

@@ -5,7 +5,7 @@ import type { FileVersion, ReadOptions } from "../../../client/types.ts";
 import { codeOf, ignoreFailure } from "../../../core/base/errors.ts";
 import { hasBegun, idOf, keptVersions, NULL, storedId } from "../../buckets/versions.ts";
 import { refuseMovedAway } from "../../iam/moved-away.ts";
-import { storedAs, versionIfAny } from "../../s3-protocol/find-version.ts";
+import { refuseLeftOut, storedAs, versionIfAny } from "../../s3-protocol/find-version.ts";
 import { makingRoom } from "../../s3-protocol/part-checksums.ts";
 import { noSuchObject, S3Error } from "../../s3-protocol/s3-error.ts";
 import { nameOf, type Target, targetOf } from "../../s3-protocol/target.ts";
@@ -16,6 +16,7 @@ import { versionHeaders } from "./versioning.ts";
 /** @throws S3Error NoSuchKey, NoSuchVersion, NoSuchBucket; MethodNotAllowed: it is a delete marker */
 export async function requiredVersion(call: Call, target: Target): Promise<FileVersion> {
   const path = nameOf(target);
+  await refuseLeftOut(call, target.bucket, path);
   if (target.versionId === undefined) {
     const current = await versionIfAny(call, target);
     if (current === undefined) throw await missing(call, target);
