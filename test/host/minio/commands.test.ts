@@ -96,6 +96,7 @@ test.if(LONG)("qdfs import --left-out fetches what the move has recorded, except
   const env = { HOME: newDir(), QDFS_SUPERNODE: supernode, AWS_ACCESS_KEY_ID: "key", AWS_SECRET_ACCESS_KEY: "secret" };
   const qdfs = async (...words: string[]) => await Bun.$`${builtBinary()} ${words} 2>&1`.env(env).nothrow().text();
   expect(await qdfs("doctor")).toContain("qdfs import --left-out URL");
+  expect(await qdfs("cat", "/old/wanted")).toContain("has left it out");
   await send(server, "DELETE", "old/deleted");
   await send(server, "DELETE", "old/version", { query: `versionId=${uuid(1)}` });
   expect(await qdfs("rm", "-r", "/old/folder")).toContain("will not be fetched");
@@ -103,4 +104,8 @@ test.if(LONG)("qdfs import --left-out fetches what the move has recorded, except
   expect(await qdfs("import", "--left-out", running.endpoint)).toMatch(/1 copied .* 3 skipped/);
   expect((await send(server, "GET", "old")).text().match(/(?<=<Key>)[^<]+/g)).toEqual(["wanted"]);
   expect(await qdfs("doctor")).not.toContain("--left-out");
+  await server[Symbol.asyncDispose]();
+  await using removing = await launch(minio.root, ["--remove-minio"]);
+  await until(() => removing.said().includes("--remove-minio deleted"), "the removal has ended");
+  expect(removing.said()).toMatch(/files of 1 object that .* has fetched.*kept 3 objects that qdfs lacks/s);
 });

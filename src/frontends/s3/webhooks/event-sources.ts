@@ -5,7 +5,6 @@
 import { isIP } from "node:net";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import type { Authorizer } from "../../iam/authorize.ts";
-import type { S3Request } from "../../s3-protocol/request.ts";
 
 const CHANGES_MAX = 20_000;
 const TEXT_LENGTH_MAX = 256;
@@ -19,9 +18,9 @@ export interface EventSource {
 
 type Forward = (operation: string, source: EventSource) => void;
 
-export function sourceOf(call: Readonly<{ request: S3Request; authorizer: Authorizer; origin: string }>): EventSource {
-  const { address } = call.authorizer.context;
-  const userAgent = shortened(call.request.headers.get("user-agent") ?? "");
+export function sourceOf(call: Readonly<{ authorizer: Authorizer; origin: string }>): EventSource {
+  const { address, httpHeaders } = call.authorizer.context;
+  const userAgent = shortened(httpHeaders.get("user-agent") ?? "");
   return { address: isIP(address) === 0 ? "" : address, userAgent, origin: shortened(call.origin) };
 }
 

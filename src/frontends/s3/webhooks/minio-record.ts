@@ -2,7 +2,7 @@
 import type { FileVersion, WatchedVersion } from "../../../client/types.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
-import { idOf, NULL, type WithClient } from "../../buckets/versions.ts";
+import { idOf, type WithClient } from "../../buckets/versions.ts";
 import { etagOf, STORAGE_CLASS } from "../../s3-protocol/attributes.ts";
 import { metadataOf, type ObjectChange } from "./notification.ts";
 
@@ -52,7 +52,7 @@ export function minioRecordOf(
         key: receiver === "listener" ? key : uriEncoded(key).replaceAll("%20", "+"),
         ...(!watched.deleted && { size: watched.sizeBytes || undefined, eTag: stored && etagOf(stored) }),
         ...(!watched.deleted && stored && !change.hidesMetadata && attributesOf(key, stored, receiver === "webhook")),
-        ...(versionId !== NULL && { versionId }),
+        ...(versioned.length > 0 && { versionId }),
         sequencer: sequencerOf(watched),
       },
     },

@@ -1,9 +1,11 @@
 /** Compares the records of webhooks and listeners with those of a real MinIO, and runs the programs that depend on them. */
+
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { sign } from "aws4";
-import { builtBinary, PATIENCE_MS, until } from "../../../e2e/harness.ts";
+import { uriEncoded } from "../../../../src/core/base/uri.ts";
+import { builtBinary, PATIENCE_MS, readLines, until } from "../../../e2e/harness.ts";
 import { FIFTH_RELEASE, releaseOf } from "../../../e2e/old-release.ts";
 import { type Access, send } from "../../../host/minio/requests.ts";
 import { launch, ROOT_KEY } from "../../../host/minio/server.ts";
@@ -36,24 +38,14 @@ async function notifyingBucket(store: Access, bucket: string, headers = {}): Pro
   expect((await send(store, "PUT", bucket, { query: "notification=", body })).status).toBe(200);
 }
 
-/** Returns a function that gives the records so far. The stream ends with the server. */
-async function listen({ endpoint, accessKey, secretKey }: Access, bucket: string) {
-  const events = EVENTS.toSorted().map((name) => `events=${encodeURIComponent(name).replace("*", "%2A")}`);
-  const path = `/${bucket}?${events.join("&")}&ping=1`;
+/** Appends to `records` until the server ends. */
+async function listen({ endpoint, accessKey, secretKey }: Access, bucket: string, event: string, records): Promise<void> {
+  const path = `/${bucket}?events=${uriEncoded(event)}&ping=1`;
   const request = { service: "s3", region: "us-east-1", host: new URL(endpoint).host, path };
   const { headers } = sign(request, { accessKeyId: accessKey, secretAccessKey: secretKey });
   const answer = await fetch(endpoint + path, { headers });
   expect(answer.status).toBe(200);
-  let text = "";
-  const read = async (): Promise<void> => {
-    for await (const piece of answer.body.pipeThrough(new TextDecoderStream())) text += piece;
-  };
-  read().catch(() => {});
-  return () =>
-    text
-      .split("\n")
-      .slice(0, -1)
-      .flatMap((line) => JSON.parse(line).Records ?? []);
+  readLines(answer.body, (line) => records.push(...(JSON.parse(line).Records ?? []))).catch(() => {});
 }
 
 /** Causes every kind of event, and returns what the webhook and the listener got for each. */
@@ -63,15 +55,16 @@ async function eventsOf(store: Access, bodies, bucket: "plain" | "locked" | "sus
   if (bucket === "suspended") await send(store, "PUT", bucket, { query: "versioning=", body: suspended });
   const Statement = [{ Effect: "Allow", Principal: "*", Action: "s3:PutObject", Resource: `arn:aws:s3:::${bucket}/*` }];
   await send(store, "PUT", bucket, { query: "policy=", body: JSON.stringify({ Version: "2012-10-17", Statement }) });
-  const heard = await listen(store, bucket);
+  const heard = [];
+  await Promise.all(EVENTS.map((event) => listen(store, bucket, event, heard)));
   const posted = () => bodies.filter(({ Key }) => Key.startsWith(`${bucket}/`));
   const events = {};
   const step = async (title: string, method: string, key: string, options = {}, access = store): Promise<void> => {
     const at = Object.keys(events).length;
     const answer = await send(access, method, key ? `${bucket}/${key}` : bucket, options);
     expect(answer.status, `${title}: ${answer.text()}`).toBeLessThan(300);
-    await until(() => heard().length > at && posted().length > at, `${title} is reported`);
-    events[`${bucket}: ${title}`] = { webhook: posted()[at], listener: heard()[at] };
+    await until(() => heard.length > at && posted().length > at, `${title} is reported`);
+    events[`${bucket}: ${title}`] = { webhook: posted()[at], listener: heard[at] };
   };
   const text = { body: "content", headers: { "content-type": "text/plain" } };
   if (bucket === "plain") for (const name of NAMES) await step(`put ${name}`, "PUT", name, text);
@@ -137,6 +130,8 @@ const FORMS = {
 /** The fields that qdfs leaves empty or omits, as docs/reference/minio-variables.md lists them. */
 const EMPTY = /x-amz-(request-id|id-2)$|\.listener\..*(sourceIPAddress|host|userAgent|origin-endpoint)$/;
 const OMITTED = /\.listener\..*object-lock|(copy|multipart|form|delete)\..*responseElements\.content-length$/;
+/** The values that only qdfs reports: who has signed a form, and the null version after two kinds of requests. */
+const ADDED = /form\..*principalId$|suspended: (copy|batch delete)\..*versionId$/;
 
 function fieldsOf(value, path = "", name = ""): [string, unknown][] {
   if (typeof value !== "object") return [[path, FORMS[name]?.test(value) ? "valid" : value]];
@@ -153,7 +148,8 @@ test.if(LONG)("webhooks and listeners get MinIO's records, field by field", asyn
     fieldsOf(await Promise.all((["plain", "locked", "suspended"] as const).map((bucket) => eventsOf(store, bodies, bucket))));
   const [reference, actual] = await Promise.all([all(minio, theirs), all(qdfs, ours)]);
   const expected = reference.flatMap(([path, value]) => (OMITTED.test(path) ? [] : [[path, EMPTY.test(path) ? "" : value]]));
-  expect(Object.fromEntries(actual)).toEqual(Object.fromEntries(expected));
+  const compared = (fields) => Object.fromEntries(fields.filter(([path]) => !ADDED.test(path)));
+  expect(compared(actual)).toEqual(compared(expected));
 });
 
 test.if(LONG)("mc mirror --watch --remove copies odd names, and deletes the right one", async () => {
