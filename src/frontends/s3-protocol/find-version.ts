@@ -112,7 +112,7 @@ export async function versionIfAny(store: WithBuckets, target: Target): Promise<
   return value?.tombstone ? undefined : value;
 }
 
-/** Call this before a lookup, because a fetch may end in between. @throws QdfsError WRONG_STATE: a move has left the object out */
+/** Call this before a lookup, because a fetch may end in between. @throws QdfsError WRONG_STATE: the object is left out */
 export async function refuseLeftOut({ client, buckets }: WithBuckets, bucket: string, path: Path): Promise<void> {
   if ((await buckets.settings(bucket))?.leftOut === "pending" && (await client.leftOut.read(path)) !== undefined)
     throw notArrived(path);

@@ -1,4 +1,5 @@
 /** What a gateway logs, and how often. Time is virtual. */
+
 import { beforeEach, expect, spyOn, test } from "bun:test";
 import type { Client } from "../../../src/client/client.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
@@ -7,6 +8,7 @@ import { defaultSettings } from "../../../src/core/bucket-settings/settings.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { AccessKeys } from "../../../src/frontends/iam/access-keys.ts";
 import { Gateway } from "../../../src/frontends/s3/gateway/gateway.ts";
+import { WebhookFormats } from "../../../src/frontends/s3/webhooks/formats.ts";
 import { Notifier } from "../../../src/frontends/s3/webhooks/notifier.ts";
 import { Webhook } from "../../../src/frontends/s3/webhooks/webhook.ts";
 import { S3Error } from "../../../src/frontends/s3-protocol/s3-error.ts";
@@ -64,7 +66,7 @@ test("if too many buckets want to notify a webhook, there is one line, and not o
   spyOn(buckets, "settings").mockResolvedValue({ ...defaultSettings(0), notifications: [rule] });
   spyOn(client, "watch").mockReturnValue((async function* () {})());
   const webhook = new Webhook({ name: "index", url: "http://127.0.0.1:1" }, runtime);
-  new Notifier({ client, buckets, runtime, region: "", webhook });
+  new Notifier({ client, buckets, runtime, formats: new WebhookFormats(client, [], { region: "" }), webhook });
   const lines = () => runtime.lines.filter((line) => line.includes("a webhook can be notified of at most 400 buckets"));
   runtime.advanceUntil(() => lines().length > 0, 120_000);
   runtime.advance(10_000);
