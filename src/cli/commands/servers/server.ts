@@ -2,8 +2,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
-import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
 import { homeDirectory } from "../../../core/base/home.ts";
+import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
 import { isMinioVolume } from "../../../host/minio/move-record.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
@@ -19,9 +19,9 @@ import {
   parseListenAddress,
 } from "../../serve/minio-settings.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
+import { withFormat } from "../../serve/minio-webhooks.ts";
 import { givenKey, minioKey } from "../../serve/s3-access.ts";
 import { chooseVolumes } from "../../serve/server-volumes.ts";
-import { withFormat } from "../../serve/minio-webhooks.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
 import { childArguments, UpCommand } from "./up.ts";
 
