@@ -150,7 +150,6 @@ async function examineBuckets(client: Client, observations: Observations): Promi
     withLeftOut: await bucketsWithLeftOut(client, runtime),
     movedWithAcls: await (await import("../../../frontends/buckets/minio-acls.ts")).movedWithAcls(client, runtime),
     usersProblem: await usersProblem(client, runtime),
-    inheritsWebhookFormat: await (await import("../../../frontends/s3/webhooks/formats.ts")).inheritsWebhookFormat(client),
     refusals: await webhookRefusals(client, runtime),
   };
 }
