@@ -11,8 +11,8 @@ import type { GatewayAuthority } from "../s3/gateway/gateway.ts";
 import type { RequestRecord } from "../s3/log/request-record.ts";
 import { OwnKeyWatch } from "./access/keys.ts";
 import { CALLS } from "./calls.ts";
-import { CopyWatch } from "./cluster/copy-watch.ts";
 import { statusOf } from "./cluster/status.ts";
+import { StoreWatch } from "./cluster/store-watch.ts";
 import type { Status } from "./models/model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
 import {
@@ -69,7 +69,7 @@ export class PageServer {
   readonly #options: PageServerOptions;
   readonly #names: ReadonlySet<string> | undefined;
   readonly #ownKey: OwnKeyWatch | undefined;
-  readonly #copies: CopyWatch;
+  readonly #store: StoreWatch;
   readonly #statusCall = operatorCall(async ({ gateway }) => ({ ...(await this.#status()), user: gateway?.accessKey }));
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
@@ -79,7 +79,7 @@ export class PageServer {
   constructor(options: PageServerOptions) {
     this.#options = options;
     this.#ownKey = options.gateway && new OwnKeyWatch(options.gateway.accessKey, options.runtime);
-    this.#copies = new CopyWatch(options.runtime);
+    this.#store = new StoreWatch(options.runtime);
     this.#names = options.names === "any" ? undefined : new Set(options.names);
   }
 
@@ -129,6 +129,7 @@ export class PageServer {
         return await own();
       },
       settingsChanged: async () => {
+        this.#store.settingsChanged();
         this.#access?.buckets.forgetAll();
         this.#access?.policies.forgetAll();
         await authority?.settingsChanged();
@@ -187,8 +188,8 @@ export class PageServer {
     if (this.#look === undefined || clock.monotonicMs() >= this.#look.untilMs) {
       const beganMs = clock.monotonicMs();
       const status = this.#connected().then(async (client) => {
-        const copies = this.#copies.latest(client);
-        return statusOf({ ...(await client.examine(0, 1)), ...copies });
+        const examined = await client.examine(0, 1);
+        return statusOf({ ...examined, ...this.#store.latest(client, examined) });
       });
       const look = { status, untilMs: Number.POSITIVE_INFINITY };
       this.#look = look;

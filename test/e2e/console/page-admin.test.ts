@@ -356,6 +356,20 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await page.getByRole("region", { name: "Service accounts of the root key" }).getByText("made-with-mc").waitFor();
   });
 
+  test("the overview names the largest and the public buckets, the reclaimable space and the doctor's findings", async () => {
+    await served.buckets.create("inbox", "test");
+    for (const mib of [3, 2]) await served.s3.client.put("/inbox/scan", Buffer.alloc(mib * 2 ** 20));
+    const text = JSON.stringify({ Statement: { ...allow(["PutObject"], ["inbox/*"]), Principal: "*" } });
+    await (await served.signIn(ROOT_KEY.accessKey)).call("POST bucket-policy", { name: "inbox" }, { text });
+    await using one = await visit("", DESKTOP);
+    const rows = (name: string) => one.page.getByRole("region", { name }).getByRole("listitem");
+    expect(await rows("Largest buckets").first().textContent()).toBe("inbox2.0 MiB");
+    expect(await rows("Public buckets").first().textContent()).toBe("inboxPublicly writable");
+    expect(await rows("Reclaimable space").nth(1).textContent()).toBe("Old versions3.0 MiB");
+    await one.page.getByRole("list", { name: "What to do" }).getByText("inbox").first().waitFor();
+    await one.expectUsable("overview");
+  });
+
   test("one machine is described by its capacity, mirrors and backup, without partitions and quorums", async () => {
     const source = "https://s3.example.com/photos";
     await served.s3.client.requireFeature("mirrors", "a bucket can be mirrored");

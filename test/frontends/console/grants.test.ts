@@ -74,6 +74,13 @@ test.concurrent("a user finds and uses exactly its folder, and its read-only key
   ];
   expect(await statuses(anna, "/team/a*")).toEqual([200, 200, 200]);
   expect(await statuses(anna, "/team/ab")).toEqual([401, 401, 401]);
+  expect((await anna.call("PUT content", { path: "/team/y" }, "y")).json.message).toBe(
+    'You may not store this file here. You can store it in "team/a*", or ask an administrator for access (s3:PutObject).',
+  );
+  for (const [path, writesOnlyBelow] of Object.entries({ "/team": true, "/team/a*": false }))
+    expect((await anna.call("GET folder-rights", { path })).json).toMatchObject({ mayWrite: true, writesOnlyBelow });
+  const useless = await root.call("POST create-service-account", { user: "anna" }, { path: "team/ab", level: "read" });
+  expect(useless.json.message).toContain("anna has no access there");
   const { json: key } = await anna.call("POST create-service-account", { user: "anna" }, { path: "team", level: "read" });
   expect(await statuses(await served.signIn(key.accessKey, key.secretKey), "/team/a*")).toEqual([200, 200, 401]);
   expect((await anna.call("GET grants")).json).toMatchObject([{ kind: "key", grants: [{ path: "/team/", level: "read" }] }]);
@@ -114,6 +121,11 @@ test.concurrent("a user changes its secret key only with the current one, and it
   expect((await change(secretOf("carla"), "")).json.details.field).toBe("secretKey");
   expect((await change(secretOf("carla"), "a-new-secret")).code).toBe("OK");
   expect((await carla.call("GET session")).code).toBe("ACCESS_DENIED");
+  const again = await served.signIn("carla", "a-new-secret");
+  const codes: string[] = [];
+  for (const current of ["fourth", "fifth", "a-new-secret"])
+    codes.push((await again.call("POST own-secret", {}, { current, secretKey: "taken-over" })).code);
+  expect(codes).toEqual(["BAD_USAGE", "BAD_USAGE", "OVERLOADED"]);
   await served.signIn("carla", "a-new-secret");
 });
 

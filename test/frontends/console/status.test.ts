@@ -100,3 +100,10 @@ test.each([
   expect([headline.short, findings[0]?.severity]).toEqual([short, "critical"]);
   expect(JSON.stringify([headline, findings])).not.toMatch(/partition|replica|quorum|cop(y|ies)|--dead/i);
 });
+
+test("the forecast repeats the warnings of the DataNodes, and is unknown without a SuperNode", () => {
+  const calm = observationsOf({});
+  const raised = [{ node: 2, alarm: { kind: "full-soon", words: ["the disk will be full in about 9 days"] } }];
+  const cases = [calm, { ...calm, status: { ...calm.status, raised } }, observationsOf({ headless: true })];
+  expect(cases.map((one) => statusOf(one).forecast)).toEqual([[], ["dn-2: the disk will be full in about 9 days"], null]);
+});

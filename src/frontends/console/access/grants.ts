@@ -1,7 +1,7 @@
 /** The web console's API calls that give users, groups and service accounts access to a bucket or a folder. */
 
 import { ignoreFailure } from "../../../core/base/errors.ts";
-import { ABILITIES, type Ability, type Reach, reachBy } from "../../../core/views/reach.ts";
+import { ABILITIES, type Ability, type Reach, reachBy, reachesAnything } from "../../../core/views/reach.ts";
 import { type Audience, audienceOf } from "../../iam/bucket-access.ts";
 import type { AnyCaller } from "../../iam/effective-grants.ts";
 import { obstacleAt, placeAt, reachAt } from "../../iam/reach/places.ts";
@@ -20,6 +20,15 @@ const GRANTED: Readonly<Record<string, readonly Ability[]>> = { read: ["read", "
 /** Undefined if gateways do not accept the grantee. */
 function callerOf({ subjects }: Audience, kind: string, name: string): AnyCaller {
   return subjects.find(([one]) => one.name === name && one.kind === (kind === "key" ? "service-account" : kind))?.[1];
+}
+
+/** A key has at most the rights of its user, so it would be useless where the user has none. @throws QdfsError BAD_USAGE */
+export async function requireReachedBy({ client, runtime }: ConsoleRequest, user: string, path: string): Promise<void> {
+  const audience = await audienceOf(client, runtime);
+  const caller = callerOf(audience, "user", user);
+  if (caller === undefined) return;
+  if (reachesAnything(await reachAt(await placeAt(audience.owners, path, runtime.clock.wallMs()), caller))) return;
+  throw fieldError("path", `${user} has no access there, so its key would have none either. The user must get access first.`);
 }
 
 /** The grants, each with whatever keeps it from having its full effect. */

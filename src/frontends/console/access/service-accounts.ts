@@ -10,6 +10,7 @@ import type { ServiceAccountSummary, UserCredentials } from "../models/admin-mod
 import { type ConsoleRequest, notManager } from "../requests/call.ts";
 import { fieldError, fieldsIn, isOn, parseField, type Sent } from "../requests/fields.ts";
 import { setGrantOfKey, wantedGrant } from "./grant-changes.ts";
+import { requireReachedBy } from "./grants.ts";
 import { changeUsers } from "./users.ts";
 
 const SETTINGS = ["name", "description", "status", "ttl", "policy"] as const;
@@ -26,7 +27,9 @@ export async function createServiceAccount(request: ConsoleRequest, owner: Owner
   const sent = await fieldsIn(request, [...SETTINGS, "path", "level"]);
   if (sent.path && sent.policy?.trim()) throw fieldError("path", "Limit the key either to a folder or by a policy, not both.");
   const add = addAs(owner, user, accessKey, { ...settingsIn(request, sent), secretKey });
-  const limit = Boolean(sent.path) && setGrantOfKey(owner, accessKey, await wantedGrant(request, sent));
+  const grant = sent.path ? await wantedGrant(request, sent) : undefined;
+  if (grant !== undefined) await requireReachedBy(request, user, grant.path);
+  const limit = grant !== undefined && setGrantOfKey(owner, accessKey, grant);
   await changeUsers(request, FIELDS, add, limit);
   return { accessKey, secretKey };
 }

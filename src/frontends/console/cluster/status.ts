@@ -16,7 +16,7 @@ import { type Exposure, exposures, shortOf, stoppedBy } from "../../../core/doct
 import { addition, type DoctorFinding } from "../../../core/doctor/finding.ts";
 import { type Headline, headline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
-import { answering, type Observations } from "../../../core/doctor/observations.ts";
+import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { canHoldBytes } from "../../../core/doctor/storage.ts";
 import { backupFindings } from "../../../core/doctor/store-backups.ts";
 import { spareOf } from "../../../core/register/redundancy.ts";
@@ -52,6 +52,7 @@ export function statusOf(observations: Observations): Status {
     storage: shownStorage(observations),
     stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
     capacity: capacityOf(observations),
+    forecast: shownForecast(observations),
     mirrors: observations.mirrors?.map((mirror) => shownMirror(observations, mirror)) ?? null,
     backup: shownBackup(observations),
     backedUpAtMs: status?.backedUpAtMs ?? null,
@@ -72,6 +73,16 @@ function capacityOf({ map, status }: Observations): Status["capacity"] {
   const roomBytes = Math.floor((capacityBytes - usedBytes) / (k > 0 ? (k + m) / k : map.policy.n));
   const hosts = up.flatMap(({ node }) => node.hostId || []);
   return { usedBytes, capacityBytes, roomBytes, nodes: up.length, mayShareDisks: new Set(hosts).size < hosts.length };
+}
+
+function shownForecast(observations: Observations): Status["forecast"] {
+  const status = ledStatus(observations);
+  if (status === undefined) return null;
+  return status.nodes.flatMap(({ node }) => {
+    const words = node.full ? "the disk is full" : alarmAbout(status, node.number, "full-soon")?.words[0];
+    if (words === undefined) return [];
+    return status.nodes.length === 1 ? words : `${nodeName(node.number)}: ${words}`;
+  });
 }
 
 function shownBackup({ backups }: Observations): Backup | null {

@@ -78,8 +78,10 @@ export async function folderRights({ rights, permit }: UncheckedRequest, path: s
   if (path === ROOT) return ALL_RIGHTS;
   const trash = onFolder("ListBucketVersions", path, { isRecursive: true });
   const may = (action: Need["action"]) => rights.mayChangeBelow(action, trash.bucket, trash.listing?.prefix ?? "");
+  const mayWrite = await may("PutObject");
   return {
-    mayWrite: await may("PutObject"),
+    mayWrite,
+    writesOnlyBelow: mayWrite && !(await rights.mayUploadInto(trash.bucket, trash.listing?.prefix ?? "")),
     mayDelete: await may("DeleteObject"),
     maySeeTrash: (await rights.allows(trash)) && (await maySeeDeleted(await permit(trash), path)),
     mayPublish: (await Promise.all(toPublish(path).map(rights.allows))).every(Boolean),

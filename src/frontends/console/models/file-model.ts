@@ -39,6 +39,8 @@ export interface DeletionRule {
 /** The answer to `GET /api/folder-rights`. False means that the caller may do this to no file in or below the folder. */
 export interface FolderRights {
   readonly mayWrite: boolean;
+  /** The caller may write only in subfolders. */
+  readonly writesOnlyBelow?: boolean;
   readonly mayDelete: boolean;
   readonly maySeeTrash: boolean;
   readonly mayPurge: boolean;

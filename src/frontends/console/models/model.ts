@@ -48,6 +48,8 @@ export interface Status {
   readonly storage: { readonly severity: Severity; readonly code: string; readonly words: string } | null;
   readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
   readonly capacity: Capacity | null;
+  /** A sentence for each DataNode whose disk is full, or will be within 30 days. */
+  readonly forecast: readonly string[] | null;
   /** The mirrors that copy buckets into this cluster. */
   readonly mirrors: readonly Mirror[] | null;
   readonly backup: Backup | null;

@@ -42,6 +42,8 @@ export interface Rights {
   allows(need: Need): Promise<boolean>;
   /** False only if the caller may make this change to no object below a folder. It hides buttons, and is no check. */
   mayChangeBelow(action: Need["action"], bucket: string, prefix: string): Promise<boolean>;
+  /** The same for uploads into the folder itself, without its subfolders. */
+  mayUploadInto(bucket: string, prefix: string): Promise<boolean>;
   /** The statements about the caller in its own policies and in that of a bucket. They must not be sent to the caller. */
   statementsFor(bucket: string): Promise<readonly Statement[]>;
   /** The buckets that S3's ListBuckets shows to the caller. */

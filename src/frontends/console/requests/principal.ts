@@ -27,6 +27,7 @@ export function operator(own: () => Promise<PermittedAccess>, by: string, gatewa
     user: undefined,
     allows: async () => true,
     mayChangeBelow: async () => true,
+    mayUploadInto: async () => true,
     statementsFor: async () => [],
     visibleBuckets: async () => (await (await own()).buckets.list()).filter(isListedBucket),
     guarded: (change) => change,

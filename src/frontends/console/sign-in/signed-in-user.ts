@@ -30,6 +30,7 @@ import { isOfEarlierBucket } from "../requests/earlier-bucket.ts";
 import { onHiddenVersions } from "../requests/hidden-versions.ts";
 import type { Need, Needs } from "../requests/needs.ts";
 import { type Principal, refuseChangeOfCopy } from "../requests/principal.ts";
+import { plainRefusal } from "../requests/refusal.ts";
 
 export interface SignedInParts {
   readonly authority: GatewayAuthority;
@@ -69,6 +70,7 @@ export class SignedInUser implements Principal {
       user: caller.name,
       allows: (need) => this.#allows(need),
       mayChangeBelow: (action, bucket, prefix) => this.#mayChangeBelow({ action, bucket, prefix }),
+      mayUploadInto: (bucket, prefix) => this.#mayChangeBelow({ action: "PutObject", bucket, prefix, isShallow: true }),
       statementsFor: async (bucket) => {
         const { granting, limiting } = await this.#policiesFor(bucket);
         return [...granting, ...limiting].flatMap(({ statements }) => statements);
@@ -81,8 +83,12 @@ export class SignedInUser implements Principal {
 
   async accessFor([first, ...others]: Needs): Promise<PermittedAccess> {
     const caller = await this.#parts.current();
-    const granted: [Granted, ...Granted[]] = [await this.#permit(caller, first)];
-    for (const need of others) granted.push(await this.#permit(caller, need));
+    const permit = (need: Need): Promise<Granted> =>
+      this.#permit(caller, need).catch(async (error: unknown) => {
+        throw isDenial(error) ? await plainRefusal(this.rights, need, error) : error;
+      });
+    const granted: [Granted, ...Granted[]] = [await permit(first)];
+    for (const need of others) granted.push(await permit(need));
     const [{ access }] = granted;
     // Only a caller that has all permissions learns whether a bucket exists.
     for (const { action, bucket, key } of [first, ...others]) {

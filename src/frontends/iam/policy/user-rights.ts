@@ -2,7 +2,7 @@
 import { type Action, isOfObjects } from "./actions.ts";
 import { type Caller, coversResource, decidingStatement, type Question } from "./decide.ts";
 import type { Statement } from "./parse.ts";
-import { matchesAllBelow, mayMatchBelow, type Pattern } from "./pattern.ts";
+import { fixedBeginning, matchesAllBelow, mayMatchBelow, type Pattern } from "./pattern.ts";
 
 export interface AttachedPolicy {
   /** Names the policy at the beginning of a sentence, as in `The policy "photos" of the group "staff"`. */
@@ -88,6 +88,8 @@ export interface Grant {
   readonly key?: string | undefined;
   /** Without a key, this limits the grant to the objects whose keys begin with it. */
   readonly prefix?: string | undefined;
+  /** Leaves out the keys that have a slash after the prefix. */
+  readonly isShallow?: boolean;
 }
 
 /** Whether the policies allow all of this under every condition. Only such a right can be passed on without widening it. */
@@ -117,13 +119,16 @@ export function mayReach(statement: Statement, caller: Caller, grant: Grant): bo
   return reaches(statement, caller, grant, false);
 }
 
-function reaches(statement: Statement, caller: Caller, { action, bucket, key, prefix = "" }: Grant, needsAll: boolean): boolean {
+function reaches(statement: Statement, caller: Caller, grant: Grant, needsAll: boolean): boolean {
+  const { action, bucket, key, prefix = "", isShallow = false } = grant;
   if (!statement.actions.has(action)) return false;
   if (!isOfObjects(action)) return coversResource(statement, { caller, action, resource: bucket });
   if (key !== undefined) return coversResource(statement, { caller, action, resource: `${bucket}/${key}` });
   const { resources, isNotResource } = statement;
   const namesAll = resources.some((pattern) => matchesAllBelow(pattern, `${bucket}/${prefix}`, caller.name));
-  const mayNameSome = resources.some((pattern) => mayMatchBelow(pattern, `${bucket}/${prefix}`));
+  const isTooDeep = (pattern: Pattern): boolean =>
+    isShallow && fixedBeginning(pattern, caller.name).includes("/", `${bucket}/${prefix}`.length);
+  const mayNameSome = resources.some((pattern) => mayMatchBelow(pattern, `${bucket}/${prefix}`) && !isTooDeep(pattern));
   if (isNotResource) return needsAll ? !mayNameSome : !namesAll;
   return needsAll ? namesAll : mayNameSome;
 }

@@ -2,12 +2,8 @@
  * The lifecycle rules and notifications of a restored bucket are paused until they are activated. Otherwise old objects would
  * expire as soon as they are back, and a trial restore would call the webhooks of production.
  */
-import type { Client } from "../../../client/client.ts";
-import { ignoreFailure } from "../../../core/base/errors.ts";
-import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { rulesFor, webhookIn } from "../../../core/bucket-settings/notification-rules.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
-import type { Runtime } from "../../../core/ports.ts";
 import { type Bucket, Buckets } from "../../../frontends/buckets/buckets.ts";
 import { presentPosition, requireSupportFor } from "../../../frontends/s3/gateway/notification-rules.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
@@ -37,26 +33,6 @@ function activated(settings: BucketSettings, since: string): BucketSettings {
   };
 }
 
-export function countPaused({
-  lifecycle,
-  pausedNotifications = [],
-}: BucketSettings): Record<"lifecycleRules" | "notificationRules", number> {
-  return {
-    lifecycleRules: lifecycle.filter((rule) => rule.isPaused && rule.isOff).length,
-    notificationRules: pausedNotifications.length,
-  };
-}
-
-export function hasPausedRules(settings: BucketSettings): boolean {
-  return Object.values(countPaused(settings)).some(Boolean);
-}
-
-/** For `qdfs doctor`. Undefined: the client may not list the buckets, or a part of the cluster does not answer. */
-export async function bucketsWithPausedRules(client: Client, runtime: Runtime): Promise<readonly string[] | undefined> {
-  const buckets = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
-  return buckets?.filter(hasPausedRules).map(({ name }) => name);
-}
-
 /** Resolves when all servers know the rules. */
 export async function activateRules(
   { client, runtime, by }: Administrator,
@@ -66,3 +42,5 @@ export async function activateRules(
   const since = await presentPosition(client, `/${name}`);
   await new Buckets(client, runtime).changeEverywhere(name, (before) => activated(before, since), by);
 }
+
+export { bucketsWithPausedRules } from "../../../frontends/buckets/paused-rules.ts";

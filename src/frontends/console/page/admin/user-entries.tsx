@@ -195,19 +195,20 @@ interface FoldersProps extends Omit<EntryProps, "all"> {
   readonly revision: string;
 }
 
-/** Lists what was given, and not what is in force: only the authorizer knows that. */
+/** Lists what was given, and what the authorizer says stands in its way. Other policies may allow more. */
 function Folders({ kind, name, groups, revision, onChange }: FoldersProps) {
   const { answer, failure, again } = useAnswer(name, () => ask<readonly GranteeAccess[]>("grants"));
   useEffect(again, [revision]);
   const items = answer
     ?.filter((one) => (one.kind === kind ? one.name === name : one.kind === "group" && groups.includes(one.name)))
     .flatMap((holder) =>
-      holder.grants.map(({ path, level }) => (
+      holder.grants.map(({ path, level, obstacle }) => (
         <p key={holder.title + path}>
           <a href={routeOf("files", path.slice(0, -1))}>{path.slice(1, -1)}</a>
-          <small>
+          <small class={obstacle && "warning"}>
             Given for {level === "write" ? "reading and writing" : "reading"}
             {holder.kind !== kind && ` to the group ${holder.name}`}
+            {obstacle && `, but ${obstacle}`}
           </small>
         </p>
       )),

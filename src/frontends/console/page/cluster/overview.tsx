@@ -3,6 +3,7 @@ import type { Backup, Capacity, Mirror, Node, ShownFinding, Status } from "../..
 import { FirstSteps } from "../common/first-steps.tsx";
 import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, State } from "../common/parts.tsx";
 import { routeOf } from "../common/routes.ts";
+import { useAnswer } from "../common/server.ts";
 import { Plots } from "./plots.tsx";
 
 /** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
@@ -10,6 +11,8 @@ const NODES_MAX = 12;
 
 export function Overview({ status }: { readonly status: Status }) {
   const { headline, findings, partitions } = status;
+  // The cards are not in the first script, so that the state of the cluster appears quickly.
+  const StoreCards = useAnswer("cards", () => import("./store-cards.tsx")).answer?.StoreCards;
   const isLarge = status.nodes.length > NODES_MAX;
   const nodes = status.nodes.filter(({ severity }) => !isLarge || severity !== "note");
   const wrong = findings.filter(({ severity }) => severity !== "note");
@@ -19,11 +22,15 @@ export function Overview({ status }: { readonly status: Status }) {
     <>
       <header class="health">
         <Mark severity={headline.severity} />
-        <h1>{headline.sentence}</h1>
+        <div>
+          <h1>{headline.sentence}</h1>
+          {wrong.length > 0 && <p class="soft">The checks have found {formatMany(wrong.length, "problem")}, listed below.</p>}
+        </div>
       </header>
       {headline.severity !== "critical" && partitions.all > 0 && <FirstSteps isEmpty={status.stored?.files === 0} />}
       <Summary status={status} />
       {wrong.length > 0 && <Findings findings={wrong} label="What to do" />}
+      {StoreCards && partitions.all > 0 && status.stored !== null && <StoreCards />}
       {status.mirrors?.length ? <Mirrors mirrors={status.mirrors} /> : null}
       {partitions.all > 0 && <Plots />}
       <section hidden={status.nodes.length === 0 || isSingleNode(status)}>
@@ -107,10 +114,25 @@ function Summary({ status }: { readonly status: Status }) {
         {status.capacity === null ? <dd>unknown</dd> : <TotalCapacity capacity={status.capacity} all={status.nodes.length} />}
       </div>
       <div>
+        <dt>Forecast</dt>
+        {status.forecast === null ? <dd>unknown</dd> : <Forecast warnings={status.forecast} />}
+      </div>
+      <div>
         <dt>Last backup</dt>
         {backup === null ? <dd>unknown</dd> : <LastBackup backup={backup} />}
       </div>
     </dl>
+  );
+}
+
+/** DataNodes report only warnings, and have none before they have measured enough. So the lack of one promises no room. */
+function Forecast({ warnings }: { readonly warnings: readonly string[] }) {
+  const [first] = warnings;
+  return (
+    <dd class={first && "warning"}>
+      {first === undefined ? "No warning" : `${formatMany(warnings.length, "disk")} short of space`}
+      <small>{first ?? "looks 30 days ahead, after 12 days of use"}</small>
+    </dd>
   );
 }
 

@@ -62,8 +62,9 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
   const { listed, failure, isEmpty } = view;
   const [isCreating, setCreating] = useState(false);
   const add = (files: readonly Chosen[]): void => enqueue(files.map(([name, file]) => [markerOf(directory) + name, file]));
-  const mayAdd = rights.mayWrite;
-  const refuse = (): void => announce(isOutside ? "Open a bucket first." : "You may not upload into this folder.");
+  const mayAdd = rights.mayWrite && !rights.writesOnlyBelow;
+  const instead = rights.mayWrite ? "Open one of your folders first." : "Ask an administrator for access.";
+  const refuse = (): void => announce(isOutside ? "Open a bucket first." : `You may not upload into this folder. ${instead}`);
   const isOver = useDrop((files) => void files.then(mayAdd ? add : refuse, (error: unknown) => announce(reasonOf(error))));
   return (
     <div class={`files${isFile ? " with-file" : ""}${isOver && mayAdd ? " over" : ""}`}>
@@ -137,8 +138,8 @@ function Tools({ directory, view: { search, searchFor, isLarge, chosen }, rights
           New folder
         </button>
       )}
-      {rights.mayWrite && <Chooser label="Upload folder" takes="folder" onChoose={onUpload} />}
-      {rights.mayWrite && <Chooser label="Upload" kind="main" takes="files" onChoose={onUpload} />}
+      {rights.mayWrite && !rights.writesOnlyBelow && <Chooser label="Upload folder" takes="folder" onChoose={onUpload} />}
+      {rights.mayWrite && !rights.writesOnlyBelow && <Chooser label="Upload" kind="main" takes="files" onChoose={onUpload} />}
     </div>
   );
 }

@@ -1,0 +1,52 @@
+/** Examines buckets, policies, users and webhooks, for `qdfs doctor` and the overview of the web console. */
+import type { Client } from "../../../client/client.ts";
+import { ignoreFailure } from "../../../core/base/errors.ts";
+import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
+import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { Buckets } from "../../buckets/buckets.ts";
+import { invalidBuckets } from "../../buckets/invalid-buckets.ts";
+import { keepingBuckets } from "../../buckets/keeping.ts";
+import { movedWithAcls } from "../../buckets/minio-acls.ts";
+import { partialQuotas } from "../../buckets/partial-quotas.ts";
+import { bucketsWithPausedRules } from "../../buckets/paused-rules.ts";
+import { publicAcls } from "../../buckets/public-acls.ts";
+import { purgeableBytes } from "../../buckets/purgeable.ts";
+import { endedAllows } from "../../iam/ended-allows.ts";
+import { lapsedPolicies } from "../../iam/policy/authors.ts";
+import { publicWrites } from "../../iam/reach/public.ts";
+import { storedPolicyWarnings } from "../../iam/stored-policy-warnings.ts";
+import { usersProblem } from "../../iam/users/account.ts";
+import { webhookRefusals } from "../../s3/webhooks/refusals.ts";
+
+/** Undefined during an outage, when listing the buckets would only wait for a timeout. */
+export async function examineSettings(
+  client: Client,
+  runtime: Runtime,
+  observations: Observations,
+): Promise<Partial<Observations> | undefined> {
+  if (ledStatus(observations) === undefined || answering(observations).size < observations.nodes.size) return undefined;
+  return {
+    publicWrites: await publicWrites(client, runtime),
+    purgeableBytes: mayNeedAutoPurge(observations) ? await purgeableBytes(client, runtime) : undefined,
+    publicAcls: await publicAcls(client, runtime),
+    endedAllows: await endedAllows(client, runtime),
+    lapsedPolicies: await lapsedPolicies(client, runtime),
+    invalidBuckets: await invalidBuckets(client, runtime),
+    keeping: await keepingBuckets(client, runtime),
+    partialQuotas: await partialQuotas(client, runtime),
+    policyWarnings: await storedPolicyWarnings(client, runtime),
+    withPausedRules: await bucketsWithPausedRules(client, runtime),
+    withLeftOut: await bucketsWithLeftOut(client, runtime),
+    movedWithAcls: await movedWithAcls(client, runtime),
+    usersProblem: await usersProblem(client, runtime),
+    refusals: await webhookRefusals(client, runtime),
+  };
+}
+
+/** Returns undefined if the buckets cannot be listed. */
+async function bucketsWithLeftOut(client: Client, runtime: Runtime): Promise<readonly string[] | undefined> {
+  const buckets = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
+  return buckets?.filter(({ leftOut }) => leftOut === "pending").map(({ name }) => name);
+}

@@ -1,0 +1,19 @@
+/** Finds the folders that the policies of a user mention. The authorizer decides what the user may do in each. */
+import { markerOf } from "../../../core/base/register-name.ts";
+import { type Statement, writtenConditions } from "../../iam/policy/parse.ts";
+import { fixedBeginning, parsePattern } from "../../iam/policy/pattern.ts";
+import type { Rights } from "./call.ts";
+
+/** The markers of the folders, in sorted order. */
+export async function foldersInPolicies(rights: Rights, bucket: string): Promise<readonly string[]> {
+  const prefixes = (await rights.statementsFor(bucket)).flatMap((statement) => prefixesIn(statement, bucket, rights.user));
+  return [...new Set(prefixes.map((prefix) => markerOf(`/${bucket}/${prefix}`)))].sort();
+}
+
+function prefixesIn({ source, resources, dialect }: Statement, bucket: string, user: string | undefined): readonly string[] {
+  const listed = writtenConditions(source)
+    .flatMap(({ key, operator, values }) => (key.toLowerCase() === "s3:prefix" && operator.includes("String") ? values : []))
+    .map((value) => fixedBeginning(parsePattern(value, { hasWildcards: true, hasVariables: dialect.hasVariables }), user));
+  const objects = resources.map((pattern) => fixedBeginning(pattern, user)).filter((name) => name.startsWith(`${bucket}/`));
+  return [...listed, ...objects.map((name) => name.slice(bucket.length + 1, name.lastIndexOf("/") + 1))];
+}

@@ -1,0 +1,58 @@
+/** Words a refusal for the person at the web console. The logs keep the authorizer's reason, which is about policies. */
+import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { isRead } from "../../iam/policy/actions.ts";
+import type { Rights } from "./call.ts";
+import type { Need } from "./needs.ts";
+import { foldersInPolicies } from "./policy-folders.ts";
+
+const TRIED_MAX = 10;
+const NAMED_MAX = 3;
+
+const ACTIVITIES: Readonly<Partial<Record<Need["action"], string>>> = {
+  GetObject: "download this file",
+  PutObject: "store this file here",
+  DeleteObject: "delete or move this file",
+  DeleteObjectVersion: "delete files permanently here",
+  AbortMultipartUpload: "cancel this upload",
+  PutObjectAcl: "move or restore a public file",
+  GetObjectTagging: "see or copy the tags of this file",
+  PutObjectTagging: "set these tags",
+  PutObjectLegalHold: "change the legal hold of this file",
+  ListBucket: "see the files in this folder",
+  ListBucketVersions: "see old versions or deleted files here",
+  CreateBucket: "create a bucket of this name",
+  DeleteBucket: "delete this bucket",
+  PutBucketPolicy: "change who has access to this bucket",
+};
+
+export async function plainRefusal(rights: Rights, need: Need, cause: unknown): Promise<QdfsError> {
+  const instead = await alternative(rights, need);
+  const advice = instead === undefined ? "Ask" : `You can ${instead}, or ask`;
+  // The missing permission may be one that the request only implies, such as that for tags.
+  const permission = /(s3:\w+) here\.$/.exec(messageOf(cause))?.[1];
+  const message = `You may not ${activityOf(need)}. ${advice} an administrator for access${permission ? ` (${permission})` : ""}.`;
+  return Object.assign(new QdfsError("ACCESS_DENIED", message), { cause });
+}
+
+function activityOf({ action, bucket, key, version }: Need): string {
+  if (bucket === "") return "use files outside the buckets";
+  if (version) return isRead(action) ? "download or restore this version" : "delete this version permanently";
+  return ACTIVITIES[action] ?? `${isRead(action) ? "see" : "change"} this setting of the ${key === "" ? "bucket" : "file"}`;
+}
+
+/** Names only what the authorizer allows, and tells nothing about what is stored. */
+async function alternative(rights: Rights, need: Need): Promise<string | undefined> {
+  const { action, bucket, key, isCreation } = need;
+  if (bucket === "" || (action !== "PutObject" && action !== "ListBucket")) return undefined;
+  if (action === "PutObject" && !isCreation && (await rights.allows({ ...need, isCreation: true })))
+    return "store it under a new name";
+  const name = /[^/]*\/?$/.exec(key)?.[0];
+  const allowed: string[] = [];
+  for (const folder of (await foldersInPolicies(rights, bucket)).slice(0, TRIED_MAX)) {
+    const prefix = folder.slice(bucket.length + 2);
+    const there = action === "PutObject" ? { key: prefix + name } : { listing: { prefix, delimiter: "/" } };
+    if (await rights.allows({ ...need, ...there })) allowed.push(JSON.stringify(folder.slice(1, -1)));
+  }
+  if (allowed.length === 0) return undefined;
+  return `${action === "PutObject" ? "store it in" : "open"} ${allowed.slice(0, NAMED_MAX).join(" or ")}`;
+}
