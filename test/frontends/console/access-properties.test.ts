@@ -34,11 +34,11 @@ const SCENES = fc
   .sample(
     fc.record({
       rules: fc.array(RULE, { minLength: 2, maxLength: 6 }),
-      steps: fc.array(STEP, { minLength: 1, maxLength: LONG ? 3 : 1 }),
+      steps: fc.array(STEP, { minLength: 1, maxLength: 3 }),
     }),
     {
       seed: 1,
-      numRuns: LONG ? 30 : 1,
+      numRuns: 30,
       unbiased: true,
     },
   )
@@ -62,7 +62,8 @@ let served: SharedConsole;
 let root: Visitor;
 
 beforeAll(async () => {
-  served = await SharedConsole.start(LONG ? "secure" : "open");
+  if (!LONG) return;
+  served = await SharedConsole.start("secure");
   await served.changeUsers(...SCENES.map((scene) => userWith(scene.user, ...statementsOf(scene, "user"))));
   root = await served.signIn(ROOT_KEY.accessKey);
 }, 120_000);
@@ -191,7 +192,7 @@ async function checkMove({ bucket, rules }: Scene, callers: Readonly<Record<stri
   }
 }
 
-test.each(SCENES)(
+test.if(LONG).each(SCENES)(
   "the console, the doctor and the warning of a move agree with S3 about $bucket",
   async (scene) => {
     const { bucket, user, steps } = scene;

@@ -1,7 +1,10 @@
 /** The web console's API calls that say who can reach a folder, and how a move would change that. */
+
 import * as v from "valibot";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { sleep } from "../../../core/base/concurrency/sleep.ts";
+import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { checkedName, isMarker, markerOf } from "../../../core/base/register-name.ts";
+import { hasFeature } from "../../../core/cluster/levels/features.ts";
 import { audienceOf } from "../../iam/bucket-access.ts";
 import { describeMove, type Move, publicAudience, UNCHECKED_USERS, whoCanReach } from "../../iam/reach/audience.ts";
 import { unlessDenied } from "../../iam/reach/public.ts";
@@ -9,6 +12,7 @@ import { BATCH_MAX } from "../models/file-model.ts";
 import type { MoveAccess, ReachRow } from "../models/grant-model.ts";
 import { jsonIn } from "../requests/batch.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
+import { asConsoleError } from "../requests/failures.ts";
 import { onCreation, onFolder, onObject } from "../requests/needs.ts";
 
 const Path = v.pipe(v.string(), v.startsWith("/"));
@@ -43,17 +47,26 @@ export async function possibleMoves({ body, rights }: UncheckedRequest): Promise
   );
 }
 
-export async function moveAccess(
+/** A check that fails says so, and leaves the decision to the person. A move needs fewer servers and rights than its check. */
+export async function moveAccess(request: ConsoleRequest, moves: readonly Move[]): Promise<readonly MoveAccess[]> {
+  const found = await checkedMoves(request, moves).catch((error: unknown) => ignoreFailure(asConsoleError(error)));
+  const sentences = ["Access could not be checked. It may differ between the old name and the new one."];
+  return found ?? moves.map(({ from }) => ({ from, sentences, isUncertain: true }));
+}
+
+async function checkedMoves(
   { client, runtime, rights, signal }: ConsoleRequest,
   moves: readonly Move[],
 ): Promise<readonly MoveAccess[]> {
   const all = await unlessDenied(audienceOf(client, runtime));
+  const unchecked = all === undefined && hasFeature(client.map, "users") ? [UNCHECKED_USERS] : [];
   const found: MoveAccess[] = [];
   for (const move of moves) {
+    await sleep(runtime.timers, 0); // lets a gateway in this process answer
     if (signal.aborted) break;
     const audience = all ?? (await publicAudience(client, runtime, move));
     const sentences = await describeMove(audience, move, rights.isManager ? undefined : rights.user);
-    found.push({ from: move.from, sentences: all ? sentences : [...sentences, UNCHECKED_USERS] });
+    found.push({ from: move.from, sentences: [...sentences, ...unchecked], isUncertain: sentences.length === 0 });
   }
   return found.filter(({ sentences }) => sentences.length > 0);
 }

@@ -69,4 +69,6 @@ export interface SavedGrant {
 export interface MoveAccess {
   readonly from: string;
   readonly sentences: readonly string[];
+  /** No change is known, but the check was incomplete. */
+  readonly isUncertain: boolean;
 }

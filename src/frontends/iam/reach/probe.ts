@@ -95,7 +95,12 @@ export class Probe {
   }
 
   async #extentOf(ability: Ability, key: string, listings: readonly Listing[] = [{ prefix: "" }]): Promise<Extent> {
+    const { publicRead, publicGrants } = this.#audited.settings;
     const [main] = ACTIONS_OF[ability];
+    const hasRole = this.#caller !== undefined && this.#caller.kind !== "user";
+    const mayBeOpen = isRead(main) && (publicRead || publicGrants?.byObjects || publicGrants?.isListed);
+    // Most users have nothing to do with most folders, so this saves most of the questions.
+    if (!hasRole && !mayBeOpen && this.statementsAbout(ability, key).length === 0) return "none";
     for (const listing of listings) if (await this.#allows(main, key, listing, true)) return "all";
     for (const action of ACTIONS_OF[ability])
       for (const listing of listings) if (await this.#allows(action, key, listing, false)) return "some";
@@ -116,9 +121,6 @@ export class Probe {
 
   async #allows(action: Action, key: string, { prefix, delimiter }: Listing, isWorstCase: boolean): Promise<boolean> {
     const { bucket, owners, nowMs } = this.#audited;
-    const isKey = this.#caller !== undefined && this.#caller.kind !== "user";
-    // Only a role or a statement can allow a change. Skipping the others saves most of the questions.
-    if (!isKey && !isRead(action) && !this.statements.some(({ actions }) => actions.has(action))) return false;
     const need = { action, bucket, key: isOfObjects(action) ? key : "" };
     const context = { ...hypotheticalContext(this.#caller, nowMs), isWorstCase, knownKeys: ["s3:prefix", "s3:delimiter"] };
     // The authorizer reads only the headers of a version.

@@ -32,7 +32,7 @@ export function MoveQuestion({ action, changes, ...handlers }: MoveQuestionProps
   }
   return (
     <Confirmation
-      title="This changes who has access"
+      title={`This ${changes.every(({ isUncertain }) => isUncertain) ? "may change" : "changes"} who has access`}
       action={`${action} anyway`}
       undo="You can move the files back, but you cannot take back what has been downloaded."
       {...handlers}
