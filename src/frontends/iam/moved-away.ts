@@ -20,6 +20,8 @@ const LATER_VERSIONS_MAX = 100;
 /** How many moves in a row are followed. */
 const MOVES_MAX = 100;
 
+export const MOVED_AWAY = "This file was moved to a place that you may not read. An administrator can restore it.";
+
 interface Place {
   readonly path: Path;
   readonly version: FileVersion;
@@ -29,8 +31,7 @@ interface Place {
 
 /** The refusal does not name the new place, which the caller may not know. @throws S3Error AccessDenied */
 export async function refuseMovedAway(authorizer: Authorizer, target: Target, version: number): Promise<void> {
-  if (await isMovedOutOfReach(authorizer, target, version))
-    throw new S3Error("AccessDenied", "This file was moved, and you may not read it there. An administrator can restore it.");
+  if (await isMovedOutOfReach(authorizer, target, version)) throw new S3Error("AccessDenied", MOVED_AWAY);
 }
 
 export async function isMovedOutOfReach(authorizer: Authorizer, target: Target, version: number): Promise<boolean> {

@@ -4,14 +4,14 @@
  */
 
 import type { FileVersion } from "../../../client/types.ts";
-import { codeOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Clock } from "../../../core/ports.ts";
 import { idOf, keptVersions, NULL } from "../../buckets/versions.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import { type Arrival, type CallerContext, contextFor } from "../../iam/condition-values.ts";
 import { isManager, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
-import { refuseMovedAway } from "../../iam/moved-away.ts";
+import { MOVED_AWAY, refuseMovedAway } from "../../iam/moved-away.ts";
 import { permissionFor, type RequiredPermission } from "../../iam/needs.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import { isRead } from "../../iam/policy/actions.ts";
@@ -85,7 +85,7 @@ export class SignedInUser implements Principal {
     const caller = await this.#parts.current();
     const permit = (need: Need): Promise<Granted> =>
       this.#permit(caller, need).catch(async (error: unknown) => {
-        throw isDenial(error) ? await plainRefusal(this.rights, need, error) : error;
+        throw isDenial(error) && messageOf(error) !== MOVED_AWAY ? await plainRefusal(this.rights, need, error) : error;
       });
     const granted: [Granted, ...Granted[]] = [await permit(first)];
     for (const need of others) granted.push(await permit(need));
