@@ -18,6 +18,7 @@ import { lapsedPolicies } from "../../iam/policy/authors.ts";
 import { publicWrites } from "../../iam/reach/public.ts";
 import { storedPolicyWarnings } from "../../iam/stored-policy-warnings.ts";
 import { usersProblem } from "../../iam/users/account.ts";
+import { inheritsWebhookFormat } from "../../s3/webhooks/formats.ts";
 import { webhookRefusals } from "../../s3/webhooks/refusals.ts";
 
 /** Undefined during an outage, when listing the buckets would only wait for a timeout. */
@@ -41,6 +42,7 @@ export async function examineSettings(
     withLeftOut: await bucketsWithLeftOut(client, runtime),
     movedWithAcls: await movedWithAcls(client, runtime),
     usersProblem: await usersProblem(client, runtime),
+    inheritsWebhookFormat: await inheritsWebhookFormat(client),
     refusals: await webhookRefusals(client, runtime),
   };
 }

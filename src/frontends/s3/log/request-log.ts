@@ -17,6 +17,7 @@ const NOT_CHANGES: ReadonlySet<string> = new Set([
   "CreateMultipartUpload",
   "PUT part",
   "POST zip",
+  "POST move-access",
   "POST sign-out",
 ]);
 /** Refusals of credentials whose status is 400. */
