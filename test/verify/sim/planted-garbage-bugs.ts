@@ -14,7 +14,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_032,
+    seed: 50_008,
   },
   {
     name: "erased-without-a-floor",
@@ -81,7 +81,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 3,
+    seed: 6,
   },
   {
     name: "bytes-deleted-with-one-of-two-owners",

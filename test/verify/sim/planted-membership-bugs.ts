@@ -37,7 +37,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow",
-    seed: 50_043,
+    seed: 50_173,
   },
   {
     name: "chunks-left-behind",

@@ -45,7 +45,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_047,
+    seed: 50_158,
   },
   {
     name: "old-ballots-decide-reads",

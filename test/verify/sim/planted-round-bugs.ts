@@ -16,7 +16,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_116,
+    seed: 50_118,
   },
   {
     name: "folded-base-unchecked",
@@ -29,7 +29,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_132,
+    seed: 50_118,
   },
   {
     name: "folded-on-unchosen",
@@ -96,6 +96,6 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_027,
+    seed: 50_047,
   },
 ];
