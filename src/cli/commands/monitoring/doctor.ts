@@ -184,7 +184,11 @@ function formatDiagnosis(
     "",
     table(rows, SERVER_COLUMNS),
     ...hostLines(hosts),
-    ...(backup === undefined ? [] : ["", ...formatBackups(observations), `${backup.words}   # ${backup.make}`]),
+    ...(backup === undefined ? [] : ["", ...formatBackups(observations)]),
+    // A store with a full backup needs none of the SuperNode's state.
+    ...(backup === undefined || (backup.ageMs === null && observations.backups?.length)
+      ? []
+      : [`${backup.words}   # ${backup.make}`]),
   ];
   return fitProse(lines.join("\n"));
 }

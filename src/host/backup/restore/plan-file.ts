@@ -1,12 +1,13 @@
 /** Decides which saved versions of one file are written, given the versions that the store has. Pure. */
+
 import { isDeepStrictEqual } from "node:util";
-import type { FileVersion } from "../../../client/types.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { type BucketSettings, rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import { expiresAtMs, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../../core/cluster/retention/lifecycle.ts";
 import { unlocked } from "../../../core/cluster/retention/locks.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
+import { Kind, type Version } from "../../../core/wire/messages.ts";
 import { NULL, ownId, statusOf, storedId } from "../../../frontends/buckets/versions.ts";
 import { etagOf, originIn, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
 import type { Line, SavedVersion } from "../format/records.ts";
@@ -29,7 +30,7 @@ export interface FilePlan {
 /** `stored` are all versions in the store, newest first, and `settings` are those of their bucket. */
 export function planFile(
   { path, versions }: Line,
-  stored: readonly FileVersion[],
+  stored: readonly Version[],
   settings: BucketSettings,
   overwrite: boolean,
 ): FilePlan {
@@ -66,7 +67,7 @@ function historySteps(versions: readonly SavedVersion[], { versioned, keep }: Bu
 }
 
 /** What an interrupted restore has left, if nobody has written the file since. Delete markers have no origin, and are counted. */
-function remainingSteps(history: readonly Step[], stored: readonly FileVersion[]): readonly Step[] {
+function remainingSteps(history: readonly Step[], stored: readonly Version[]): readonly Step[] {
   const content = stored.find(({ tombstone }) => !tombstone);
   const markers = (content === undefined ? stored : stored.slice(0, stored.indexOf(content))).toReversed();
   const origin = content && originIn(content.headers)?.versionId;
@@ -76,17 +77,18 @@ function remainingSteps(history: readonly Step[], stored: readonly FileVersion[]
   return areRestored ? history.slice(next + markers.length) : [];
 }
 
-function isSameContent(stored: FileVersion, saved: SavedVersion): boolean {
+function isSameContent(stored: Version, saved: SavedVersion): boolean {
   if (stored.tombstone || stored.sizeBytes !== saved.sizeBytes) return false;
   return stored.checksum !== "" && saved.checksum !== "" ? stored.checksum === saved.checksum : etagOf(stored) === etagOf(saved);
 }
 
 /** Times and locks are not compared: a file is not written again because it was touched, or because its lock was extended. */
-function isSame(stored: FileVersion, saved: SavedVersion): boolean {
-  const attributesOf = ({ contentType, metadata, mode, owner, headers }: FileVersion | SavedVersion) => {
+function isSame(stored: Version, saved: SavedVersion): boolean {
+  const attributesOf = ({ contentType, metadata, mode, owner, headers }: Version | SavedVersion) => {
     const shown = Object.entries(unlocked(headers)).filter(([name]) => !/^(?:etag$|x-qdfs-|x-amz-checksum-)/.test(name));
     return [contentType, new Map(Object.entries(metadata)), mode, owner?.uid, owner?.gid, new Map(shown)];
   };
+  if ((stored.kind === Kind.LINK) !== (saved.kind === "link")) return false;
   return isSameContent(stored, saved) && isDeepStrictEqual(attributesOf(stored), attributesOf(saved));
 }
 

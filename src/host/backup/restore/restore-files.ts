@@ -1,7 +1,6 @@
 /** Writes saved files into a store, many at a time. Every write is conditional, so no other writer loses anything. */
 import type { Client } from "../../../client/client.ts";
 import type { VersionId } from "../../../client/objects.ts";
-import type { FileVersion } from "../../../client/types.ts";
 import { textBytes } from "../../../core/base/bytes.ts";
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { backoff, retry } from "../../../core/base/concurrency/retry.ts";
@@ -13,6 +12,7 @@ import { type BucketSettings, defaultSettings, rulesInForce } from "../../../cor
 import { unlocked } from "../../../core/cluster/retention/locks.ts";
 import { HEADERS_BYTES_MAX, KIB, MIB } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import type { Version } from "../../../core/wire/messages.ts";
 import { ownId, storedId, storedVersions } from "../../../frontends/buckets/versions.ts";
 import { EARLIER_ORIGINS, etagOf, originHeaders, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
 import type { Line, ListReference, SavedVersion } from "../format/records.ts";
@@ -132,7 +132,7 @@ export class FileRestore {
     return this.#counts;
   }
 
-  #stored(path: Path): Promise<readonly FileVersion[]> {
+  #stored(path: Path): Promise<readonly Version[]> {
     return Array.fromAsync(storedVersions(this.#job, path));
   }
 
@@ -140,11 +140,11 @@ export class FileRestore {
     return this.#job.buckets.get(bucketIn(path)) ?? NO_SETTINGS;
   }
 
-  #plan(line: Line, path: Path, stored: readonly FileVersion[]): FilePlan {
+  #plan(line: Line, path: Path, stored: readonly Version[]): FilePlan {
     return planFile(line, stored, this.#settings(path), this.#job.overwrite);
   }
 
-  async #restore(line: Line, path: Path, stored: readonly FileVersion[]): Promise<void> {
+  async #restore(line: Line, path: Path, stored: readonly Version[]): Promise<void> {
     const { events, dryRun } = this.#job;
     const { steps, differs, skippedVersions } = this.#plan(line, path, stored);
     const counts = this.#counts;
@@ -196,7 +196,7 @@ export class FileRestore {
 }
 
 /** The ETag is always stored, because otherwise it would follow the version's new number. The origin keeps the old ID valid. */
-function headersOf(version: SavedVersion, { objectLock }: BucketSettings): FileVersion["headers"] {
+function headersOf(version: SavedVersion, { objectLock }: BucketSettings): Version["headers"] {
   const { [EARLIER_ORIGINS]: _, ...saved } = objectLock === undefined ? unlocked(version.headers) : version.headers;
   const headers = { ...saved, etag: etagOf(version) };
   const origin = { versionId: ownId(version), modifiedAt: new Date(version.writtenAtMs).toISOString() };

@@ -14,6 +14,8 @@ interface StoredList {
 }
 
 export class EarlierLines {
+  /** Whether a damaged or missing list was skipped. */
+  hasGap = false;
   readonly #backup: Backup;
   readonly #lists: StoredList[];
   readonly #warn: (text: string) => void;
@@ -71,6 +73,7 @@ export class EarlierLines {
       return list && (await this.#backup.readText(list.name, list.sha256));
     } catch (error) {
       if (codeOf(error) !== "CORRUPT") throw error;
+      this.hasGap = true;
       this.#warn(`${messageOf(error)}, so its files are saved again`);
       return Buffer.alloc(0);
     }

@@ -173,7 +173,10 @@ async function writeFiles(
     ...lists.totals,
     problemCount,
     problems,
-    pins: previous === undefined ? [] : await pinsAfter(options, previous, merge.losses.describe()),
+    pins:
+      previous === undefined
+        ? []
+        : await pinsAfter(options, previous, { loss: merge.losses.describe(), hasGap: earlier.previous.hasGap }),
     lists: lists.references,
     packs: Array.from(lists.usedBytes, ([id, usedBytes]) => ({ id, sizeBytes: sizeOf(id), usedBytes })),
     settings,
@@ -196,12 +199,21 @@ async function reportLeftOut({ client, runtime, onProblem }: SaveOptions, bucket
   }
 }
 
-async function pinsAfter({ client, accepts }: SaveOptions, previous: Generation, loss: string | undefined): Promise<Pin[]> {
+async function pinsAfter(
+  { client, backup, accepts }: SaveOptions,
+  previous: Generation,
+  { loss, hasGap }: { loss: string | undefined; hasGap: boolean },
+): Promise<Pin[]> {
   const isUnconfirmed = (await client.status()).raised.some(({ alarm }) => alarm.kind === "restored");
   const isOfRestore = ({ why }: Pin): boolean => why === UNCONFIRMED_RESTORE;
   const pins = previous.pins.filter((pin) => (isOfRestore(pin) ? isUnconfirmed : !accepts));
   if (isUnconfirmed && !pins.some(isOfRestore)) pins.push({ generation: previous.name, why: UNCONFIRMED_RESTORE });
   if (loss !== undefined && !accepts) pins.push({ generation: previous.name, why: loss });
+  if (hasGap && !accepts) {
+    const generation = (await backup.generationNames()).findLast((name) => name < previous.name);
+    if (generation !== undefined)
+      pins.push({ generation, why: "the next one has a damaged list, so a loss of files could not be ruled out" });
+  }
   return pins;
 }
 

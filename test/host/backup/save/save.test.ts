@@ -233,3 +233,13 @@ test("a store whose buckets never stop changing is still saved, with the latest 
   expect((await site.save()).generation.settings.buckets).toHaveLength(3);
   expect(site.warnings).toEqual([expect.stringContaining('"bucket-3"')]);
 });
+
+test("a damaged list does not hide that a bucket was emptied", async () => {
+  const site = await openSite();
+  await site.put("/b/lost", "x");
+  const { generation: intact } = await site.save();
+  const { generation: damaged } = await site.save();
+  site.target.files.delete(damaged.lists[0].name);
+  await site.until(site.client.remove("/b/lost"));
+  expect((await site.save()).generation.pins).toMatchObject([{ generation: intact.name }]);
+});
