@@ -10,7 +10,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isKept, type Periods } from "../../core/cluster/retention/versioning.ts";
 import { CLOCK_AGREEMENT_MS } from "../../core/limits.ts";
-import type { TimeSpan } from "../../core/wire/messages.ts";
+import type { TimeSpan, Version } from "../../core/wire/messages.ts";
 
 export const NULL = "null";
 
@@ -68,11 +68,7 @@ export interface WithClient {
 }
 
 /** The stored versions, newest first, with deletions. */
-export async function keptVersions(
-  { client }: WithClient,
-  path: Path,
-  options: VersionsOptions,
-): Promise<readonly FileVersion[]> {
+export async function keptVersions({ client }: WithClient, path: Path, options: VersionsOptions): Promise<readonly Version[]> {
   try {
     return await client.versions(path, options);
   } catch (error) {
@@ -114,7 +110,7 @@ export async function lastContent(store: WithClient, path: Path): Promise<FileVe
 }
 
 /** All stored versions, newest first, with deletions. `below`: only those with a lower number. */
-export async function* storedVersions(store: WithClient, path: Path, below?: number): AsyncGenerator<FileVersion, undefined> {
+export async function* storedVersions(store: WithClient, path: Path, below?: number): AsyncGenerator<Version, undefined> {
   let from = below;
   for (let limit = PAGE_MIN; ; limit = Math.min(10 * limit, PAGE_MAX)) {
     const page = await keptVersions(store, path, { below: from, limit });
