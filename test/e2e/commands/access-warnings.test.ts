@@ -6,7 +6,7 @@ import { LONG } from "../../support/long.ts";
 import { builtBinary } from "../harness.ts";
 
 test.if(LONG)(
-  "mv and bucket set warn of what needs no key",
+  "mv, bucket set and doctor warn of what needs no key",
   async () => {
     const binary = builtBinary();
     await using served = await SharedConsole.start("open");
@@ -36,6 +36,10 @@ test.if(LONG)(
     const { warning } = JSON.parse((await run("mv", "--json", "/team/media/b", "/team/press/")).stderr);
     expect(warning).toMatchObject({ to: "/team/press/b", access: ["Anybody without a key will be able to read what is moved."] });
     expect(await run("bucket", "set", "team", "--public", "read")).toMatchObject(warns("anybody can still write"));
+    expect(await run("doctor")).toMatchObject({
+      exit: Exit.VIOLATION,
+      stdout: expect.stringContaining("team is publicly writable"),
+    });
   },
   300_000,
 );

@@ -1,12 +1,11 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { withOldNames } from "../../../client/old-names.ts";
-import { codeOf, Exit, ignoreFailure } from "../../../core/base/errors.ts";
+import { codeOf, Exit } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { fitProse } from "../../../core/base/terminal.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../../core/base/units.ts";
-import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { type BackupAge, backupAge } from "../../../core/doctor/backup.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
@@ -15,8 +14,6 @@ import { headline } from "../../../core/doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../../core/doctor/health-rows.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { formatBackups } from "../../../core/doctor/store-backups.ts";
-import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
-import type { Runtime } from "../../../core/ports.ts";
 import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../../core/views/servers.ts";
 import { formatSuperNodes, superNodeRows } from "../../../core/views/supernodes.ts";
@@ -119,39 +116,11 @@ async function examineBuckets(client: Client, observations: Observations): Promi
     mirrorsIfAny(client, observations.status),
     readBackups(client, observations.wallMs),
   ]);
-  if (answering(observations).size < observations.nodes.size) return { mirrors, backups };
-  const [{ lapsedPolicies }, { usersProblem }, { webhookRefusals }, { realRuntime }] = await Promise.all([
-    import("../../../frontends/iam/policy/authors.ts"),
-    import("../../../frontends/iam/users/account.ts"),
-    import("../../../frontends/s3/webhooks/refusals.ts"),
+  const [{ examineSettings }, { realRuntime }] = await Promise.all([
+    import("../../../frontends/console/cluster/examine-settings.ts"),
     import("../../../adapters/runtime/runtime.ts"),
   ]);
-  const runtime = realRuntime("quiet");
-  return {
-    mirrors,
-    backups,
-    purgeableBytes: mayNeedAutoPurge(observations)
-      ? await (await import("../../../frontends/buckets/purgeable.ts")).purgeableBytes(client, runtime)
-      : undefined,
-    publicAcls: await (await import("../../../frontends/buckets/public-acls.ts")).publicAcls(client, runtime),
-    endedAllows: await (await import("../../../frontends/iam/ended-allows.ts")).endedAllows(client, runtime),
-    lapsedPolicies: await lapsedPolicies(client, runtime),
-    invalidBuckets: await (await import("../../../frontends/buckets/invalid-buckets.ts")).invalidBuckets(client, runtime),
-    keeping: await (await import("../../../frontends/buckets/keeping.ts")).keepingBuckets(client, runtime),
-    partialQuotas: await (await import("../../../frontends/buckets/partial-quotas.ts")).partialQuotas(client, runtime),
-    policyWarnings: await (await import("../../../frontends/iam/stored-policy-warnings.ts")).storedPolicyWarnings(
-      client,
-      runtime,
-    ),
-    withPausedRules: await (await import("../../../host/backup/settings/paused-rules.ts")).bucketsWithPausedRules(
-      client,
-      runtime,
-    ),
-    withLeftOut: await bucketsWithLeftOut(client, runtime),
-    movedWithAcls: await (await import("../../../frontends/buckets/minio-acls.ts")).movedWithAcls(client, runtime),
-    usersProblem: await usersProblem(client, runtime),
-    refusals: await webhookRefusals(client, runtime),
-  };
+  return { mirrors, backups, ...(await examineSettings(client, realRuntime("quiet"), observations)) };
 }
 
 /** Adds `-c NAME` to the suggested commands, which would otherwise change the default cluster. Server commands take addresses. */
@@ -207,11 +176,4 @@ function findingLines({ severity, what, count, examples, fix }: DoctorFinding): 
     ...more,
     ...fix.map((command) => `   > ${command}`),
   ];
-}
-
-/** Returns undefined if the buckets cannot be listed. */
-async function bucketsWithLeftOut(client: Client, runtime: Runtime): Promise<readonly string[] | undefined> {
-  const { Buckets } = await import("../../../frontends/buckets/buckets.ts");
-  const buckets = await new Buckets(client, runtime).list().catch((error: unknown) => ignoreFailure(asQdfsError(error)));
-  return buckets?.filter(({ leftOut }) => leftOut === "pending").map(({ name }) => name);
 }

@@ -42,5 +42,3 @@ export async function activateRules(
   const since = await presentPosition(client, `/${name}`);
   await new Buckets(client, runtime).changeEverywhere(name, (before) => activated(before, since), by);
 }
-
-export { bucketsWithPausedRules } from "../../../frontends/buckets/paused-rules.ts";
