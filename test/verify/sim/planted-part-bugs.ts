@@ -2,6 +2,7 @@
 
 import type { PartBug } from "./planted-bug.ts";
 import { CACHE_PART_BUGS } from "./planted-cache-bugs.ts";
+import { CLAIM_PART_BUGS } from "./planted-claim-bugs.ts";
 import { CLOCK_PART_BUGS } from "./planted-clock-bugs.ts";
 import { COPY_PART_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_PART_BUGS } from "./planted-direct-bugs.ts";
@@ -572,6 +573,7 @@ export const PART_BUGS: readonly PartBug[] = [
   },
   ...LISTING_BUGS,
   ...USER_PART_BUGS,
+  ...CLAIM_PART_BUGS,
   ...CACHE_PART_BUGS,
   ...LOCK_PART_BUGS,
   ...PAST_PART_BUGS,

@@ -1,7 +1,7 @@
 /** Finds the folders that the policies of a user mention. The authorizer decides what the user may do in each. */
 import { markerOf } from "../../../core/base/register-name.ts";
-import { type Statement, writtenConditions } from "../../iam/policy/parse.ts";
-import { fixedBeginning, parsePattern } from "../../iam/policy/pattern.ts";
+import type { Statement } from "../../iam/policy/parse.ts";
+import { fixedBeginning } from "../../iam/policy/pattern.ts";
 import type { Rights } from "./call.ts";
 
 /** The markers of the folders, in sorted order. */
@@ -10,10 +10,10 @@ export async function foldersInPolicies(rights: Rights, bucket: string): Promise
   return [...new Set(prefixes.map((prefix) => markerOf(`/${bucket}/${prefix}`)))].sort();
 }
 
-function prefixesIn({ source, resources, dialect }: Statement, bucket: string, user: string | undefined): readonly string[] {
-  const listed = writtenConditions(source)
-    .flatMap(({ key, operator, values }) => (key.toLowerCase() === "s3:prefix" && operator.includes("String") ? values : []))
-    .map((value) => fixedBeginning(parsePattern(value, { hasWildcards: true, hasVariables: dialect.hasVariables }), user));
+function prefixesIn({ conditions, resources }: Statement, bucket: string, user: string | undefined): readonly string[] {
+  const listed = conditions
+    .flatMap(({ key, patterns = [] }) => (key === "s3:prefix" ? patterns : []))
+    .map((pattern) => fixedBeginning(pattern, user));
   const objects = resources.map((pattern) => fixedBeginning(pattern, user)).filter((name) => name.startsWith(`${bucket}/`));
   return [...listed, ...objects.map((name) => name.slice(bucket.length + 1, name.lastIndexOf("/") + 1))];
 }

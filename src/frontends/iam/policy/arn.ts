@@ -1,5 +1,5 @@
 /** Amazon Resource Names (ARNs) of callers. Pure. */
-import { matches, parsePattern } from "./pattern.ts";
+import { matches, parsePattern, type Variables } from "./pattern.ts";
 
 /** The account to which every key and every bucket belongs. */
 export const ACCOUNT = "qdfs";
@@ -14,9 +14,9 @@ export function inOwnAccount(arn: string): string {
 }
 
 /** As in IAM, each of the six fields is compared separately, so a wildcard does not cross them. Undefined: it is not an ARN. */
-export function arnMatcher(text: string, hasVariables: boolean): ((arn: string, userName?: string) => boolean) | undefined {
+export function arnMatcher(text: string, variables: Variables): ((arn: string, userName?: string) => boolean) | undefined {
   if (text === "*") return () => true;
-  const patterns = fieldsOf(text)?.map((field) => parsePattern(field, { hasWildcards: true, hasVariables }));
+  const patterns = fieldsOf(text)?.map((field) => parsePattern(field, { ...variables, hasWildcards: true }));
   if (patterns === undefined) return undefined;
   return (arn, userName) => fieldsOf(arn)?.every((field, at) => matches(patterns[at] ?? [], field, userName)) ?? false;
 }

@@ -4,8 +4,9 @@ import { isIP } from "node:net";
 import { parseAddressRange } from "../../../core/base/address-range.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { arnMatcher, inOwnAccount } from "./arn.ts";
+import { claimNamedBy } from "./claims.ts";
 import { isConditionKey } from "./condition-keys.ts";
-import { isFixed, matches, type Pattern, parsePattern } from "./pattern.ts";
+import { CLAIMS_ARE_FOR_USERS, isFixed, matches, type Pattern, parsePattern, type Variables } from "./pattern.ts";
 
 export interface Condition {
   /** In lower case. */
@@ -32,14 +33,12 @@ const ORDERS: Readonly<Record<string, (difference: number) => boolean>> = {
 };
 
 /** @throws BucketError MalformedPolicy */
-export function parseCondition(
-  operator: string,
-  spelledKey: string,
-  wanted: readonly string[],
-  hasVariables: boolean,
-): Condition {
+export function parseCondition(operator: string, spelledKey: string, wanted: readonly string[], variables: Variables): Condition {
   const key = spelledKey.toLowerCase();
-  if (!isConditionKey(key)) throw malformed(`The condition key ${spelledKey} is not supported.`);
+  const isClaim = claimNamedBy(key) !== undefined;
+  if (isClaim && variables.claims === undefined)
+    throw malformed(`The condition key ${spelledKey} is not supported. ${CLAIMS_ARE_FOR_USERS}`);
+  if (!isClaim && !isConditionKey(key)) throw malformed(`The condition key ${spelledKey} is not supported.`);
   const [, set, kind, not, relation = "", ifExists] = OPERATOR.exec(operator) ?? [];
   if (operator === "Null") {
     const answers = wanted.map((text) => parseBoolean(text) === "true");
@@ -47,7 +46,7 @@ export function parseCondition(
   }
   const isNegated = not !== undefined;
   const comparisons = wanted.map((text) => {
-    const comparison = comparisonOf(kind, relation, key === "aws:principalarn" ? inOwnAccount(text) : text, hasVariables);
+    const comparison = comparisonOf(kind, relation, key === "aws:principalarn" ? inOwnAccount(text) : text, variables);
     const mayBeNegated = kind !== "Bool" && !/^(?:Less|Greater)/.test(relation);
     if (comparison === undefined || (isNegated && !mayBeNegated)) throw malformed(`The operator ${operator} is not supported.`);
     return comparison;
@@ -60,22 +59,23 @@ export function parseCondition(
   };
   const isStrict = !isNegated && ifExists === undefined && set !== "ForAllValues";
   const patterns =
-    kind === "String" ? wanted.map((text) => parsePattern(text, { hasWildcards: relation === "Like", hasVariables })) : [];
+    kind === "String" ? wanted.map((text) => parsePattern(text, { ...variables, hasWildcards: relation === "Like" })) : [];
   return { key, holds, patterns, isNarrow: isStrict && wanted.every((text) => namesFew(key, relation, text)) };
 }
 
 /** Undefined: there is no such operator. */
-function comparisonOf(kind: string | undefined, relation: string, text: string, hasVariables: boolean): Comparison | undefined {
+function comparisonOf(kind: string | undefined, relation: string, text: string, variables: Variables): Comparison | undefined {
   if (kind === "String" && (relation === "Equals" || relation === "Like")) {
-    const pattern = parsePattern(text, { hasWildcards: relation === "Like", hasVariables });
+    const pattern = parsePattern(text, { ...variables, hasWildcards: relation === "Like" });
     return (value, userName) => matches(pattern, value, userName);
   }
   if (kind === "String" && relation === "EqualsIgnoreCase") {
-    const pattern = parsePattern(text.toLowerCase(), { hasWildcards: false, hasVariables });
+    const parts = parsePattern(text, { ...variables, hasWildcards: false });
+    const pattern = parts.map((part) => (typeof part === "string" ? part.toLowerCase() : part));
     return (value, userName) => matches(pattern, value.toLowerCase(), userName?.toLowerCase());
   }
   if (kind === "Arn" && (relation === "Equals" || relation === "Like")) {
-    const matcher = arnMatcher(text, hasVariables);
+    const matcher = arnMatcher(text, variables);
     if (matcher === undefined) throw malformed(`${text} is not an ARN such as arn:aws:iam::qdfs:user/anna.`);
     return matcher;
   }

@@ -13,10 +13,11 @@ import {
   type UserAction,
 } from "./actions.ts";
 import { ACCOUNT } from "./arn.ts";
+import { entriesInForce, NEVER, remainingCondition } from "./claim-binding.ts";
 import { EXISTING_TAG } from "./condition-keys.ts";
 import type { Condition } from "./conditions.ts";
 import { matches, type Pattern, parsePattern } from "./pattern.ts";
-import { type Dialect, normalizedResource, strictCondition, type WrittenCondition } from "./spellings.ts";
+import { type Dialect, normalizedResource, type WrittenCondition } from "./spellings.ts";
 
 /** The size of a bucket's policy, as in S3. */
 export const POLICY_BYTES_MAX = 20 * 1024;
@@ -40,6 +41,8 @@ export interface Statement {
   /** In MinIO's dialect, `BUCKET/*` also matches the bucket. decide.ts says for which actions. */
   readonly dialect: Dialect;
   readonly conditions: readonly Condition[];
+  /** The claims that the source uses. `resources` and `conditions` are those for the claims of `dialect`. */
+  readonly usedClaims?: readonly string[];
   /** The statement as it was written in the policy. */
   readonly source: StatementSource;
 }
@@ -158,9 +161,7 @@ export function parseStatement(source: StatementSource, bucket: string | undefin
   const resources = listOf(either("Resource", source.Resource, source.NotResource)).filter(isOurs);
   const isNotResource = source.Resource === undefined;
   const isNormalized = bucket === undefined && (source.Effect === "Deny") !== isNotResource;
-  const patterns = resources.map((arn) =>
-    parseResource(isNormalized ? normalizedResource(arn) : arn, bucket, dialect.hasVariables),
-  );
+  const patterns = resources.map((arn) => parseResource(isNormalized ? normalizedResource(arn) : arn, bucket, dialect));
   const canApply = (action: Action) => resources.some((arn) => (isOfObjects(action) ? /[/*?]/.test(arn) : !arn.includes("/")));
   const isChecked = bucket !== undefined && !isNotResource && [...actions].some((action) => !SERVED_LATER.includes(action));
   if (isChecked && ![...actions].some(canApply))
@@ -169,20 +170,23 @@ export function parseStatement(source: StatementSource, bucket: string | undefin
     );
   const isForOthers = bucket === undefined && actions.size === 0;
   const conditions = isForOthers ? [] : conditionsOf(source, dialect);
+  const inForce = conditions.includes(NEVER)
+    ? undefined
+    : entriesInForce(resources, isNotResource, source.Effect === "Deny", dialect);
   return {
     effect: source.Effect,
     ...principalsOf(source, bucket),
     actions: coveringVersions(actions, source),
-    resources: patterns,
-    isNotResource,
+    resources: patterns.filter((_, at) => inForce?.includes(resources[at] ?? "")),
+    isNotResource: isNotResource && inForce !== undefined,
     dialect,
-    conditions,
+    conditions: inForce === undefined ? [NEVER] : conditions,
     source,
   };
 }
 
 export function conditionsOf(source: StatementSource, dialect: Dialect): readonly Condition[] {
-  return writtenConditions(source).map((written) => strictCondition(written, source.Effect === "Deny", dialect));
+  return writtenConditions(source).flatMap((written) => remainingCondition(written, source.Effect === "Deny", dialect) ?? []);
 }
 
 export function writtenConditions({ Condition = {} }: StatementSource): readonly WrittenCondition[] {
@@ -242,13 +246,13 @@ function coveringVersions(actions: ReadonlySet<Action>, { Effect, Action }: Stat
   return new Set([...actions].filter((action) => !excluded.has(action)));
 }
 
-function parseResource(arn: string, bucket: string | undefined, hasVariables: boolean): Pattern {
+function parseResource(arn: string, bucket: string | undefined, dialect: Dialect): Pattern {
   if (arn !== "*" && !arn.startsWith(ARN)) throw malformed(`Policy has invalid resource: ${arn} does not begin with ${ARN}.`);
   const name = arn === "*" ? arn : arn.slice(ARN.length);
   const ofBucket = parsePattern(name.split("/", 1)[0] ?? "", { hasWildcards: true, hasVariables: false });
   if (bucket !== undefined && !matches(ofBucket, bucket))
     throw malformed(`Policy has invalid resource: ${arn} is not in ${bucket}.`);
-  return parsePattern(name, { hasWildcards: true, hasVariables });
+  return parsePattern(name, { ...dialect, hasWildcards: true });
 }
 
 export function either<Value>(name: string, plain: Value | undefined, negated: Value | undefined): Value {

@@ -1,19 +1,31 @@
-/** Texts in policies with the wildcards `*` and `?`, and with variables for the name of the caller. Pure. */
+/** Texts in policies with the wildcards `*` and `?`, and with variables for the name and the claims of the caller. Pure. */
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
+import { type ClaimSource, claimNamedBy, variableValue } from "./claims.ts";
 
 export const [ANY_TEXT, ANY_CHARACTER, USER_NAME] = [0, 1, 2] as const;
 
 /** Texts, wildcards and variables, in order. */
 export type Pattern = readonly (string | typeof ANY_TEXT | typeof ANY_CHARACTER | typeof USER_NAME)[];
 
-export interface Syntax {
-  readonly hasWildcards: boolean;
+export interface Variables {
   /** Whether policy variables are expanded. Policies of version 2008-10-17 have none. */
   readonly hasVariables: boolean;
+  /** Undefined: this kind of policy cannot use claims. */
+  readonly claims?: ClaimSource | undefined;
 }
 
-/** @throws BucketError MalformedPolicy: it has an unknown variable */
-export function parsePattern(text: string, { hasWildcards, hasVariables }: Syntax): Pattern {
+export const NO_VARIABLES: Variables = { hasVariables: false };
+export const CLAIMS_ARE_FOR_USERS = "Claims work only in named policies and in the session policies of their holders.";
+
+export interface Syntax extends Variables {
+  readonly hasWildcards: boolean;
+}
+
+/**
+ * A claim becomes literal text, or a wildcard if it is missing. claim-binding.ts leaves such a pattern out where it would grant.
+ * @throws BucketError MalformedPolicy: it has an unknown variable
+ */
+export function parsePattern(text: string, { hasWildcards, hasVariables, claims }: Syntax): Pattern {
   const parts = text.split(hasVariables ? /(\$\{[^{}]*\}|[*?])/ : /([*?])/).filter((part) => part !== "");
   return parts.map((part) => {
     if (hasWildcards && (part === "*" || part === "?")) return part === "*" ? ANY_TEXT : ANY_CHARACTER;
@@ -21,7 +33,11 @@ export function parsePattern(text: string, { hasWildcards, hasVariables }: Synta
     if (variable === undefined) return part;
     if (/^[*?$]$/.test(variable)) return variable;
     if (/^aws:user(?:name|id)$/i.test(variable)) return USER_NAME;
-    throw new BucketError("MalformedPolicy", `The variable ${part} is not supported. Only aws:username and aws:userid are.`);
+    const claim = claimNamedBy(variable);
+    if (claim !== undefined && claims !== undefined) return variableValue(claims, claim) ?? ANY_TEXT;
+    const known = claims === undefined ? "aws:username and aws:userid" : "aws:username, aws:userid and jwt:CLAIM";
+    const why = claim === undefined ? `Only ${known} are.` : CLAIMS_ARE_FOR_USERS;
+    throw new BucketError("MalformedPolicy", `The variable ${part} is not supported. ${why}`);
   });
 }
 

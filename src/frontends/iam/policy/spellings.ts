@@ -4,12 +4,12 @@
  * warnings.ts reports these places. Pure.
  */
 import { type Condition, parseCondition } from "./conditions.ts";
+import { NO_VARIABLES, type Variables } from "./pattern.ts";
 
 /** If a request lacks one of these keys, MinIO compares an empty string, whereas S3 has no value. */
 const EMPTY_IN_MINIO: readonly string[] = ["s3:versionid", "aws:referer", "aws:useragent"];
 
-export interface Dialect {
-  readonly hasVariables: boolean;
+export interface Dialect extends Variables {
   /** True for the policies of users, which are written for MinIO. */
   readonly isMinio?: boolean;
   /** True if the policy is read for a user that comes from MinIO, which must not gain a right by the move. */
@@ -50,7 +50,7 @@ function decoded(escapes: string): string {
 /** Whether MinIO and S3 disagree about this condition for a request that lacks the key. */
 function differsIfAbsent({ operator, key, values }: WrittenCondition): boolean {
   if (!EMPTY_IN_MINIO.includes(key.toLowerCase()) || operator.endsWith("IfExists")) return false;
-  const { holds } = parseCondition(operator, key, values, false);
+  const { holds } = parseCondition(operator, key, values, NO_VARIABLES);
   return holds([], undefined) !== holds([""], undefined);
 }
 
@@ -64,7 +64,7 @@ export function strictCondition(written: WrittenCondition, isDeny: boolean, dial
   const { operator, key, values } = written;
   const takesAway = operator.includes("String") && isDeny !== operator.includes("Not");
   const spellings = takesAway ? [...new Set([...values, ...values.map((text) => normalizedValue(key, text))])] : values;
-  const condition = parseCondition(operator, key, spellings, dialect.hasVariables);
+  const condition = parseCondition(operator, key, spellings, dialect);
   if (!refusesIfAbsent(written, dialect)) return condition;
   return { ...condition, holds: (sent, userName) => (sent.length === 0 ? isDeny : condition.holds(sent, userName)) };
 }

@@ -3,6 +3,8 @@
  * own and gives some of Amazon's a wider meaning. docs/reference/policies.md lists the differences. Pure.
  */
 import type { Action, UserAction } from "./actions.ts";
+import { FOR_SOME_CLAIMS } from "./claim-binding.ts";
+import { type ClaimSource, claimNamedBy, claimVariablesIn, NO_CLAIMS } from "./claims.ts";
 import {
   conditionsOf,
   EVERYBODY,
@@ -14,6 +16,7 @@ import {
   parseStatement,
   type Statement,
   type StatementSource,
+  writtenConditions,
 } from "./parse.ts";
 import { matches, type Pattern, parsePattern } from "./pattern.ts";
 import type { Dialect } from "./spellings.ts";
@@ -37,12 +40,27 @@ const DENIED_BY: readonly (readonly [UserAction, readonly string[]])[] = [
   ["AssumeRole", ["sts:assumerole"]],
 ];
 
-/** @throws BucketError MalformedPolicy */
+/** The statements are those for a caller without claims. @throws BucketError MalformedPolicy */
 export function parseUserPolicy(text: string, isOfMovedUser = false): Policy {
   const { version, id, sources } = parseDocument(text);
   // MinIO expands variables in a policy without a version, too.
-  const dialect = { hasVariables: version !== "2008-10-17", isMinio: true, isOfMovedUser };
+  const dialect = { hasVariables: version !== "2008-10-17", isMinio: true, isOfMovedUser, claims: NO_CLAIMS };
   return { version, id, statements: sources.flatMap((source) => statementsOf(source, dialect)) };
+}
+
+/** The statements of a user's policy, as they read for a caller with these claims. */
+export function withClaims(statements: readonly Statement[], claims: ClaimSource): readonly Statement[] {
+  return statements.flatMap((statement, at) => {
+    const { source, dialect, usedClaims } = statement;
+    if (usedClaims === undefined) return statement;
+    return source === statements[at - 1]?.source ? [] : statementsOf(source, { ...dialect, claims });
+  });
+}
+
+function claimsIn(source: StatementSource, { hasVariables }: Dialect): readonly string[] {
+  const conditions = writtenConditions(source);
+  const texts = [...listOf(source.Resource ?? source.NotResource ?? []), ...conditions.flatMap(({ values }) => values)];
+  return [...conditions.flatMap(({ key }) => claimNamedBy(key) ?? []), ...(hasVariables ? texts.flatMap(claimVariablesIn) : [])];
 }
 
 /** One statement for the S3 actions of the source, and one for its other actions. Every source yields at least one. */
@@ -71,7 +89,11 @@ function statementsOf(source: StatementSource, dialect: Dialect): readonly State
     conditions: actions.size === 0 ? [] : conditionsOf(source, dialect),
     source,
   };
-  return [ofS3 ?? [], actions.size === 0 && ofS3 !== undefined ? [] : others].flat();
+  const statements = [ofS3 ?? [], actions.size === 0 && ofS3 !== undefined ? [] : others].flat();
+  const usedClaims = claimsIn(source, dialect);
+  if (usedClaims.length === 0) return statements;
+  const undecided = usedClaims.some((name) => dialect.claims?.get(name) === "any") ? [FOR_SOME_CLAIMS] : [];
+  return statements.map((one) => ({ ...one, usedClaims, conditions: [...one.conditions, ...undecided] }));
 }
 
 function s3Statement(source: StatementSource, dialect: Dialect): Statement {

@@ -3,10 +3,12 @@
  * stored it, and whoever stores or imports it gets these warnings. Pure.
  */
 import { ACTIONS, type Action, isOfObjects, isRead } from "./actions.ts";
+import { ANY_CLAIMS, claimsUsedBy, NO_CLAIMS } from "./claims.ts";
 import { appliesTo } from "./condition-keys.ts";
 import { parseCondition } from "./conditions.ts";
 import { listOf, type Policy, type Statement, writtenConditions } from "./parse.ts";
 import { normalizedResource, normalizedValue, refusesIfAbsent, strictCondition, type WrittenCondition } from "./spellings.ts";
+import { withClaims } from "./user-dialect.ts";
 
 /** The number of warnings that are shown for one policy. */
 const WARNINGS_MAX = 20;
@@ -22,14 +24,20 @@ const POSSIBLE_VALUES: ReadonlyMap<string, readonly string[]> = new Map([
   ["s3:x-amz-metadata-directive", ["COPY", "REPLACE"]],
 ]);
 
+/** Many providers let people edit these claims in their own profiles. */
+const PROFILE_CLAIMS: readonly string[] = ["preferred_username", "email", "name", "nickname", "given_name", "family_name"];
+
 const quoted = (text: string): string => JSON.stringify(text);
 
 /** `title` names the policy, as in `the policy of the bucket photos`. Each warning is a sentence that names a statement. */
 export function policyWarnings(title: string, { statements }: Policy): readonly string[] {
   const sources = [...new Set(statements.map(({ source }) => source))];
-  const all = statements.flatMap((statement) =>
+  const faults = withClaims(statements, ANY_CLAIMS).flatMap((statement) =>
     faultsOf(statement).map((fault) => `in statement ${sources.indexOf(statement.source) + 1} of ${title}, ${fault}`),
   );
+  const chosen = claimsUsedBy([{ statements }]).filter((name) => PROFILE_CLAIMS.includes(name));
+  const risk = "which is safe only if people cannot choose its value at the provider, and no two providers share the policy";
+  const all = [...chosen.map((name) => `${title} uses jwt:${name}, ${risk}`), ...faults];
   const more = all.length - WARNINGS_MAX;
   return more > 1 ? [...all.slice(0, WARNINGS_MAX), `${title} has ${more} more warnings`] : all;
 }
@@ -39,7 +47,7 @@ function faultsOf(statement: Statement): readonly string[] {
   if (actions.length === 0) return [];
   const { Resource, NotResource, Condition } = statement.source;
   const arns = listOf(Resource ?? NotResource ?? []);
-  const hasLiteralVariable = !statement.dialect.hasVariables && /\$\{aws:/i.test(JSON.stringify([arns, Condition]));
+  const hasLiteralVariable = !statement.dialect.hasVariables && /\$\{(?:aws|jwt):/i.test(JSON.stringify([arns, Condition]));
   const ofResources = arns.flatMap((arn) => resourceFault(arn, statement) ?? []);
   const isMismatch = ofResources.length === 0 && !actions.some((action) => fitsResources(action, statement));
   return [
@@ -99,12 +107,13 @@ function conditionFaults(
 function valueFault(value: string, { operator, key, values }: WrittenCondition, effect: Statement["effect"]): string | undefined {
   const what = `the value ${quoted(value)} of ${quoted(key)}`;
   const relation = /Like|EqualsIgnoreCase|Equals/.exec(operator)?.[0];
-  const condition = parseCondition(`String${relation}`, key, [value], false);
+  const condition = parseCondition(`String${relation}`, key, [value], { hasVariables: false, claims: NO_CLAIMS });
   const isMatched = (sent: string): boolean => condition.holds([sent], undefined);
   if (condition.key === "s3:x-amz-copy-source" && value.includes("?versionId="))
     return `${what} never matches, because the source is compared without its version. Use s3:GetObjectVersion instead`;
   if (condition.key === "aws:sourceip" && value.includes("/"))
     return `${what} never matches as a string. Use the operator IpAddress`;
+  if (/\$\{jwt:/i.test(value)) return undefined;
   const normalized = normalizedValue(key, value);
   if (!values.includes(normalized) && !isMatched(normalized))
     return misspelled(what, normalized, (effect === "Deny") !== operator.includes("Not"));

@@ -1,0 +1,57 @@
+/**
+ * The claims of an OpenID Connect token, as policies use them in `${jwt:CLAIM}` and in conditions on `jwt:CLAIM`. Claims do not
+ * change during a session, so they are put into its statements when these are parsed. Whatever evaluates or analyses a statement
+ * then sees only ordinary patterns and conditions. Pure.
+ */
+
+/**
+ * The values of each claim, by its name in lower case. An empty list means that the token lacked the claim. A claim without an
+ * entry was not recorded at the sign-in, so it might have had any value.
+ */
+export type Claims = ReadonlyMap<string, readonly string[]>;
+
+/** "any" is for questions about everybody who might sign in. Such statements must not decide real requests. */
+export interface ClaimSource {
+  get(name: string): readonly string[] | "any" | undefined;
+}
+
+/** For callers that have signed in with a key. */
+export const NO_CLAIMS: ClaimSource = { get: () => [] };
+export const ANY_CLAIMS: ClaimSource = { get: () => "any" };
+
+/** The name of the claim in a condition key or a variable. Undefined: the key is about something else. */
+export function claimNamedBy(key: string): string | undefined {
+  return /^jwt:([^\s,{}]+)$/i.exec(key)?.[1]?.toLowerCase();
+}
+
+/** The claims that a text uses as variables. */
+export function claimVariablesIn(text: string): readonly string[] {
+  return [...text.matchAll(/\$\{([^{}]*)\}/g)].flatMap(([, key = ""]) => claimNamedBy(key) ?? []);
+}
+
+/** Undefined: the variable is missing. An empty value, or one with a slash, could name the folder of somebody else. */
+export function variableValue(claims: ClaimSource, name: string): string | undefined {
+  const values = claims.get(name);
+  if (values === "any" || values?.length !== 1) return undefined;
+  return values.find((value) => value !== "" && !value.includes("/") && value.isWellFormed());
+}
+
+interface UsingClaims {
+  readonly statements: readonly { readonly usedClaims?: readonly string[] }[];
+}
+
+/** The names of the claims that a session with these policies must record. */
+export function claimsUsedBy(policies: readonly UsingClaims[]): readonly string[] {
+  return [...new Set(policies.flatMap(({ statements }) => statements.flatMap(({ usedClaims = [] }) => usedClaims)))].sort();
+}
+
+/** Takes the named claims from a verified token. Objects, and claims whose names differ only in case, are not recorded. */
+export function recordClaims(payload: Readonly<Record<string, unknown>>, names: readonly string[]): Claims {
+  const claims = new Map<string, readonly string[]>();
+  for (const name of names) {
+    const found = Object.entries(payload).filter(([spelled]) => spelled.toLowerCase() === name);
+    const values = found.flatMap(([, value]): unknown => value ?? []);
+    if (found.length <= 1 && values.every((value) => typeof value !== "object")) claims.set(name, values.map(String));
+  }
+  return claims;
+}
