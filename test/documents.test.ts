@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { ALARM_KINDS } from "../src/core/cluster/health/alarm.ts";
 import { diaryIn } from "./support/diary.ts";
+import { untrueLines } from "./support/transcript.ts";
 
 const ROOT = join(import.meta.dir, "..");
 const COLUMNS_MAX = 130;
@@ -125,6 +126,17 @@ test("every command that people are told to type is run by a test", () => {
   const untyped = DOCUMENTS.filter((document) => /^```sh/m.test(read(document)) && !isTyped(document));
   expect(untyped).toEqual(["test/power/README.md"]); // these run tests
   expect(wrong(/^```(sh)$/gm, (_, document) => !untyped.includes(document))).toEqual([]);
+});
+
+test("every transcript belongs to a block of commands", () => {
+  expect(wrong(/^```text (\S+)$/gm, (name, document) => !read(document).includes(`\`\`\`sh ${name}\n`))).toEqual([]);
+});
+
+test("a transcript may differ from the output in its figures, but not in its words", () => {
+  const output = "dn-1  up    1 file, 1 copy, 12 B in 3 ms\nsaved as 0a1b2c3d4e to /tmp/x\n";
+  expect(untrueLines("dn-2 up 1,204 files, 3 copies, 1.5 GiB in 2 min\n…\nsaved as ffee00ddcc to …\n", output)).toEqual([]);
+  const untrue = ["dn-1 down …", "saved as 0a1b2c3d4e", "saved as .* to …"];
+  expect(untrueLines(untrue.join("\n"), output)).toEqual(untrue);
 });
 
 test("every function of the library has an example", () => {

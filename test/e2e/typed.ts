@@ -9,6 +9,7 @@ import type { S3Access } from "../../src/cli/serve/serving.ts";
 import type { Ready } from "../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { freePort } from "../../src/tools/free-port.ts";
+import { expectTranscript } from "../support/transcript.ts";
 import { builtBinary, readLines, scratch, until } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
@@ -71,11 +72,13 @@ export class TypedDocument implements AsyncDisposable {
     return [...blocks].map(([, block = ""]) => block).join("\n");
   }
 
-  /** Runs a block, and resolves with the output of all its commands. Servers keep running. Rejects if a command fails. */
+  /**
+   * Runs a block, and resolves with the output of all its commands. Servers keep running. Rejects if a command fails, or if the
+   * document shows other output.
+   */
   async type(name: string, replace: Readonly<Record<string, string>> = {}): Promise<string> {
     let block = this.#blocks.get(name);
     if (block === undefined) throw new Error(`the document has no block named ${name}`);
-    this.#typed.add(name);
     for (const [word, instead] of Object.entries(replace)) block = block.replaceAll(word, instead);
     let said = "";
     let commands: string[] = [];
@@ -88,7 +91,11 @@ export class TypedDocument implements AsyncDisposable {
       commands = [];
       await this.serve(line);
     }
-    return said + (await this.run(commands.join("\n")));
+    said += await this.run(commands.join("\n"));
+    // A transcript shows the first use of its block.
+    if (!this.#typed.has(name)) expectTranscript(this.#text, name, said.replaceAll(this.#dir.path, ""));
+    this.#typed.add(name);
+    return said;
   }
 
   /** Runs commands in the directory of the document's reader. */
