@@ -263,8 +263,10 @@ export class Authorizer {
     if (account === undefined || !hasRight(account, need) || hasExpired(account, nowMs))
       return { grantor: undefined, title: "The account with which gateways act for users" };
     const isChange = changesPolicy(action);
-    // A policy stored by a temporary session would outlive that session.
-    if (isChange && signer?.session !== undefined) return { grantor: undefined, title: "A temporary session" };
+    // A policy stored by a temporary session would outlive that session. But the subjects of a provider have nothing except
+    // sessions, so theirs count as the user itself unless a session policy limits them.
+    const isDelegated = user.provider === undefined ? signer?.session !== undefined : signer?.session?.policy !== undefined;
+    if (isChange && isDelegated) return { grantor: undefined, title: "A temporary session" };
     const policy = bucket === "" ? undefined : await this.#policyOf(bucket);
     const needsTags = need.key !== "" && (policy?.needsTags || user.needsTags || signer?.session?.needsTags);
     const version = needsTags ? await this.#loadVersionOnce(need) : undefined;

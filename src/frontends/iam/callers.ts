@@ -1,4 +1,4 @@
-/** Finds out who has signed a request: an S3 key, a user, a service account, or a session of one of these. */
+/** Finds out who has signed a request: an S3 key, a user, a service account, or a session of one of these or of a provider. */
 
 import { signingTimeMs } from "../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -6,6 +6,8 @@ import { S3Error } from "../s3-protocol/s3-error.ts";
 import { noSuchKey, type Secrets, type Signed } from "../s3-protocol/secrets.ts";
 import type { AccessKeys } from "./access-keys.ts";
 import { KnownUsers, NOBODY } from "./known-users.ts";
+import type { ProviderConfig } from "./oidc/config.ts";
+import { SESSION_TOKEN_PREFIX, SingleSignOn, type UserSource } from "./oidc/single-sign-on.ts";
 import type { Owners } from "./owners.ts";
 import { type Identity, Sessions, type Signer } from "./sessions.ts";
 import type { UserDirectory } from "./user-directory.ts";
@@ -27,17 +29,27 @@ interface UsersOfAccount {
 }
 
 export class Callers {
+  readonly sso: SingleSignOn;
   readonly #keys: AccessKeys;
   readonly #owners: Owners;
   readonly #runtime: Runtime;
   readonly #sessions: Sessions;
   #users: UsersOfAccount | undefined;
 
-  constructor(keys: AccessKeys, owners: Owners, runtime: Runtime) {
+  constructor(keys: AccessKeys, owners: Owners, runtime: Runtime, providers: readonly ProviderConfig[] = []) {
     this.#keys = keys;
     this.#owners = owners;
     this.#runtime = runtime;
     this.#sessions = new Sessions(keys, runtime.clock);
+    const source: UserSource = {
+      users: async () => {
+        await keys.refresh();
+        return await this.users();
+      },
+      register: () => this.register,
+      secret: () => (typeof keys.usersAccount?.secret === "string" ? keys.usersAccount.secret : ""),
+    };
+    this.sso = new SingleSignOn(providers, source, runtime);
   }
 
   /**
@@ -48,7 +60,7 @@ export class Callers {
     return this.#withUsers(undefined, (users) => {
       let identity: Identity | undefined;
       const signed = verify((accessKey, token) => {
-        identity = this.#sessions.identify(accessKey, token, nowMs, users);
+        identity = this.#identify(accessKey, token, nowMs, users);
         return identity?.secret;
       });
       return { signed, signer: signed && signerOf(signed, identity) };
@@ -61,7 +73,7 @@ export class Callers {
    */
   identify(accessKey: string, token?: string, ageMs?: number): Promise<Identity> {
     return this.#withUsers(ageMs, (users) => {
-      const identity = this.#sessions.identify(accessKey, token, signingTimeMs(this.#runtime.clock), users);
+      const identity = this.#identify(accessKey, token, signingTimeMs(this.#runtime.clock), users);
       if (identity === undefined) throw noSuchKey(accessKey);
       return identity;
     });
@@ -77,7 +89,7 @@ export class Callers {
     // S3 keys must work while the users cannot be read, so that failure is reported only to callers that are not S3 keys.
     const read = await this.users().catch((failure: unknown) => ({ failure }));
     return (accessKey, token) => {
-      const identity = this.#sessions.identify(accessKey, token, nowMs, "failure" in read ? NOBODY : read);
+      const identity = this.#identify(accessKey, token, nowMs, "failure" in read ? NOBODY : read);
       if (identity === undefined && "failure" in read) throw read.failure;
       return identity?.secret;
     };
@@ -96,6 +108,14 @@ export class Callers {
   /** The register of the users, for changes. Undefined: this secure cluster does not have the account for users yet. */
   get register(): UserRegister | undefined {
     return this.#ofAccount()?.register;
+  }
+
+  #identify(accessKey: string, token: string | undefined, nowMs: number, users: UserDirectory): Identity | undefined {
+    // A permanent key works even if the client also sends a token that is left over from a session.
+    const isOfProvider = token?.startsWith(SESSION_TOKEN_PREFIX) && accessKey.startsWith("QDFT");
+    return token !== undefined && isOfProvider
+      ? this.sso.identify(accessKey, token, nowMs, users)
+      : this.#sessions.identify(accessKey, token, nowMs, users);
   }
 
   /** Tries `find` without reading the users, and reads them only if it does not know the caller. */

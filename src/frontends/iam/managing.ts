@@ -36,6 +36,8 @@ export function mayChangeOwnSecret(context: CallerContext): boolean {
 function mayActOnItself(action: UserAction, context: CallerContext): boolean {
   const { caller, session } = context.signer ?? {};
   if (caller?.kind !== "user" || caller.serviceAccount !== undefined || session !== undefined) return false;
+  // A key would outlive the person's account at the provider.
+  if (caller.provider !== undefined) return false;
   return !isDenied(caller.policies, questionFor(action, context));
 }
 

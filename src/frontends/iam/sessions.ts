@@ -50,6 +50,13 @@ export interface Session {
   readonly needsTags: boolean;
 }
 
+export interface TemporaryCredentials {
+  readonly accessKey: string;
+  readonly secretKey: string;
+  readonly sessionToken: string;
+  readonly untilMs: number;
+}
+
 /** The key, user or session that a request's credentials belong to. */
 export interface Identity {
   /** For a session, the key or user that began it. */
@@ -78,7 +85,7 @@ export class Sessions {
     if (own !== undefined || token === undefined) return own && { caller: own, secret: own.secret };
     const said = parseToken(token);
     if (said === undefined) return undefined;
-    if (nowMs > said.untilMs) throw new S3Error("ExpiredToken", "The provided token has expired.");
+    if (nowMs > said.untilMs) throw expiredSession();
     const user = said.user === undefined ? undefined : this.#userWith(said.key, users);
     const key = said.user === undefined ? this.#keys.get(said.key) : user?.sessionBinding === said.user ? user : undefined;
     const derived = key && credentialsOf(key, said.day, token);
@@ -86,7 +93,7 @@ export class Sessions {
       throw new S3Error("InvalidToken", "The token is not that of this access key, or the key that began the session has ended.");
     let session = this.#known.get(token);
     if (session === undefined) {
-      const policy = said.policy === undefined ? undefined : parseSessionPolicy(said.policy, key);
+      const policy = said.policy === undefined ? undefined : parseSessionPolicy(said.policy, key.kind);
       const needsTags = policy !== undefined && needsExistingTags(policy);
       session = { name: said.name ?? said.nonce, untilMs: said.untilMs, policy, needsTags };
       this.#known.set(token, session);
@@ -109,7 +116,7 @@ export function userRightsOf({ policies }: KnownUser, session: Session | undefin
   return { granting: policies.granting, limiting: [...policies.limiting, own] };
 }
 
-function parseSessionPolicy(text: string, { kind }: Identity["caller"]): Policy {
+function parseSessionPolicy(text: string, kind: Identity["caller"]["kind"]): Policy {
   return kind === "user" ? parseUserPolicy(text) : parsePolicy(text, undefined);
 }
 
@@ -126,49 +133,69 @@ export function stsResult(
   const { caller: key, session } = identity;
   const action = parameters.get("Action");
   if (action !== "AssumeRole" && action !== "GetCallerIdentity")
-    throw refused(`the action ${action} of STS`, " It has only AssumeRole and GetCallerIdentity.");
+    throw refused(`the action ${action} of STS`, " It has only AssumeRole, AssumeRoleWithWebIdentity and GetCallerIdentity.");
   if (key.kind !== "user" && hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
   if (action === "AssumeRole") return { action, result: assumeRole(identity, parameters, nowMs, random) };
-  const { Arn, id } = session === undefined ? { Arn: userArn(key.name), id: key.name } : assumedRole(key, session.name);
+  const { Arn, id } = session === undefined ? { Arn: userArn(key.name), id: key.name } : assumedRole(key.name, session.name);
   return { action, result: { Arn, UserId: id, Account: ACCOUNT } };
 }
 
-function assumedRole(key: Identity["caller"], sessionName: string): Record<"Arn" | "id", string> {
-  return { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${key.name}/${sessionName}`, id: `${key.name}:${sessionName}` };
+function assumedRole(callerName: string, sessionName: string): Record<"Arn" | "id", string> {
+  return { Arn: `arn:aws:sts::${ACCOUNT}:assumed-role/${callerName}/${sessionName}`, id: `${callerName}:${sessionName}` };
 }
 
 function assumeRole(identity: Identity, parameters: ReadonlyMap<string, string>, nowMs: number, random: Random): XmlElements {
   const { caller: key, session } = identity;
   if (session !== undefined) throw new S3Error("AccessDenied", "Temporary credentials cannot begin another session.");
-  const { DurationSeconds: duration = String(SESSION_SEC.usual), Policy: sent = "", ...others } = Object.fromEntries(parameters);
-  const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
-  if (unknown !== undefined) throw refused(`${unknown[0]} in AssumeRole`);
-  if (!/^\d+$/.test(duration)) throw invalidValue("DurationSeconds", duration);
-  if (Number(duration) < SESSION_SEC.min || Number(duration) > SESSION_SEC.max)
-    throw new S3Error("InvalidArgument", `DurationSeconds is from ${SESSION_SEC.min} to ${SESSION_SEC.max}.`);
-  if (sent !== "") parseSessionPolicy(sent, key);
-  const policy = sent === "" ? undefined : JSON.stringify(JSON.parse(sent.replace(/^\ufeff/, "")));
-  if (Buffer.byteLength(policy ?? "") > SESSION_POLICY_BYTES_MAX)
-    throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
-  const untilMs = Math.floor(nowMs / 1_000 + Number(duration)) * 1_000;
+  const { durationSec = SESSION_SEC.usual, name, policy } = sessionTermsOf(Object.fromEntries(parameters), key.kind);
+  const untilMs = Math.floor(nowMs / 1_000 + durationSec) * 1_000;
   const day = new Date(nowMs).toISOString().slice(0, 10).replaceAll("-", "");
-  const name = parameters.get("RoleSessionName")?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;
   const parent =
     key.kind === "user" ? { key: key.serviceAccount?.accessKey ?? key.name, user: key.sessionBinding } : { key: key.accessKey };
   const said: v.InferOutput<typeof Token> = { ...parent, day, untilMs, nonce: random.hex(16), name, policy };
   const token = Buffer.from(JSON.stringify(said)).toString("base64url");
   const derived = credentialsOf(key, day, token);
   if (derived === undefined) throw new S3Error("ServiceUnavailable", "This gateway has no signing key for today.");
-  const { Arn, id } = assumedRole(key, name ?? said.nonce);
+  return sessionElements({ ...derived, sessionToken: token, untilMs }, key.name, name ?? said.nonce);
+}
+
+/** What a request to STS asks of its session. @throws S3Error InvalidArgument, NotImplemented; BucketError MalformedPolicy */
+export function sessionTermsOf(
+  parameters: Readonly<Partial<Record<string, string>>>,
+  kind: Identity["caller"]["kind"],
+  secondsMax: number = SESSION_SEC.max,
+): { readonly durationSec: number | undefined; readonly name: string | undefined; readonly policy: string | undefined } {
+  const { DurationSeconds: duration, Policy: sent = "", ...others } = parameters;
+  const unknown = Object.entries(others).find(([name, value]) => value !== "" && !WITHOUT_EFFECT.test(name));
+  if (unknown !== undefined) throw refused(`${unknown[0]} in ${parameters.Action}`);
+  if (duration !== undefined && !/^\d+$/.test(duration)) throw invalidValue("DurationSeconds", duration);
+  const durationSec = duration === undefined ? undefined : Number(duration);
+  if (durationSec !== undefined && (durationSec < SESSION_SEC.min || durationSec > secondsMax))
+    throw new S3Error("InvalidArgument", `DurationSeconds is from ${SESSION_SEC.min} to ${secondsMax}.`);
+  if (sent !== "") parseSessionPolicy(sent, kind);
+  const policy = sent === "" ? undefined : JSON.stringify(JSON.parse(sent.replace(/^\ufeff/, "")));
+  if (Buffer.byteLength(policy ?? "") > SESSION_POLICY_BYTES_MAX)
+    throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
+  const name = parameters.RoleSessionName?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;
+  return { durationSec, name, policy };
+}
+
+/** A new session, as STS reports it. */
+export function sessionElements(credentials: TemporaryCredentials, callerName: string, sessionName: string): XmlElements {
+  const { Arn, id } = assumedRole(callerName, sessionName);
   return {
     Credentials: {
-      AccessKeyId: derived.accessKey,
-      SecretAccessKey: derived.secretKey,
-      SessionToken: token,
-      Expiration: new Date(untilMs).toISOString().replace(".000", ""),
+      AccessKeyId: credentials.accessKey,
+      SecretAccessKey: credentials.secretKey,
+      SessionToken: credentials.sessionToken,
+      Expiration: new Date(credentials.untilMs).toISOString().replace(".000", ""),
     },
     AssumedRoleUser: { Arn, AssumedRoleId: id },
   };
+}
+
+export function expiredSession(): S3Error {
+  return new S3Error("ExpiredToken", "The provided token has expired.");
 }
 
 function parseToken(token: string): v.InferOutput<typeof Token> | undefined {
@@ -190,6 +217,10 @@ function credentialsOf(
 ): Record<"accessKey" | "secretKey", string> | undefined {
   const dayKey = typeof secret === "string" ? dayKeyOf(secret, day) : secret.get(day);
   if (dayKey === undefined) return undefined;
-  const digits = createHmac("sha512", dayKey).update(`qdfs session\n${token}`).digest("hex");
+  return credentialsIn(createHmac("sha512", dayKey).update(`qdfs session\n${token}`).digest("hex"));
+}
+
+/** `digits`: the HMAC-SHA512 of a session's token, in hexadecimal. */
+export function credentialsIn(digits: string): Record<"accessKey" | "secretKey", string> {
   return { accessKey: `QDFT${digits.slice(0, 16).toUpperCase()}`, secretKey: digits.slice(64, 104) };
 }

@@ -1,11 +1,21 @@
 /** One state of the stored users, indexed for requests. Parsing is slow, so a policy is parsed when it is first needed. */
+
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
+import type { ClaimSource } from "./policy/claims.ts";
 import type { Caller } from "./policy/decide.ts";
 import { needsExistingTags, type Statement } from "./policy/parse.ts";
-import { parseUserPolicy } from "./policy/user-dialect.ts";
+import { parseUserPolicy, withClaims } from "./policy/user-dialect.ts";
 import type { AttachedPolicy, UserRights } from "./policy/user-rights.ts";
-import { type Group, isFromMinio, type ServiceAccount, type User, type Users } from "./users/model.ts";
+import {
+  type Group,
+  isFromMinio,
+  MINIO_ID_PREFIX,
+  type ProviderRules,
+  type ServiceAccount,
+  type User,
+  type Users,
+} from "./users/model.ts";
 import { policyNamed } from "./users/named-policies.ts";
 
 /**
@@ -24,6 +34,19 @@ export interface KnownUser extends Caller {
   readonly needsTags: boolean;
   /** Sessions carry this text, and end when it changes. */
   readonly sessionBinding: string;
+  /** The OpenID Connect provider through which the caller has signed in. Then `user` is not stored, and `secret` is empty. */
+  readonly provider?: string;
+  /** What that provider calls the person. It need not be unique. */
+  readonly displayName?: string | undefined;
+}
+
+/** Somebody for whom a provider has vouched. */
+export interface ProviderSubject {
+  /** A result of `subjectName`. */
+  readonly name: string;
+  readonly displayName?: string | undefined;
+  readonly policies: readonly string[];
+  readonly claims: ClaimSource;
 }
 
 /** Parsed policies that are kept. Each has up to 20 KiB of text. */
@@ -48,6 +71,29 @@ export class UserDirectory {
     const known = this.#known.get(accessKey) ?? this.#load(accessKey);
     const expiresAtMs = known?.serviceAccount?.expiresAtMs ?? 0;
     return expiresAtMs !== 0 && nowMs >= expiresAtMs ? undefined : known;
+  }
+
+  /** A user with those of the subject's policies that exist now. */
+  ofProvider(provider: Pick<ProviderRules, "name" | "isFromMinio">, subject: ProviderSubject): KnownUser {
+    const { name, displayName, claims } = subject;
+    const policies = subject.policies.filter((policy) => policyNamed(this.users, policy) !== undefined);
+    const granting = policies
+      .map((policy) => this.#policy(policy, name, provider.isFromMinio))
+      .map(({ title, statements }) => ({ title, statements: withClaims(statements, claims) }));
+    const id = `${provider.isFromMinio ? MINIO_ID_PREFIX : ""}oidc-${name}`;
+    return {
+      kind: "user",
+      name,
+      accessKey: name,
+      secret: "",
+      user: { name, id, secretKey: "", isEnabled: true, sessionEpoch: 0, policies, createdAtMs: 0, updatedAtMs: 0 },
+      serviceAccount: undefined,
+      policies: { granting, limiting: [] },
+      needsTags: granting.some(needsExistingTags),
+      sessionBinding: id,
+      provider: provider.name,
+      displayName,
+    };
   }
 
   #load(accessKey: string): KnownUser | undefined {

@@ -31,6 +31,7 @@ import type { GatewayPort } from "../../core/wire/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { type AccessKeys, type KeyAlias, keysOfAccounts } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";
+import type { ProviderConfig } from "../iam/oidc/config.ts";
 import { AdminApi } from "./admin/admin-api.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
 import { GatewayCache } from "./cache.ts";
@@ -95,6 +96,8 @@ export interface S3Options {
   readonly consoleUrl?: string | false | undefined;
   /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
   readonly webhooks?: readonly WebhookOptions[];
+  /** The OpenID Connect providers. All gateways of a cluster need the same ones. */
+  readonly providers?: readonly ProviderConfig[] | undefined;
   /** The directory with the certificate authorities that this process trusts, for the further gateway processes of the port. */
   readonly authoritiesDir?: string | undefined;
   /** Who may read the metrics of the whole cluster through this gateway. */
@@ -220,7 +223,7 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const sources = webhooks.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
   const formats = new WebhookFormats(client, webhooks, options);
   const readNotifier = new ReadNotifier(webhooks, runtime, formats);
-  const common = { client, runtime, region, sources, readNotifier };
+  const common = { client, runtime, region, sources, readNotifier, providers: options.providers };
   const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
   const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
   const web = { domain, corsOrigins: options.corsOrigins, isTrustedProxy, isSecure: tls !== undefined };

@@ -52,6 +52,22 @@ export const ENTRIES = {
   },
   keyLock: { accessKey: v.string(), user: v.string(), limits: v.array(v.picklist(KEY_LIMITS)) },
 } as const;
+const Oidc = v.looseObject({
+  salt: v.string(),
+  epoch: Count,
+  revocations: v.array(v.looseObject({ name: v.string(), epoch: Count, atMs: Time })),
+  providers: v.array(
+    v.looseObject({
+      name: v.string(),
+      issuer: v.string(),
+      clientId: v.string(),
+      policyClaim: v.optional(v.string()),
+      rolePolicies: Names,
+      grants: v.array(v.looseObject({ claim: v.string(), value: v.string(), policy: v.string() })),
+      isFromMinio: v.boolean(),
+    }),
+  ),
+});
 const Listed = v.looseObject({
   serial: Count,
   users: v.array(v.looseObject(ENTRIES.user)),
@@ -59,6 +75,7 @@ const Listed = v.looseObject({
   policies: v.array(v.looseObject(ENTRIES.policy)),
   serviceAccounts: v.array(v.looseObject(ENTRIES.serviceAccount)),
   keyLocks: v.optional(v.array(v.looseObject(ENTRIES.keyLock))),
+  oidc: v.optional(Oidc),
 });
 /** The secrets of the users and then of the service accounts, in the order of the first line. */
 const Secrets = v.object({ hash: v.string(), secrets: Names });

@@ -69,6 +69,45 @@ export interface KeyLock {
   readonly limits: readonly KeyLimit[];
 }
 
+/** How the tokens of an OpenID Connect provider select policies. A token gets the policies from all three sources. */
+export interface ProviderRules {
+  readonly name: string;
+  /** The claim that lists the names of policies. */
+  readonly policyClaim?: string | undefined;
+  /** The policies of every valid token. */
+  readonly rolePolicies: readonly string[];
+  /** Each grant gives a policy to the tokens in which a claim has, or includes, exactly this value. */
+  readonly grants: readonly Readonly<Record<"claim" | "value" | "policy", string>>[];
+  /** MinIO's variables define the provider, so its sessions follow the rules for users from MinIO. */
+  readonly isFromMinio: boolean;
+}
+
+/** A provider as it was configured at a sign-in. It informs commands that lack the configuration, and grants nothing. */
+export interface ProviderSummary extends ProviderRules {
+  /** The configured issuer, or else the base of the discovery URL. */
+  readonly issuer: string;
+  readonly clientId: string;
+}
+
+export interface Revocation {
+  /** PROVIDER or PROVIDER=SUBJECT */
+  readonly name: string;
+  /** Sessions that began in an earlier epoch have ended. This does not depend on any clock. */
+  readonly epoch: number;
+  readonly atMs: number;
+}
+
+/** What is stored for single sign-on. Without it, no session of a provider is valid. */
+export interface OidcState {
+  /** A random secret, from which the keys of sessions derive. */
+  readonly salt: string;
+  /** Rises with each revocation. */
+  readonly epoch: number;
+  /** Oldest first. */
+  readonly revocations: readonly Revocation[];
+  readonly providers: readonly ProviderSummary[];
+}
+
 export interface Users {
   /** Rises with each stored change, so that a gateway notices an outdated copy. It is 0 if nothing is stored. */
   readonly serial: number;
@@ -80,6 +119,8 @@ export interface Users {
   readonly serviceAccounts: ReadonlyMap<string, ServiceAccount>;
   /** At most one for each access key, oldest first. */
   readonly keyLocks?: readonly KeyLock[] | undefined;
+  /** Undefined until somebody signs in through a provider. */
+  readonly oidc?: OidcState | undefined;
 }
 
 export const NO_USERS: Users = {

@@ -14,6 +14,8 @@ import { Callers } from "../../iam/callers.ts";
 import type { Arrival } from "../../iam/condition-values.ts";
 import { USER_RECHECK_MS } from "../../iam/known-users.ts";
 import { mayAssumeRole } from "../../iam/managing.ts";
+import type { ProviderConfig } from "../../iam/oidc/config.ts";
+import { assumeRoleWithWebIdentity, WEB_IDENTITY } from "../../iam/oidc/web-identity.ts";
 import { type ClusterAccess, Owners } from "../../iam/owners.ts";
 import { type Signer, stsResult } from "../../iam/sessions.ts";
 import type { Algorithm } from "../../s3-protocol/checksums.ts";
@@ -25,7 +27,7 @@ import { parseRequest, type S3Request, withHeadersOfUrl } from "../../s3-protoco
 import { asS3Error, errorXml, S3Error } from "../../s3-protocol/s3-error.ts";
 import { verifySignatureNow } from "../../s3-protocol/signature.ts";
 import { type Origin, originOf } from "../../s3-protocol/source.ts";
-import { stsXml } from "../../s3-protocol/xml.ts";
+import { stsXml, type XmlElements } from "../../s3-protocol/xml.ts";
 import { requireXmlText, validateXml } from "../../s3-protocol/xml-shape.ts";
 import type { RequestLog } from "../log/request-log.ts";
 import { type RequestRecord, recordFailure, recordingKey, recordSigner } from "../log/request-record.ts";
@@ -54,6 +56,7 @@ export interface GatewayParts {
   readonly requiredRegion?: string | undefined;
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
+  readonly providers?: readonly ProviderConfig[] | undefined;
   readonly readNotifier?: ReadNotifier | undefined;
   readonly sources?: EventSources | undefined;
   /** The domain for virtual-hosted-style requests, whose host names the bucket, as in `photos.DOMAIN`. */
@@ -158,7 +161,7 @@ export class Gateway {
     this.#parts = parts;
     this.requestLog = parts.requestLog;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
-    this.callers = new Callers(parts.keys, this.#owners, parts.runtime);
+    this.callers = new Callers(parts.keys, this.#owners, parts.runtime, parts.providers);
     this.#admin = parts.adminFor?.(this.callers, this.#owners, parts.runtime);
     this.#views = new Views(this.#owners.gateway, parts.runtime);
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings, parts.client.cacheGroup);
@@ -357,6 +360,17 @@ export class Gateway {
     return { status: 200, ...answer, headers: { "x-amz-request-id": requestId, "cache-control": "no-store", ...answer.headers } };
   }
 
+  /** The token is the only proof that this action needs, so a signature is ignored. */
+  async #signIn(asked: ReadonlyMap<string, string>, record: RequestRecord | undefined): Promise<XmlElements> {
+    if (record !== undefined) record.operation = WEB_IDENTITY;
+    const nowMs = signingTimeMs(this.#parts.runtime.clock);
+    const { signIn, accessKey, result } = await assumeRoleWithWebIdentity(this.callers.sso, asked, nowMs);
+    const { name, displayName, policies } = signIn;
+    if (record !== undefined)
+      Object.assign(record, { who: userAuthor(name), displayName, accessKey, value: `policies=${policies}` });
+    return result;
+  }
+
   /** Handles an STS request. As in MinIO, STS shares the S3 endpoint, but its errors have their own XML format. */
   async #answerSts(
     request: S3Request,
@@ -368,19 +382,23 @@ export class Gateway {
     if (record !== undefined) record.api = "sts";
     const { runtime, requiredRegion } = this.#parts;
     const nowMs = signingTimeMs(runtime.clock);
+    const answer = (action: string, result: XmlElements): S3Response => ({
+      body: stsXml(`${action}Response`, { [`${action}Result`]: result, ResponseMetadata: { RequestId } }),
+    });
     try {
       const body = (await gathered(source, STS_BODY_BYTES_MAX)).toString();
+      const asked = new Map([...request.query, ...new URLSearchParams(body)]);
+      if (asked.get("Action") === WEB_IDENTITY) return answer(WEB_IDENTITY, await this.#signIn(asked, record));
       const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
         verifySignatureNow(request, recordingKey(record, secrets, this.callers), runtime.clock, requiredRegion, body),
       );
       recordSigner(record, signer);
       if (signer === undefined) throw notSigned();
-      const asked = new Map([...request.query, ...new URLSearchParams(body)]);
       if (record !== undefined) record.operation = asked.get("Action") ?? "";
       if (asked.get("Action") === "AssumeRole" && !mayAssumeRole({ ...this.arrivalOf(request, peer), signer, nowMs }))
         throw new S3Error("AccessDenied", `A policy of ${signer.caller.name} denies sts:AssumeRole.`);
       const { action, result } = stsResult(signer, asked, nowMs, runtime.random);
-      return { body: stsXml(`${action}Response`, { [`${action}Result`]: result, ResponseMetadata: { RequestId } }) };
+      return answer(action, result);
     } catch (thrown) {
       const { status, code, message: Message, cause } = asS3Error(thrown);
       if (cause !== undefined) throw thrown;

@@ -41,6 +41,8 @@ export interface RequestRecord extends Subject {
   parentKey?: string | undefined;
   /** The authenticated caller as the audit log names it: `user:NAME`, or the name of an S3 key. */
   who?: string | undefined;
+  /** What an OpenID Connect provider calls the caller. */
+  displayName?: string | undefined;
   /** The users, groups, policies or keys that an administrative call is about. */
   target?: string | undefined;
   /** What an administrative call has changed about them. */
@@ -77,6 +79,8 @@ interface Authenticated {
     readonly kind?: "user" | undefined;
     readonly name: string;
     readonly accessKey: string;
+    readonly provider?: string;
+    readonly displayName?: string | undefined;
     readonly serviceAccount?: { readonly accessKey: string } | undefined;
   };
   readonly session?: object | undefined;
@@ -84,9 +88,10 @@ interface Authenticated {
 
 export function recordSigner(record: RequestRecord | undefined, signer: Authenticated | undefined): void {
   if (record === undefined || signer === undefined) return;
-  const { kind, name, accessKey, serviceAccount } = signer.caller;
+  const { kind, name, accessKey, serviceAccount, provider, displayName } = signer.caller;
   record.who = kind === "user" ? userAuthor(name) : name;
-  if (signer.session !== undefined) record.parentKey = serviceAccount?.accessKey ?? accessKey;
+  if (provider !== undefined) record.displayName = displayName;
+  else if (signer.session !== undefined) record.parentKey = serviceAccount?.accessKey ?? accessKey;
 }
 
 export function recordObject(record: RequestRecord | undefined, object: Subject): void {
@@ -99,13 +104,15 @@ export function recordFailure(record: RequestRecord | undefined, thrown: unknown
   if (record !== undefined) Object.assign(record, outcomeOf(thrown, record.api));
 }
 
+const DENIALS: readonly string[] = ["AccessDenied", "InvalidIdentityToken", "ExpiredTokenException", "IDPCommunicationError"];
+
 /** Only the message of a denial is kept. Other messages may quote the request. */
 export function outcomeOf(thrown: unknown, api: RequestRecord["api"]): Outcome {
   const { code, message, statement } = asS3Error(
     thrown instanceof Error && thrown.cause instanceof S3Error ? thrown.cause : thrown,
   );
   const error = api === "console" ? (codeOf(thrown) ?? code) : code;
-  return code === "AccessDenied" ? { error, reason: message, statement } : { error };
+  return DENIALS.includes(code) ? { error, reason: message, statement } : { error };
 }
 
 const TARGET_PARAMETERS = ["accessKey", "user", "userOrGroup", "group", "name", "policyName"];

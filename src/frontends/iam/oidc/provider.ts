@@ -1,0 +1,189 @@
+/**
+ * One OpenID Connect provider: its discovery document, its keys, and the calls to it. Only a sign-in waits for a provider. All
+ * addresses come from the configuration or from the discovery document, and never from a token or a redirect.
+ */
+import { createReadStream } from "node:fs";
+import * as v from "valibot";
+import { messageOf } from "../../../core/base/errors.ts";
+import { parseJson } from "../../../core/base/json.ts";
+import { DAY_MS } from "../../../core/base/units.ts";
+import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { gathered } from "../../s3-protocol/piece-reader.ts";
+import { S3Error } from "../../s3-protocol/s3-error.ts";
+import type { ProviderConfig, TokenClaims } from "./config.ts";
+import {
+  checkClaims,
+  decodeToken,
+  invalidToken,
+  type SignatureCheck,
+  shown,
+  signatureCheckFor,
+  type VerifiedClaims,
+} from "./token.ts";
+
+const ANSWER_MS = 5_000;
+const ANSWER_BYTES_MAX = 1024 * 1024;
+const KEYS_FRESH_MS = 3_600_000;
+/** While a provider is down, its keys are used up to this age. It may have withdrawn one of them. */
+const KEYS_USABLE_MS = DAY_MS;
+const REFETCH_MS = 30_000;
+/** Without keys, nobody can sign in, so the next attempt comes sooner. */
+const RETRY_MS = 2_000;
+
+const WebUrl = v.pipe(v.string(), v.url(), v.regex(/^https?:\/\//));
+const Words = v.fallback(v.optional(v.array(v.string())), undefined);
+/** Providers for programs, such as Kubernetes, leave these endpoints out or put a URN there. */
+const Endpoint = v.fallback(v.optional(WebUrl), undefined);
+const Document = v.object({
+  issuer: v.pipe(v.string(), v.nonEmpty()),
+  jwks_uri: WebUrl,
+  authorization_endpoint: Endpoint,
+  token_endpoint: Endpoint,
+  userinfo_endpoint: Endpoint,
+  end_session_endpoint: Endpoint,
+  scopes_supported: Words,
+  token_endpoint_auth_methods_supported: Words,
+});
+
+/** A provider with a file of keys has only the issuer. */
+export type Discovery = Partial<v.InferOutput<typeof Document>> & { readonly issuer: string };
+
+interface Loaded {
+  readonly discovery: Discovery;
+  readonly checkSignature: SignatureCheck;
+  readonly atMs: number;
+}
+
+export type ProviderRuntime = Pick<Runtime, "clock" | "timers" | "log">;
+
+export class Provider {
+  readonly config: ProviderConfig;
+  readonly #runtime: ProviderRuntime;
+  #loaded: Loaded | undefined;
+  #loading: Promise<void> | undefined;
+  #triedAtMs = Number.NEGATIVE_INFINITY;
+  #failure: S3Error | undefined;
+
+  constructor(config: ProviderConfig, runtime: ProviderRuntime) {
+    this.config = config;
+    this.#runtime = runtime;
+  }
+
+  /** Undefined: the provider has not answered yet. */
+  get issuer(): string | undefined {
+    return this.config.issuer ?? this.#loaded?.discovery.issuer;
+  }
+
+  /** @throws S3Error IDPCommunicationError */
+  async discovery(): Promise<Discovery> {
+    return (await this.#current(KEYS_FRESH_MS)).discovery;
+  }
+
+  /**
+   * Checks signature, issuer, audience and expiry. `accessToken` is sent to the UserInfo endpoint, if that is configured.
+   * @throws S3Error InvalidIdentityToken, ExpiredTokenException, IDPCommunicationError
+   */
+  async verify(token: string, accessToken: string = token): Promise<VerifiedClaims> {
+    const sent = await decodeToken(token);
+    let loaded = await this.#current(KEYS_FRESH_MS);
+    if ((await loaded.checkSignature(token)) !== undefined) {
+      // The provider may have a new key.
+      loaded = await this.#current(REFETCH_MS);
+      const why = await loaded.checkSignature(token);
+      if (why !== undefined)
+        throw invalidToken(`The token's signature is not valid: ${why}. ${this.#failure?.message ?? ""}`.trim(), sent);
+    }
+    const claims = checkClaims(sent, loaded.discovery.issuer, this.config.clientId, signingTimeMs(this.#runtime.clock));
+    if (!this.config.usesUserInfo) return claims;
+    const info = await this.#userInfo(loaded.discovery, accessToken);
+    if (info.sub !== claims.sub) throw invalidToken(`The user info is about another subject, ${shown(info.sub)}.`, claims);
+    return { ...info, ...claims };
+  }
+
+  /**
+   * Fetches a JSON object, within limits of time and size. `what` names the endpoint in errors, as in "token endpoint".
+   * @throws S3Error IDPCommunicationError
+   */
+  async call(what: string, url: string, request: Pick<RequestInit, "method" | "headers" | "body"> = {}): Promise<TokenClaims> {
+    const late = new AbortController();
+    const cancel = this.#runtime.timers.after(ANSWER_MS, () => late.abort());
+    let answer: Response;
+    let json: unknown;
+    try {
+      answer = await fetch(url, { ...request, redirect: "manual", signal: late.signal });
+      json = answer.body && (await jsonIn(answer.body));
+    } catch (error) {
+      const why = late.signal.aborted ? `did not answer within ${ANSWER_MS / 1_000} s` : `cannot be read: ${messageOf(error)}`;
+      throw this.#unusable(`its ${what} ${why}`);
+    } finally {
+      cancel();
+    }
+    const object = typeof json === "object" && json !== null && !Array.isArray(json) ? (json as TokenClaims) : undefined;
+    const code = object?.error === undefined ? "" : ` and the error ${shown(object.error, 40)}`;
+    if (!answer.ok) throw this.#unusable(`its ${what} answered with status ${answer.status}${code}`);
+    if (object === undefined) throw this.#unusable(`its ${what} did not answer with a JSON object`);
+    return object;
+  }
+
+  async #userInfo({ userinfo_endpoint: url }: Discovery, accessToken: string): Promise<TokenClaims> {
+    if (url === undefined) throw this.#unusable("it has no UserInfo endpoint");
+    // Otherwise `fetch` would quote the token in its error.
+    if (!/^[!-~]+$/.test(accessToken)) throw invalidToken("The access token must consist of printable ASCII characters.");
+    return await this.call("UserInfo endpoint", url, { headers: { authorization: `Bearer ${accessToken}` } });
+  }
+
+  /** Fetches the document and the keys again if they are older than `ageMs`, unless that has just been tried. */
+  async #current(ageMs: number): Promise<Loaded> {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    const within = (ms: number): Loaded | undefined =>
+      this.#loaded && nowMs - this.#loaded.atMs < ms ? this.#loaded : undefined;
+    if (!within(ageMs) && nowMs - this.#triedAtMs >= (within(KEYS_USABLE_MS) ? REFETCH_MS : RETRY_MS)) {
+      this.#loading ??= this.#reload().finally(() => {
+        this.#loading = undefined;
+      });
+      await this.#loading;
+    }
+    const loaded = within(KEYS_USABLE_MS);
+    if (loaded === undefined) throw this.#failure;
+    return loaded;
+  }
+
+  async #reload(): Promise<void> {
+    const { clock, log } = this.#runtime;
+    const provider = this.config.name;
+    try {
+      const { discovery, keySet } = await this.#read();
+      this.#loaded = { discovery, checkSignature: await signatureCheckFor(keySet), atMs: clock.monotonicMs() };
+      if (this.#failure !== undefined) log.info("an OpenID Connect provider works again", { provider });
+      this.#failure = undefined;
+    } catch (error) {
+      const isExplained = error instanceof S3Error && error.code === "IDPCommunicationError";
+      const failure = isExplained ? error : this.#unusable(`its keys cannot be read: ${messageOf(error)}`);
+      if (failure.message !== this.#failure?.message)
+        log.warn("an OpenID Connect provider failed", { provider, why: failure.message });
+      this.#failure = failure;
+    }
+    this.#triedAtMs = clock.monotonicMs();
+  }
+
+  async #read(): Promise<{ readonly discovery: Discovery; readonly keySet: unknown }> {
+    const { configUrl = "", issuer, keysFile } = this.config;
+    if (issuer !== undefined && keysFile !== undefined)
+      return { discovery: { issuer }, keySet: await jsonIn(createReadStream(keysFile)) };
+    const parsed = v.safeParse(Document, await this.call("discovery URL", configUrl));
+    if (!parsed.success) throw this.#unusable(`its discovery document has no valid ${v.getDotPath(parsed.issues[0])}`);
+    const { output } = parsed;
+    if (this.#loaded === undefined && configUrl.startsWith("https:") && output.jwks_uri.startsWith("http:"))
+      this.#runtime.log.warn("an OpenID Connect provider serves its keys without TLS", { provider: this.config.name });
+    return { discovery: { ...output, issuer: issuer ?? output.issuer }, keySet: await this.call("jwks_uri", output.jwks_uri) };
+  }
+
+  #unusable(why: string): S3Error {
+    return new S3Error("IDPCommunicationError", `The provider ${this.config.name} cannot be used: ${why.replace(/[.?]$/, "")}.`);
+  }
+}
+
+async function jsonIn(pieces: AsyncIterable<Uint8Array>): Promise<unknown> {
+  return parseJson((await gathered(pieces, ANSWER_BYTES_MAX)).toString());
+}

@@ -1,0 +1,66 @@
+/** The names of those who sign in through an OpenID Connect provider, and what the register of users stores for them. Pure. */
+import { createHash } from "node:crypto";
+import { DAY_MS } from "../../../core/base/units.ts";
+import { uriEncoded } from "../../../core/base/uri.ts";
+import type { Change } from "./changes.ts";
+import type { ProviderSummary, Revocation, Users } from "./model.ts";
+import { UsersError } from "./users-error.ts";
+
+export const PROVIDER_SESSION_MS_MAX: number = 7 * DAY_MS;
+export const PROVIDERS_MAX = 32;
+export const REVOCATIONS_MAX = 1_000;
+/** The extra day covers a session that began at a gateway whose clock was ahead. */
+const REVOCATION_KEPT_MS = PROVIDER_SESSION_MS_MAX + DAY_MS;
+/** DataNodes accept no longer name as the author of a change. */
+const NAME_LENGTH_MAX = 128;
+const ENCODED_SUBJECT = /^(?:(?:[\w.~-]|%[0-9A-F]{2})+|sha256=[0-9a-f]{64})$/;
+
+/** No user has "=" in its name, and no encoded subject contains one, so these names are unique. */
+export function subjectName(provider: string, subject: string): string {
+  const name = `${provider}=${uriEncoded(subject)}`;
+  return name.length <= NAME_LENGTH_MAX ? name : `${provider}=sha256=${createHash("sha256").update(subject).digest("hex")}`;
+}
+
+/** Accepts PROVIDER or PROVIDER=SUBJECT. The subject may be written as logs show it, or as the provider does. */
+export function revokedName(typed: string): string {
+  const [, provider = "", subject] = /^([^=]*)=(.*)$/s.exec(typed) ?? [];
+  if (subject === "") throw new UsersError("InvalidArgument", `the subject is missing after ${JSON.stringify(typed)}`);
+  if (subject === undefined || (ENCODED_SUBJECT.test(subject) && typed.length <= NAME_LENGTH_MAX)) return typed;
+  return subjectName(provider, subject.toWellFormed());
+}
+
+/** Records a provider, and draws the salt if this is the first one. */
+export function recordProvider(summary: ProviderSummary): Change {
+  return (before, { random }) => {
+    const oidc = before.oidc ?? { salt: random.hex(64), epoch: 0, revocations: [], providers: [] };
+    const providers = [...oidc.providers.filter(({ name }) => name !== summary.name), summary].slice(-2 * PROVIDERS_MAX);
+    return { ...before, oidc: { ...oidc, providers } };
+  };
+}
+
+/** Ends the sessions of a subject, or those of all subjects of a provider. `name` is a result of `revokedName`. */
+export function revokeSessions(name: string): Change {
+  return (before, { nowMs }) => {
+    const { oidc } = before;
+    const [provider = ""] = name.split("=");
+    if (!oidc?.providers.some((one) => one.name === provider)) throw noSuchProvider(before, provider);
+    const isReplaced = (old: Revocation): boolean => old.name === name || (old.name.startsWith(`${name}=`) && name === provider);
+    const kept = oidc.revocations.filter((old) => !isReplaced(old) && nowMs - old.atMs < REVOCATION_KEPT_MS);
+    if (name !== provider && kept.length >= REVOCATIONS_MAX)
+      throw new UsersError("LimitExceeded", `${REVOCATIONS_MAX} subjects were revoked recently. Revoke a whole provider instead`);
+    const epoch = oidc.epoch + 1;
+    return { ...before, oidc: { ...oidc, epoch, revocations: [...kept, { name, epoch, atMs: Math.floor(nowMs) }] } };
+  };
+}
+
+/** The latest revocation of this subject or of its provider. */
+export function lastRevocation({ oidc }: Users, provider: string, name: string): Revocation | undefined {
+  return oidc?.revocations.findLast((one) => one.name === name || one.name === provider);
+}
+
+function noSuchProvider({ users, oidc }: Users, name: string): UsersError {
+  if (users.has(name))
+    return new UsersError("InvalidArgument", `${name} is a user, whose sessions end with \`qdfs user disable\``);
+  const known = oidc === undefined ? "" : `. The providers are: ${oidc.providers.map((one) => one.name).join(", ")}`;
+  return new UsersError("NoSuchUser", `nobody has signed in through a provider called ${JSON.stringify(name)}${known}`);
+}
