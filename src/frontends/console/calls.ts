@@ -2,7 +2,7 @@
 
 import { parseCount } from "../../core/base/units.ts";
 import { REPLICAS_MAX } from "../../core/limits.ts";
-import { createKey, createLink, listKeys, revokeKey, sharing } from "./access/keys.ts";
+import { createKey, createLink, createTemporaryKey, listKeys, revokeKey, sharing } from "./access/keys.ts";
 import { ADMIN_CALLS } from "./admin-calls.ts";
 import { count, path, text } from "./buckets/query.ts";
 import { events, explain, planQuorum, quorumTimes, responseTimesOf, scrubs } from "./cluster/insight.ts";
@@ -15,6 +15,7 @@ type Row = readonly [name: string, call: Call];
 
 const SHARING_CALLS: readonly Row[] = [
   ["GET sharing", perKeyCall(sharing)],
+  ["POST temporary-key", perKeyCall((request) => createTemporaryKey(request, text(request.query, "ttl")))],
   [
     "POST link",
     s3Call(
@@ -51,7 +52,15 @@ const session = perKeyCall(
     gateway,
     rights: { isOperator, isManager, mayManageOwnServiceAccounts, mayChangeOwnSecret, mayCreateBuckets },
   }): Promise<Session> => {
-    return { user: gateway?.accessKey, isOperator, isManager, mayManageOwnServiceAccounts, mayChangeOwnSecret, mayCreateBuckets };
+    return {
+      user: gateway?.accessKey,
+      displayName: gateway?.providerSession?.displayName,
+      isOperator,
+      isManager,
+      mayManageOwnServiceAccounts,
+      mayChangeOwnSecret,
+      mayCreateBuckets,
+    };
   },
 );
 

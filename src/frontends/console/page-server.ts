@@ -13,7 +13,7 @@ import { OwnKeyWatch } from "./access/keys.ts";
 import { CALLS } from "./calls.ts";
 import { statusOf } from "./cluster/status.ts";
 import { StoreWatch } from "./cluster/store-watch.ts";
-import type { Status } from "./models/model.ts";
+import { CALLBACK, type Status } from "./models/model.ts";
 import { type PageFile, pageFiles } from "./page-files.ts";
 import {
   type ConsoleRequest,
@@ -38,7 +38,7 @@ const CALLS_PREFIX = "/api/";
 /** Shorter answers are not compressed. */
 const PACKED_BYTES_MIN = 1_024;
 
-/** Authenticates browsers. Implemented in sign-in.ts (one-time link) and key-sign-in.ts (S3 key). */
+/** Authenticates browsers. Implemented in sign-in.ts (one-time link) and shared-sign-in.ts (key or identity provider). */
 export interface Entrance {
   /** Returns the user who is signed in, or undefined for an operator. @throws QdfsError ACCESS_DENIED */
   check(request: Request, address: string, record?: RequestRecord): Promise<Principal | undefined> | undefined;
@@ -149,7 +149,7 @@ export class PageServer {
     }
     if (methodOf(request) !== "GET") return undefined;
     this.#files ??= pageFiles();
-    const file = (await this.#files).get(pathname);
+    const file = (await this.#files).get(pathname === `/${CALLBACK}` ? "/" : pathname);
     if (file === undefined) return undefined;
     if (this.#names) checkHost(request, this.#names);
     const entered = this.#options.signIn?.enter?.(request);

@@ -19,7 +19,7 @@ import type { OwnGateway } from "./requests/call.ts";
 import { rethrow } from "./requests/failures.ts";
 import { logged } from "./requests/logged-request.ts";
 import { methodOf } from "./sign-in/access.ts";
-import { KeySignIn } from "./sign-in/key-sign-in.ts";
+import { SharedSignIn } from "./sign-in/shared-sign-in.ts";
 import { SignIn } from "./sign-in/sign-in.ts";
 
 const PLAIN_TEXT = { headers: { "content-type": "text/plain;charset=utf-8" } };
@@ -105,7 +105,7 @@ export async function serveSharedPage({
   tls,
 }: SharedPageOptions): Promise<ServedConsole> {
   const authority = gateway.authority();
-  const signIn = new KeySignIn(gateway, authority, runtime);
+  const signIn = new SharedSignIn(gateway, authority, runtime);
   const page = openPageServer({ runtime, addresses, names: "any", by: gateway.accessKey, signIn, gateway, authority });
   const answer = async (request: Request, address: string, record?: RequestRecord): Promise<Response> => {
     const caller = { address, node: 0 };

@@ -42,10 +42,7 @@ export class Callers {
     this.#runtime = runtime;
     this.#sessions = new Sessions(keys, runtime.clock);
     const source: UserSource = {
-      users: async () => {
-        await keys.refresh();
-        return await this.users();
-      },
+      users: () => this.usersOfCurrentAccount(),
       register: () => this.register,
       secret: () => (typeof keys.usersAccount?.secret === "string" ? keys.usersAccount.secret : ""),
     };
@@ -103,6 +100,12 @@ export class Callers {
   /** The users that are in force. @throws S3Error ServiceUnavailable */
   async users(ageMs?: number): Promise<UserDirectory> {
     return (await this.#ofAccount()?.known.current(ageMs)) ?? NOBODY;
+  }
+
+  /** Like `users`, but first looks whether their account has been created or replaced, as `identify` does. */
+  async usersOfCurrentAccount(): Promise<UserDirectory> {
+    await this.#keys.refresh();
+    return await this.users();
   }
 
   /** The register of the users, for changes. Undefined: this secure cluster does not have the account for users yet. */

@@ -65,20 +65,25 @@ export class TestBrowser implements AsyncDisposable {
     return new TestBrowser(await chromium.launch({ executablePath: BROWSER ?? "", args: ["--disable-gpu", ...QUIET], env }));
   }
 
-  /** `http`: the address of a server. `place`: the part of the address behind `#/`. */
+  /** `http`: the address of a server, or an HTTPS URL. `place`: the part of the address behind `#/`. */
   async open(
     http: string,
     place = "",
     { width = 1280, colours = "light", search = "", shows = "nav" }: Look = {},
   ): Promise<Page> {
-    const context = await this.#browser.newContext({ viewport: { width, height: 800 }, colorScheme: colours });
+    const isHttps = http.startsWith("https:");
+    const context = await this.#browser.newContext({
+      viewport: { width, height: 800 },
+      colorScheme: colours,
+      ...(isHttps && { ignoreHTTPSErrors: true }),
+    });
     const page = await context.newPage();
     const complain = (what: string): void => void this.complaints.push(`#/${place}: ${what}`);
     page.on("pageerror", ({ message }) => complain(message));
     page.on("console", (message) => {
       if (["error", "warning"].includes(message.type())) complain(message.text());
     });
-    await page.goto(`http://${http}/${search}#/${place}`);
+    await page.goto(`${isHttps ? "" : "http://"}${http}/${search}#/${place}`);
     await page.locator(shows).first().waitFor();
     return page;
   }

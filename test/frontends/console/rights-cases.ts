@@ -10,9 +10,16 @@ import type { Action } from "../../../src/frontends/iam/policy/actions.ts";
 export interface RightsCase {
   /**
    * S3 actions, each of which is required. "service accounts" is a manager, or a user that may manage its own service accounts.
-   * "session" is anybody who is signed in.
+   * "session" is anybody who is signed in, and "provider" anybody who has done so through an identity provider.
    */
-  readonly needs: readonly [Action, ...Action[]] | "operator" | "manager" | "service accounts" | "own secret" | "session";
+  readonly needs:
+    | readonly [Action, ...Action[]]
+    | "operator"
+    | "manager"
+    | "service accounts"
+    | "own secret"
+    | "session"
+    | "provider";
   readonly query?: Record<string, string>;
   /** Anything but text is sent as JSON. */
   readonly body?: unknown;
@@ -83,6 +90,7 @@ const FILE_CASES: Cases = {
     body: [{ ...file, version: 1 }],
   },
   "POST remove-unchanged-files": { needs: ["DeleteObject"], body: [{ ...file, version: 1 }] },
+  "POST temporary-key": { needs: "provider", query: { ttl: "1h" } },
   "GET sharing": { needs: "session" },
   "POST link": { needs: ["GetObject"], query: file, body: "endpoint=http://s3.example.com&ttl=1h" },
 };

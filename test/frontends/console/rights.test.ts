@@ -7,6 +7,7 @@ import { CALLS } from "../../../src/frontends/console/calls.ts";
 import { serveConsole } from "../../../src/frontends/console/serve.ts";
 import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import { addServiceAccount, addToGroup, attachPolicies } from "../../../src/frontends/iam/users/changes.ts";
+import { TestProvider } from "../iam/oidc/test-provider.ts";
 import { RIGHTS_CASES, type RightsCase } from "./rights-cases.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
 
@@ -24,6 +25,7 @@ const only = (actions: readonly string[]) => `only-${Bun.hash(actions.join())}`;
 
 function refusedCallers({ needs }: RightsCase): readonly string[] {
   if (needs === "session") return [];
+  if (needs === "provider") return [ROOT_KEY.accessKey, "manager", "key-of-manager"];
   if (needs === "operator") return ["nobody", "all-of-s3", "manager", "key-of-manager"];
   if (needs === "own secret") return [ROOT_KEY.accessKey, "key-of-manager", "fixed-secret"];
   if (needs === "manager") return ["nobody", "all-of-s3", "key-of-manager"];
@@ -39,20 +41,22 @@ function acceptedCaller({ needs }: RightsCase): string {
     "service accounts": "manager",
     "own secret": "nobody",
     session: "nobody",
+    provider: "sso",
   }[needs];
 }
 
+const provider = new TestProvider();
 let served: SharedConsole;
 const visitors = new Map<string, Promise<Visitor>>();
 
 async function callAs(accessKey: string, { name, query, body }: (typeof CASES)[number]) {
-  const visitor = visitors.get(accessKey) ?? served.signIn(accessKey);
+  const visitor = visitors.get(accessKey) ?? (accessKey === "sso" ? served.signInWith("sso") : served.signIn(accessKey));
   visitors.set(accessKey, visitor);
   return await (await visitor).call(name, query, body);
 }
 
 beforeAll(async () => {
-  served = await SharedConsole.start("secure");
+  served = await SharedConsole.start("secure", {}, [provider.config()]);
   const { client } = served.s3;
   for (const bucket of ["photos", "empty", "settings"]) await served.buckets.create(bucket, "test");
   for (const key of ["a.txt", "a.txt", "dir/b.txt", "c.png", "gone.txt", "spare-1", "spare-2", "spare-3"])
@@ -77,6 +81,7 @@ beforeAll(async () => {
   );
 });
 
+afterAll(() => provider[Symbol.dispose]());
 afterAll(() => served?.[Symbol.asyncDispose]());
 
 test("every call has a case", () => {

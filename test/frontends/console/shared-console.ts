@@ -6,6 +6,7 @@ import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
 import { connect } from "../../../src/client/connect.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { type ServedConsole, serveSharedPage } from "../../../src/frontends/console/serve.ts";
+import type { ProviderConfig } from "../../../src/frontends/iam/oidc/config.ts";
 import { addUser, attachPolicies, type Change, inOrder, putPolicy } from "../../../src/frontends/iam/users/changes.ts";
 import { type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
 import { ServedS3 } from "../s3/served.ts";
@@ -86,8 +87,8 @@ export class SharedConsole implements AsyncDisposable {
   }
 
   /** The gateway trusts loopback as a proxy, so a test can choose its address with X-Forwarded-For. */
-  static async start(kind: "open" | "secure", disks = {}): Promise<SharedConsole> {
-    const options = { key: ROOT_KEY, trustedProxies: ["127.0.0.1"] };
+  static async start(kind: "open" | "secure", disks = {}, providers: readonly ProviderConfig[] = []): Promise<SharedConsole> {
+    const options = { key: ROOT_KEY, trustedProxies: ["127.0.0.1"], providers };
     let token: string | undefined;
     const serveSecure = (admin: string) => {
       if (token !== undefined) return serveAnotherGateway(admin);
@@ -116,6 +117,23 @@ export class SharedConsole implements AsyncDisposable {
     const { status, headers, text } = await new Visitor(this.link).trySignIn(accessKey, secretKey);
     if (status !== 200) throw new Error(`${accessKey} cannot sign in: ${text}`);
     return new Visitor(this.link, headers.get("set-cookie")?.split(";")[0]);
+  }
+
+  /** Goes to a TestProvider and back. Returns what the console asked for, the cookie of the flow, and the provider's answer. */
+  async visit(provider: string) {
+    const form = `provider=${provider}&callback=${this.link}/oauth_callback`;
+    const { text, headers } = await new Visitor(this.link).call("POST sign-in-start", {}, form);
+    const { url } = JSON.parse(text);
+    if (url === undefined) throw new Error(text);
+    const answer = new URL((await fetch(url, { redirect: "manual" })).headers.get("location")).searchParams;
+    return { asked: new URL(url).searchParams, cookie: headers.getSetCookie()[0].split(";")[0], answer };
+  }
+
+  async signInWith(provider: string): Promise<Visitor> {
+    const { cookie, answer } = await this.visit(provider);
+    const { status, headers, json } = await new Visitor(this.link, cookie).call("POST sign-in", {}, String(answer));
+    if (status !== 200) throw new Error(json.message);
+    return new Visitor(this.link, headers.getSetCookie()[0].split(";")[0]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

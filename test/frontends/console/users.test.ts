@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { onObject } from "../../../src/frontends/console/requests/needs.ts";
-import { KeySignIn } from "../../../src/frontends/console/sign-in/key-sign-in.ts";
+import { SharedSignIn } from "../../../src/frontends/console/sign-in/shared-sign-in.ts";
 import { FAILURES_PER_ADDRESS, FAILURES_PER_KEY, SignInLimit } from "../../../src/frontends/console/sign-in/sign-in-limit.ts";
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { MINIO_ID_PREFIX } from "../../../src/frontends/iam/users/model.ts";
@@ -111,7 +111,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
 
     const { gateway, client } = served.s3;
     const request = new Request(served.link, { headers: { cookie: byTag.cookie } });
-    const user = await new KeySignIn(gateway, gateway.authority(), served.runtime).check(request, "10.0.0.1");
+    const user = await new SharedSignIn(gateway, gateway.authority(), served.runtime).check(request, "10.0.0.1");
     const permitted = await user?.accessFor([onObject("GetObject", path)]);
     permitted?.requireJudged(path, (await client.stat(path)).version);
     await served.s3.send("PUT", path, "private again");
@@ -266,7 +266,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
     const checkAfter = (ms: number) => {
       const runtime = { ...served.runtime, clock: { monotonicMs: () => 0, wallMs: () => Date.now() + ms } };
       const request = new Request(served.link, { headers: { cookie: anna.cookie } });
-      return new KeySignIn(gateway, gateway.authority(), runtime).check(request, "10.0.0.1");
+      return new SharedSignIn(gateway, gateway.authority(), runtime).check(request, "10.0.0.1");
     };
     expect((await checkAfter(11 * HOUR_MS))?.rights.user).toBe("anna");
     await expect(checkAfter(12 * HOUR_MS)).rejects.toThrow("not signed in");
@@ -277,7 +277,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
 
   test("each new cookie counts once as a sign-in, and the limit does not stop a running session", async () => {
     const { gateway } = served.s3;
-    const signIn = new KeySignIn(gateway, gateway.authority(), served.runtime);
+    const signIn = new SharedSignIn(gateway, gateway.authority(), served.runtime);
     const check = (cookie: string) =>
       signIn.check(new Request(served.link, { headers: { cookie } }), "10.8.0.1").then(() => "OK", codeOf);
     const [running, fresh] = [await served.signIn(ROOT_KEY.accessKey), await served.signIn(ROOT_KEY.accessKey)];

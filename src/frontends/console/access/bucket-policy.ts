@@ -129,9 +129,9 @@ async function replace(
     await request.policies.replace(name, policy, { name: accessKey, accessKey }, undefined, base);
   } else {
     const { owners, callers } = authority;
-    const { caller } = await callers.identify(gateway.accessKey);
-    const { policies } = caller.kind === "user" ? request : owners.storeFor(caller);
     const context = rights.authorizerFor(onBucket("PutBucketPolicy", name))?.context;
+    const { caller } = context?.signer ?? (await callers.identify(gateway.accessKey));
+    const { policies } = caller.kind === "user" ? request : owners.storeFor(caller);
     await storePolicy({ policies, owners, caller, context, by }, name, policy, base);
   }
   await request.settingsChanged();

@@ -12,7 +12,7 @@ import { shareLink } from "../../iam/keys/share-link.ts";
 import { createS3Key, requireKeepsUserSecrets } from "../../iam/users/account.ts";
 import { ROOT_USER } from "../../iam/users/changes.ts";
 import { validateBucket } from "../buckets/buckets.ts";
-import type { Keys, Link, NewKey, Sharing } from "../models/model.ts";
+import type { Keys, Link, NewKey, Sharing, TemporaryKey } from "../models/model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { atField } from "../requests/fields.ts";
 
@@ -106,8 +106,22 @@ export class OwnKeyWatch {
 
 export async function sharing(request: UncheckedRequest): Promise<Sharing> {
   const { gateway } = request;
-  if (gateway !== undefined) return { endpoint: gateway.endpoint, region: gateway.region, needsKey: false };
+  if (gateway !== undefined)
+    return {
+      endpoint: gateway.endpoint,
+      region: gateway.region,
+      needsKey: false,
+      untilMsMax: gateway.providerSession?.untilMsMax,
+    };
   return { endpoint: null, region: null, needsKey: await openKeyStore(await request.asOperator()).canLimit() };
+}
+
+export async function createTemporaryKey({ gateway, record }: UncheckedRequest, ttl: string): Promise<TemporaryKey> {
+  if (gateway?.providerSession === undefined)
+    throw new QdfsError("ACCESS_DENIED", "Only those who have signed in with an identity provider get temporary keys here.");
+  const key = await gateway.providerSession.temporaryKey(parseDuration(ttl));
+  if (record !== undefined) record.accessKey = key.accessKey;
+  return key;
 }
 
 /** Creates a presigned link. Its fields are in the request body, because they may include a secret and URLs get logged. */
@@ -115,14 +129,16 @@ export async function createLink({ client, runtime, gateway, rights, body }: Con
   const form = await formIn(body);
   const field = (name: string): string => form.get(name)?.trim() ?? "";
   const typed = form.has("accessKey") ? { accessKey: field("accessKey"), secretKey: field("secretKey") } : undefined;
+  const lifetimeMs = parseDuration(field("ttl"));
   return await shareLink(client, runtime, {
     path,
     endpoint: field("endpoint"),
     region: gateway?.region ?? field("region"),
-    lifetimeMs: parseDuration(field("ttl")),
+    lifetimeMs,
     // A user's link is always signed with its own key, or this call could be used to guess the secrets of other keys.
     key: rights.isOperator ? (typed ?? gateway) : gateway,
     ofUser: rights.isOperator ? undefined : { expiresAtMs: gateway?.expiresAtMs ?? 0 },
+    session: await gateway?.providerSession?.temporaryKey(lifetimeMs),
   });
 }
 

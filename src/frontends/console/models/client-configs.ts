@@ -8,6 +8,8 @@ export interface Connection {
   readonly region: string;
   readonly accessKey: string;
   readonly secretKey: string;
+  /** Only temporary keys have one. */
+  readonly sessionToken?: string;
   /** The bucket for restic's repository. */
   readonly bucket: string;
 }
@@ -20,10 +22,19 @@ export interface ClientConfig {
 }
 
 /** Keys may begin with a hyphen, so `--` ends the flags before them. Each text ends with a request that tests the connection. */
-export function clientConfigs({ endpoint, region, accessKey, secretKey, bucket }: Connection): readonly ClientConfig[] {
+export function clientConfigs({
+  endpoint,
+  region,
+  accessKey,
+  secretKey,
+  sessionToken,
+  bucket,
+}: Connection): readonly ClientConfig[] {
+  const tokens = sessionToken === undefined ? [] : [sessionToken];
   const credentials = [
     shellCommand`export AWS_ACCESS_KEY_ID=${accessKey}`,
     shellCommand`export AWS_SECRET_ACCESS_KEY=${secretKey}`,
+    ...tokens.map((token) => shellCommand`export AWS_SESSION_TOKEN=${token}`),
     shellCommand`export AWS_DEFAULT_REGION=${region}`,
   ];
   const remote = [
@@ -32,7 +43,13 @@ export function clientConfigs({ endpoint, region, accessKey, secretKey, bucket }
     `region=${region}`,
     `access_key_id=${accessKey}`,
     `secret_access_key=${secretKey}`,
+    ...tokens.map((token) => `session_token=${token}`),
   ];
+  // `mc alias set` has no argument for a session token.
+  const alias =
+    sessionToken === undefined
+      ? shellCommand`mc alias set --api S3v4 -- qdfs ${endpoint} ${accessKey} ${secretKey}`
+      : shellCommand`export MC_HOST_qdfs=${endpoint.replace("//", `//${accessKey}:${secretKey}:${sessionToken}@`)}`;
   return [
     {
       client: "aws",
@@ -51,7 +68,7 @@ export function clientConfigs({ endpoint, region, accessKey, secretKey, bucket }
     {
       client: "mc",
       about: "Run this in a shell. It creates or replaces the alias “qdfs”, and lists the buckets.",
-      text: [shellCommand`mc alias set --api S3v4 -- qdfs ${endpoint} ${accessKey} ${secretKey}`, "mc ls qdfs"],
+      text: [alias, "mc ls qdfs"],
     },
     {
       client: "restic",
@@ -71,6 +88,7 @@ export function clientConfigs({ endpoint, region, accessKey, secretKey, bucket }
         `    region_name=${JSON.stringify(region)},`,
         `    aws_access_key_id=${JSON.stringify(accessKey)},`,
         `    aws_secret_access_key=${JSON.stringify(secretKey)},`,
+        ...tokens.map((token) => `    aws_session_token=${JSON.stringify(token)},`),
         ")",
         'print([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]])',
       ],

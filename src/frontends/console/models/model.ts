@@ -14,8 +14,10 @@ export type Severity = "note" | "warning" | "critical";
 
 /** The answer to `GET /api/session`: who is signed in. */
 export interface Session {
-  /** The access key with which the browser has signed in. Absent if this console has no sign-in form. */
+  /** The access key with which the browser has signed in, or PROVIDER=SUBJECT. Absent if this console has no sign-in form. */
   readonly user?: string;
+  /** Present only after a sign-in with an identity provider. */
+  readonly displayName?: string;
   /** An operator has a token or the root key, and sees the cluster. Everybody else is a user or a service account. */
   readonly isOperator: boolean;
   /** Whether the caller may manage users. Operators may. */
@@ -24,6 +26,23 @@ export interface Session {
   readonly mayChangeOwnSecret: boolean;
   /** False if the caller may create no bucket, whatever its name. */
   readonly mayCreateBuckets: boolean;
+}
+
+/** An entry in the answer to `GET /api/sign-in-providers`. */
+export interface SignInProvider {
+  readonly name: string;
+  readonly displayName: string;
+}
+
+/** Where identity providers send the browser back to, relative to the page. It is the same as in MinIO. */
+export const CALLBACK = "oauth_callback";
+
+/** The answer to `POST /api/temporary-key`. */
+export interface TemporaryKey {
+  readonly accessKey: string;
+  readonly secretKey: string;
+  readonly sessionToken: string;
+  readonly untilMs: number;
 }
 
 /** The answer to `GET /api/status`. */
@@ -327,6 +346,8 @@ export interface Sharing {
   readonly region: string | null;
   /** True if the user must enter an S3 key to sign a link, because the server has none of theirs. */
   readonly needsKey: boolean;
+  /** After a sign-in with an identity provider, no link or key lasts beyond this time. */
+  readonly untilMsMax?: number;
 }
 
 /** The answer to `POST /api/link`. */

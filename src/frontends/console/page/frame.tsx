@@ -78,7 +78,7 @@ export function Frame({ status, view, place, children }: FrameProps) {
         <div class="cluster">
           <Logo />
           {status && <State severity={status.headline.severity}>{status.headline.short}</State>}
-          {user !== undefined && <SignOut user={user} />}
+          {user !== undefined && <SignOut user={user} displayName={session.displayName} />}
         </div>
         <nav aria-label="Views">
           <ul>

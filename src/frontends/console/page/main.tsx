@@ -7,11 +7,12 @@ import { SessionContext } from "./common/session.ts";
 import { timeOfDay } from "./common/times.ts";
 import { Frame, viewsFor } from "./frame.tsx";
 import { showSignIn } from "./sign-in.tsx";
+import { returnFromProvider } from "./single-sign-on.ts";
 import { View } from "./view.tsx";
 
 const AGAIN_MS = 1_000;
 
-function Page() {
+function Page({ refusal }: { readonly refusal: string }) {
   const { answer, failure, needsKey, atMs, again } = useAnswer("session", useLook(), AGAIN_MS);
   const [view = "", ...rest] = useRoute();
   const sentence = needsKey ? undefined : answer?.status?.headline.sentence;
@@ -29,7 +30,10 @@ function Page() {
   // If the server stops answering while the form is shown, the views must stay hidden.
   const isSignedOut = useRef(false);
   isSignedOut.current = needsKey || (isSignedOut.current && failure !== undefined);
-  useLayoutEffect(() => (isSignedOut.current && app !== null ? showSignIn(app, again) : undefined), [isSignedOut.current]);
+  useLayoutEffect(
+    () => (isSignedOut.current && app !== null ? showSignIn(app, again, answer ? "" : refusal) : undefined),
+    [isSignedOut.current],
+  );
   if (isAnotherUser) return null;
   if (answer === undefined)
     return (
@@ -108,4 +112,4 @@ for (const name of ["dragover", "drop"] as const)
   });
 
 const app = document.getElementById("app");
-if (app !== null) render(<Page />, app);
+if (app !== null) void returnFromProvider().then((refusal) => render(<Page refusal={refusal} />, app));

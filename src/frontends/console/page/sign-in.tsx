@@ -2,19 +2,21 @@
 
 import { render } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { SignInProvider } from "../models/model.ts";
 import { Logo } from "./common/icons.tsx";
-import { ask, reasonOf } from "./common/server.ts";
+import { ask, askOnce, reasonOf, useAnswer } from "./common/server.ts";
+import { goToProvider, lastProvider } from "./single-sign-on.ts";
 
 /**
  * Shows the form in place of `app`, and returns the function that puts `app` back. The views leave the document but stay mounted,
- * so they keep what the user has typed.
+ * so they keep what the user has typed. `refusal` says why a sign-in with an identity provider has just failed.
  */
-export function showSignIn(app: HTMLElement, onSignedIn: () => void): () => void {
+export function showSignIn(app: HTMLElement, onSignedIn: () => void, refusal: string): () => void {
   const [root, focused, top] = [document.createElement("div"), document.activeElement, scrollY];
   const dialogs = app.querySelectorAll<HTMLDialogElement>("dialog[open]");
   for (const dialog of dialogs) dialog.close();
   app.replaceWith(root);
-  render(<SignInForm onSignedIn={onSignedIn} />, root);
+  render(<SignInForm onSignedIn={onSignedIn} refusal={refusal} />, root);
   return () => {
     render(null, root);
     root.replaceWith(app);
@@ -24,8 +26,10 @@ export function showSignIn(app: HTMLElement, onSignedIn: () => void): () => void
   };
 }
 
-function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) {
+function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; readonly refusal: string }) {
   const [failure, fail] = useState("");
+  const { answer: providers = [] } = useAnswer("providers", () => askOnce<readonly SignInProvider[]>("sign-in-providers"));
+  const hasProviders = providers.length > 0;
   const first = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => first.current?.focus(), []);
   const signIn = (form: HTMLFormElement): void => {
@@ -43,7 +47,8 @@ function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) {
       >
         <Logo />
         <h1>Sign in to qdfs</h1>
-        <p class="soft">Use your own access key, or the root key.</p>
+        {hasProviders && <ProviderButtons providers={providers} refusal={refusal} />}
+        <p class="soft">{hasProviders ? "Or use" : "Use"} your own access key, or the root key.</p>
         <label>
           Access key
           <input name="accessKey" autocomplete="username" autocapitalize="off" spellcheck={false} required ref={first} />
@@ -52,7 +57,7 @@ function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) {
           Secret key
           <input name="secretKey" type="password" autocomplete="current-password" required />
         </label>
-        <button type="submit" class="main">
+        <button type="submit" class={hasProviders ? undefined : "main"}>
           Sign in
         </button>
         <p role="alert" class="critical">
@@ -63,11 +68,52 @@ function SignInForm({ onSignedIn }: { readonly onSignedIn: () => void }) {
   );
 }
 
-export function SignOut({ user }: { readonly user: string }) {
+function ProviderButtons({ providers, refusal }: { readonly providers: readonly SignInProvider[]; readonly refusal: string }) {
+  const [failure, fail] = useState(refusal);
+  const [pending, setPending] = useState<string>();
+  const left = providers.find(({ name }) => name === lastProvider());
+  const choose = (name: string, to: "sign-in" | "sign-out"): void => {
+    // A second start would replace the cookie of the first one.
+    if (pending !== undefined) return;
+    fail("");
+    setPending(name);
+    goToProvider(name, to)
+      .catch((error: unknown) => fail(reasonOf(error)))
+      .finally(() => setPending(undefined));
+  };
+  return (
+    <>
+      {providers.map(({ name, displayName }) => (
+        <button
+          type="button"
+          class="main"
+          key={name}
+          aria-disabled={pending !== undefined}
+          onClick={() => choose(name, "sign-in")}
+        >
+          Continue with {displayName}
+          {pending === name && " …"}
+        </button>
+      ))}
+      {left && (
+        <button type="button" onClick={() => choose(left.name, "sign-out")}>
+          Sign out of {left.displayName}
+        </button>
+      )}
+      {failure !== "" && (
+        <p role="alert" class="critical">
+          {failure}
+        </p>
+      )}
+    </>
+  );
+}
+
+export function SignOut({ user, displayName = user }: { readonly user: string; readonly displayName?: string }) {
   const signOut = (): void => void ask("sign-out", {}, { method: "POST" }).finally(() => location.reload());
   return (
     <p class="account">
-      <span title={`Signed in as ${user}`}>{user}</span>
+      <span title={`Signed in as ${user}`}>{displayName}</span>
       <button type="button" class="bare" onClick={signOut}>
         Sign out
       </button>

@@ -16,6 +16,7 @@ import type { Statement } from "../../iam/policy/parse.ts";
 import type { Change } from "../../iam/users/changes.ts";
 import type { GatewayAuthority } from "../../s3/gateway/gateway.ts";
 import type { RequestRecord } from "../../s3/log/request-record.ts";
+import type { TemporaryKey } from "../models/model.ts";
 import type { Need, Needs } from "./needs.ts";
 
 /** The S3 gateway that runs beside the web console, and the key with which the caller has signed in. */
@@ -24,6 +25,15 @@ export interface OwnGateway extends AccessKey {
   readonly region: string;
   /** When the key expires, if it is that of a service account. Undefined or 0: never. */
   readonly expiresAtMs?: number | undefined;
+  /** Set if the caller has signed in through an identity provider. It has no key then, and `accessKey` is its name. */
+  readonly providerSession?: ProviderSession | undefined;
+}
+
+export interface ProviderSession {
+  readonly displayName: string;
+  /** No temporary key lasts beyond this time, whatever lifetime is asked for. */
+  readonly untilMsMax: number;
+  temporaryKey(lifetimeMs: number): Promise<TemporaryKey>;
 }
 
 /** What the caller may do. An operator has signed in with a token or the root key, or needs no sign-in, and may do everything. */

@@ -36,6 +36,7 @@ const PARAMETERS: ReadonlyMap<string, readonly string[]> = new Map([
   ["POST legal-hold", ["status"]],
   ["POST free-space", ["versions", "trash", "uploads", "versioned"]],
   ["POST create-key", ["role", "bucket", "ttl"]],
+  ["POST temporary-key", ["ttl"]],
   ["POST restore", ["version"]],
   ["POST rollback-files", ["at"]],
 ]);

@@ -53,21 +53,27 @@ export class SignIn {
 }
 
 /** The value of Set-Cookie that begins a session, or ends it if `lastsMs` is 0. */
-export function sessionCookie(request: Request, session: string, lastsMs: number, path: string | undefined): string {
+export function sessionCookie(
+  request: Request,
+  session: string,
+  lastsMs: number,
+  path: string | undefined,
+  prefix?: string,
+): string {
   const url = new URL(request.url);
   const isHttps = url.protocol === "https:" || request.headers.get("origin")?.startsWith("https:");
   const scope = `Max-Age=${lastsMs / 1_000}${path === undefined ? "" : `; Path=${path}`}`;
-  return `${cookieName(url)}=${session}; ${scope}; HttpOnly; SameSite=Strict${isHttps ? "; Secure" : ""}`;
+  return `${cookieName(url, prefix)}=${session}; ${scope}; HttpOnly; SameSite=Strict${isHttps ? "; Secure" : ""}`;
 }
 
 /** The session in a request's cookie; "": none. */
-export function sessionOf(request: Request): string {
-  const name = cookieName(new URL(request.url));
+export function sessionOf(request: Request, prefix?: string): string {
+  const name = cookieName(new URL(request.url), prefix);
   const cookies = (request.headers.get("cookie") ?? "").split(/; */).map((cookie) => cookie.split("="));
   return cookies.find(([one]) => one === name)?.[1] ?? "";
 }
 
 /** The cookie's name includes the port, because browsers share cookies between all ports of a host. */
-function cookieName({ port }: URL): string {
-  return `qdfs-${port}`;
+function cookieName({ port }: URL, prefix = "qdfs"): string {
+  return `${prefix}-${port}`;
 }

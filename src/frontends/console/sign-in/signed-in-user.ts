@@ -41,6 +41,8 @@ export interface SignedInParts {
   readonly gateway: OwnGateway;
   /** Looks the caller up again. @throws QdfsError ACCESS_DENIED: its session has ended */
   readonly current: () => Promise<KnownUser>;
+  /** Looks the caller up in the users that a change is about to replace. */
+  readonly findIn: (users: UserDirectory, nowMs: number) => KnownUser | undefined;
 }
 
 interface Granted {
@@ -194,7 +196,7 @@ export class SignedInUser implements Principal {
 
   #guarded(change: Change, hasRight = this.rights.isManager ? isManager : mayManageOwnServiceAccounts): Change {
     return (users, context) => {
-      const current = new UserDirectory(users).get(this.gateway.accessKey, context.nowMs);
+      const current = this.#parts.findIn(new UserDirectory(users), context.nowMs);
       if (current?.sessionBinding !== this.#parts.caller.sessionBinding || !hasRight(this.#contextOf(current)))
         throw notManager();
       return change(users, context);

@@ -19,6 +19,8 @@ export interface WantedLink {
   readonly key: AccessKey | undefined;
   /** Set if `key` is that of a user or a service account, whose right to read the file the caller has checked. 0: no expiry. */
   readonly ofUser?: { readonly expiresAtMs: number } | undefined;
+  /** Temporary credentials that sign instead of `key`. The link ends with them at the latest. */
+  readonly session?: (AccessKey & { readonly sessionToken: string; readonly untilMs: number }) | undefined;
 }
 
 export interface ShareLink {
@@ -30,7 +32,7 @@ export interface ShareLink {
 export async function shareLink(
   client: Client,
   runtime: Pick<Runtime, "clock" | "random">,
-  { path, endpoint, region, lifetimeMs, key, ofUser }: WantedLink,
+  { path, endpoint, region, lifetimeMs, key, ofUser, session }: WantedLink,
 ): Promise<ShareLink> {
   const { origin, host } = parseEndpoint(endpoint);
   const lifetimeSec = Math.floor(lifetimeMs / 1_000);
@@ -46,14 +48,16 @@ export async function shareLink(
     throw new QdfsError("BAD_USAGE", `browsers would drop the "." or ".." from a link to ${path}`);
   await client.freshTimeMs();
   const fromMs = Math.floor(client.signingTimeMs() / 1_000) * 1_000;
-  const untilMs = fromMs + lifetimeSec * 1_000;
+  const untilMs = Math.min(fromMs + lifetimeSec * 1_000, session?.untilMs ?? Number.POSITIVE_INFINITY);
   if (ofUser !== undefined && ofUser.expiresAtMs !== 0 && ofUser.expiresAtMs < untilMs)
     throw new QdfsError("BAD_USAGE", "this service account expires before the link would. Choose a shorter time");
-  const { accessKey, secretKey } = (ofUser && key) ?? (await new S3Keys(client, runtime).forLink(key, bucket, untilMs));
+  const { accessKey, secretKey } =
+    session ?? (ofUser && key) ?? (await new S3Keys(client, runtime).forLink(key, bucket, untilMs));
   const date = new Date(fromMs).toISOString().replace(/[-:]|\.\d+/g, "");
   const target = `${uriEncoded(path, "/")}?X-Amz-Date=${date}&X-Amz-Expires=${lifetimeSec}`;
   const request = { service: "s3", region, method: "GET", host, path: target, signQuery: true };
-  return { url: origin + sign(request, { accessKeyId: accessKey, secretAccessKey: secretKey }).path, untilMs };
+  const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken: session?.sessionToken };
+  return { url: origin + sign(request, credentials).path, untilMs };
 }
 
 /** @throws QdfsError BAD_USAGE */

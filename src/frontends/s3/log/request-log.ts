@@ -18,6 +18,8 @@ const NOT_CHANGES: ReadonlySet<string> = new Set([
   "PUT part",
   "POST zip",
   "POST move-access",
+  "POST sign-in-start",
+  "POST sign-out-start",
   "POST sign-out",
 ]);
 /** Refusals of credentials whose status is 400. */

@@ -12,7 +12,7 @@ import { useSecretDialog } from "./secret-dialog.tsx";
 import { LIFETIMES, ServiceAccounts } from "./service-accounts.tsx";
 
 export function KeysView() {
-  const { isOperator, isManager, mayManageOwnServiceAccounts, mayChangeOwnSecret, user = "" } = useSession();
+  const { isOperator, isManager, mayManageOwnServiceAccounts, mayChangeOwnSecret, user = "", displayName } = useSession();
   return (
     <>
       <header>
@@ -24,6 +24,11 @@ export function KeysView() {
       </header>
       {isOperator ? (
         <ClusterKeys />
+      ) : displayName !== undefined ? (
+        <p>
+          With single sign-on, you get temporary keys under <a href="#/connect">Connect</a>. For a program that needs a permanent
+          key, {isManager ? <a href="#/users">add a user</a> : "ask an administrator to add a user"}.
+        </p>
       ) : isManager || mayManageOwnServiceAccounts ? (
         <ServiceAccounts user={user} />
       ) : (

@@ -2,15 +2,17 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { UserCredentials } from "../../models/admin-model.ts";
 import { clientConfigs, parseEndpoint, reachableEndpoint } from "../../models/client-configs.ts";
-import type { Sharing } from "../../models/model.ts";
-import { type Fields, Form, Input } from "../common/form.tsx";
+import type { Sharing, TemporaryKey } from "../../models/model.ts";
+import { Choice, type Fields, Form, Input } from "../common/form.tsx";
 import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
-import { ask, Refusal, useAnswer } from "../common/server.ts";
+import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
+import { when } from "../common/times.ts";
 
 export function ConnectView() {
-  const { user = "ACCESS_KEY" } = useSession();
+  const { user = "ACCESS_KEY", displayName } = useSession();
+  if (displayName !== undefined) return <TemporaryConnection />;
   return (
     <>
       <header>
@@ -23,6 +25,48 @@ export function ConnectView() {
       <Connection credentials={{ accessKey: user, secretKey: "SECRET_KEY" }} />
     </>
   );
+}
+
+/** People who have signed in with an identity provider have no key of their own. */
+function TemporaryConnection() {
+  const { answer: sharing, failure } = useAnswer("sharing", () => ask<Sharing>("sharing"));
+  const [key, show] = useState<TemporaryKey>();
+  return (
+    <>
+      <header>
+        <h1>Connect</h1>
+        <p class="soft">A temporary key gives an S3 client your permissions. It keeps working after you sign out.</p>
+      </header>
+      <Failure>{failure}</Failure>
+      {sharing && (
+        <Form action="Create temporary key" onSubmit={async (fields) => show(await post<TemporaryKey>("temporary-key", fields))}>
+          <Lifetime sharing={sharing} />
+        </Form>
+      )}
+      {key && (
+        <div class="connect">
+          <p class="banner warning" role="status">
+            Copy a configuration now. Its key works until {when(key.untilMs)}, and is not shown again.
+          </p>
+          <Connection credentials={key} />
+        </div>
+      )}
+    </>
+  );
+}
+
+const LIFETIMES = [
+  ["10m", "10 minutes"],
+  ["1h", "1 hour"],
+  ["1d", "1 day"],
+  ["3d", "3 days"],
+  ["7d", "7 days"],
+] as const;
+
+/** The field `ttl` of a link or a temporary key. */
+export function Lifetime({ sharing: { untilMsMax } }: { readonly sharing: Sharing }) {
+  const hint = untilMsMax === undefined ? undefined : `With this sign-in, it lasts at most until ${when(untilMsMax)}.`;
+  return <Choice label="Valid for" name="ttl" options={LIFETIMES} first="1d" hint={hint} />;
 }
 
 interface NewSecretProps {
@@ -72,7 +116,7 @@ export function rememberedEndpoint({ endpoint }: Sharing) {
   };
 }
 
-function Connection({ credentials }: { readonly credentials: UserCredentials }) {
+function Connection({ credentials }: { readonly credentials: UserCredentials | TemporaryKey }) {
   const { answer: sharing, failure, again } = useAnswer("sharing", () => ask<Sharing>("sharing"));
   const [client, choose] = useState("aws");
   if (sharing === undefined) return <Failure>{failure}</Failure>;

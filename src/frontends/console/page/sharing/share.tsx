@@ -1,19 +1,11 @@
 /** Creates a presigned URL, with which anybody can download a file until the URL expires. */
 import { useState } from "preact/hooks";
 import type { Link, Sharing } from "../../models/model.ts";
-import { Choice, type Fields, Form } from "../common/form.tsx";
+import { type Fields, Form } from "../common/form.tsx";
 import { Command } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
 import { when } from "../common/times.ts";
-import { rememberedEndpoint } from "./connect.tsx";
-
-const LIFETIMES = [
-  ["10m", "10 minutes"],
-  ["1h", "1 hour"],
-  ["1d", "1 day"],
-  ["3d", "3 days"],
-  ["7d", "7 days"],
-] as const;
+import { Lifetime, rememberedEndpoint } from "./connect.tsx";
 
 export function Share({ path }: { readonly path: string }) {
   const { answer: sharing, failure } = useAnswer("sharing", () => ask<Sharing>("sharing"));
@@ -28,7 +20,7 @@ export function Share({ path }: { readonly path: string }) {
   return (
     <section>
       <Form action="Create link" onSubmit={create} onInput={() => show(undefined)}>
-        <Choice label="Valid for" name="ttl" options={LIFETIMES} first="1d" />
+        <Lifetime sharing={sharing} />
         <label>
           S3 endpoint
           <input name="endpoint" type="url" defaultValue={remembered.get()} placeholder="http://10.0.0.5:9000" required />

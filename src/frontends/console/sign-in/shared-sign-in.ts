@@ -1,8 +1,8 @@
 /**
- * Signs browsers in with an access key and its secret: the root key, or that of a user or a service account. Used for the web
- * console of `qdfs up --host`, which others can reach.
+ * Signs browsers in to the web console of `qdfs up --host`, which others can reach: with the root key, with the key of a user or
+ * a service account, or through an identity provider (code-flow.ts), whose cookies SingleSignOn makes and checks.
  *
- * A session is a cookie that is signed with the secret of its key. So every machine of a cluster accepts it without shared
+ * The session of a key is a cookie that is signed with its secret. So every machine of a cluster accepts it without shared
  * state, and it ends when the key is changed, disabled or removed.
  *
  * The cookie has the access key and an expiry time, and is signed with HMAC-SHA256. For a user, the signature also covers its ID
@@ -13,16 +13,19 @@ import { createHash, createHmac } from "node:crypto";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
+import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Arrival } from "../../iam/condition-values.ts";
+import { SESSION_TOKEN_PREFIX, type SignIn } from "../../iam/oidc/single-sign-on.ts";
 import type { KnownUser } from "../../iam/user-directory.ts";
 import type { GatewayAuthority } from "../../s3/gateway/gateway.ts";
 import type { RequestRecord } from "../../s3/log/request-record.ts";
 import { parseRequest } from "../../s3-protocol/request.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
-import type { OwnGateway } from "../requests/call.ts";
+import type { OwnGateway, ProviderSession } from "../requests/call.ts";
 import { checkOrigin } from "./access.ts";
+import { CodeFlow, FLOW_MS } from "./code-flow.ts";
 import { SECRET_DIGITS, SIGNED_IN_MS, sessionCookie, sessionOf } from "./sign-in.ts";
 import { SignInLimit } from "./sign-in-limit.ts";
 import { SignedInUser } from "./signed-in-user.ts";
@@ -34,17 +37,28 @@ const COUNTED_MAX = 20_000;
 /** The access key in base64url, the time of expiry, a random ID, and the signature of those three. */
 const SESSION = /^(([\w-]+)\.(\d{1,15})\.([0-9a-f]+))\.([\w-]+)$/;
 
+const FLOW_COOKIE = "qdfs-flow";
+const SIGNING_CALL = /^POST \/api\/sign-(in|out)(-start)?$/;
+
 /** Who has an access key. `user` is undefined for the root key. */
 interface Holder {
   readonly user: KnownUser | undefined;
   readonly secret: string;
 }
 
-export class KeySignIn {
+interface Verified extends Holder {
+  readonly accessKey: string;
+  readonly id: string;
+  /** Only the session of a provider has this. Its `accessKey` is the name of its subject, and it has no secret. */
+  readonly signIn?: SignIn;
+}
+
+export class SharedSignIn {
   readonly #gateway: OwnGateway;
   readonly #authority: GatewayAuthority;
   readonly #runtime: Pick<Runtime, "clock" | "random">;
   readonly #limit: SignInLimit;
+  readonly #codeFlow: CodeFlow;
   /** A bounded set of session IDs. */
   readonly #signedOut = new BoundedCache<string, number>(SIGNED_OUT_MAX);
   /** A bounded set of the hashes of cookies. */
@@ -56,11 +70,12 @@ export class KeySignIn {
     this.#authority = authority;
     this.#runtime = runtime;
     this.#limit = new SignInLimit(runtime.clock);
+    this.#codeFlow = new CodeFlow(authority.callers.sso, { clock: authority.clock, random: runtime.random });
   }
 
   /**
    * Answers the calls that sign in and out. Undefined: this is another request.
-   * @throws QdfsError ACCESS_DENIED, OVERLOADED, and what `body` throws; S3Error ServiceUnavailable
+   * @throws QdfsError ACCESS_DENIED, OVERLOADED, and what `body` throws; S3Error
    */
   async answer(
     request: Request,
@@ -68,16 +83,26 @@ export class KeySignIn {
     body: () => Promise<Uint8Array>,
     record?: RequestRecord,
   ): Promise<Response | undefined> {
-    const { pathname } = new URL(request.url);
-    if (request.method !== "POST" || !["/api/sign-in", "/api/sign-out"].includes(pathname)) return undefined;
+    const call = `${request.method} ${new URL(request.url).pathname}`;
+    if (call === "GET /api/sign-in-providers") return withCookies(this.#codeFlow.buttons);
+    if (!SIGNING_CALL.test(call)) return undefined;
     checkOrigin(request);
-    const session =
-      pathname === "/api/sign-in"
-        ? await this.#signIn(request, address, await body(), record)
-        : await this.#signOut(request, record);
-    // Without a path, browsers send the cookie only to the directory of this call, under whatever sub-path a proxy serves it.
-    const cookie = sessionCookie(request, session, session === "" ? 0 : SIGNED_IN_MS, undefined);
-    return Response.json({}, { headers: { "set-cookie": cookie, "cache-control": "no-store" } });
+    // Without a path, browsers send a cookie only to the directory of this call, under whatever sub-path a proxy serves it.
+    const cookie = (value: string, lastsMs: number, prefix?: string): string =>
+      sessionCookie(request, value, lastsMs, undefined, prefix);
+    if (call === "POST /api/sign-out") return withCookies({}, cookie(await this.#signOut(request, record), 0));
+    const form = new URLSearchParams(new TextDecoder().decode(await body()));
+    if (call === "POST /api/sign-out-start") return withCookies({ url: await this.#codeFlow.signOutUrl(form) });
+    if (call === "POST /api/sign-in-start") {
+      const started = await this.#codeFlow.start(form, request.headers.get("origin"));
+      return withCookies({ url: started.url }, cookie(started.cookie, FLOW_MS, FLOW_COOKIE));
+    }
+    const client = this.arrivalOf(request, address).address;
+    if (!form.has("state")) return withCookies({}, cookie(await this.#signInWithKey(form, client, record), SIGNED_IN_MS));
+    const signIn = await this.#codeFlow.finish(form, sessionOf(request, FLOW_COOKIE), client);
+    recordSubject(record, signIn);
+    if (record !== undefined) record.value = `policies=${signIn.policies}`;
+    return withCookies({}, cookie(await this.#authority.callers.sso.cookieFor(signIn), SIGNED_IN_MS), cookie("", 0, FLOW_COOKIE));
   }
 
   /**
@@ -90,7 +115,7 @@ export class KeySignIn {
     const session = await this.#verify(cookie, record);
     this.#count(cookie, arrival.address, session !== undefined);
     if (session === undefined) throw notSignedIn();
-    const { accessKey, user, secret } = session;
+    const { accessKey, user, secret, signIn } = session;
     if (user === undefined) return undefined;
     // That call checks the current secret key, which a stolen session could otherwise guess.
     if (new URL(request.url).pathname === "/api/own-secret") this.#limit.attemptChange(accessKey);
@@ -105,15 +130,35 @@ export class KeySignIn {
       clock: this.#authority.clock,
       arrival,
       caller: user,
-      gateway: { endpoint, region, accessKey, secretKey: secret, expiresAtMs: user.serviceAccount?.expiresAtMs },
+      gateway: {
+        endpoint,
+        region,
+        accessKey,
+        secretKey: secret,
+        expiresAtMs: user.serviceAccount?.expiresAtMs,
+        providerSession: signIn && this.#providerSession(signIn),
+      },
       current,
+      findIn: (users, nowMs) =>
+        signIn === undefined ? users.get(accessKey, nowMs) : this.#authority.callers.sso.identifyCookie(cookie, users)?.caller,
     });
   }
 
-  async #signIn(request: Request, address: string, body: Uint8Array, record?: RequestRecord): Promise<string> {
-    const form = new URLSearchParams(new TextDecoder().decode(body));
+  #providerSession(signIn: SignIn): ProviderSession {
+    const {
+      callers: { sso },
+      clock,
+    } = this.#authority;
+    return {
+      displayName: signIn.displayName ?? signIn.name,
+      untilMsMax: signIn.atMs + (sso.providerNamed(signIn.provider)?.config.sessionMsMax ?? 0),
+      temporaryKey: (lifetimeMs) => sso.credentialsFor(signIn, signingTimeMs(clock) + lifetimeMs),
+    };
+  }
+
+  async #signInWithKey(form: URLSearchParams, address: string, record?: RequestRecord): Promise<string> {
     const [accessKey, typed] = [form.get("accessKey")?.trim() ?? "", form.get("secretKey") ?? ""];
-    const takeBack = this.#limit.attempt(this.arrivalOf(request, address).address, accessKey);
+    const takeBack = this.#limit.attempt(address, accessKey);
     const holder = await this.#holderOf(accessKey);
     this.#recordKey(record, accessKey);
     // A pasted secret often has a space at its end, but a user's secret may also really have one.
@@ -153,10 +198,8 @@ export class KeySignIn {
     return "";
   }
 
-  async #verify(
-    cookie: string,
-    record?: RequestRecord,
-  ): Promise<(Holder & { readonly accessKey: string; readonly id: string }) | undefined> {
+  async #verify(cookie: string, record?: RequestRecord): Promise<Verified | undefined> {
+    if (cookie.startsWith(SESSION_TOKEN_PREFIX)) return await this.#verifyOfProvider(cookie, record);
     const [, claims, encodedKey = "", untilMs, id = "", signature = ""] = SESSION.exec(cookie) ?? [];
     if (claims === undefined || this.#runtime.clock.wallMs() >= Number(untilMs) || this.#signedOut.get(id)) return undefined;
     const accessKey = Buffer.from(encodedKey, "base64url").toString();
@@ -165,6 +208,15 @@ export class KeySignIn {
     if (holder === undefined || !isSameSecret(signature, signatureOf(claims, holder))) return undefined;
     if (record !== undefined) record.who = this.#nameOf(holder);
     return { ...holder, accessKey, id };
+  }
+
+  async #verifyOfProvider(cookie: string, record?: RequestRecord): Promise<Verified | undefined> {
+    const { callers } = this.#authority;
+    const identity = callers.sso.identifyCookie(cookie, await callers.usersOfCurrentAccount());
+    if (identity === undefined || this.#signedOut.get(identity.signIn.id)) return undefined;
+    const { caller: user, signIn } = identity;
+    recordSubject(record, signIn);
+    return { user, secret: "", accessKey: signIn.name, id: signIn.id, signIn };
   }
 
   #recordKey(record: RequestRecord | undefined, accessKey: string): void {
@@ -193,6 +245,16 @@ export class KeySignIn {
     const tlsVersion = request.url.startsWith("https:") ? "1.2" : undefined;
     return this.#authority.arrivalOf(parseRequest("GET", "/", [...request.headers].flat()), { address, tlsVersion });
   }
+}
+
+function withCookies(answer: object, ...cookies: readonly string[]): Response {
+  const headers = new Headers({ "cache-control": "no-store" });
+  for (const cookie of cookies) headers.append("set-cookie", cookie);
+  return Response.json(answer, { headers });
+}
+
+function recordSubject(record: RequestRecord | undefined, { name, displayName }: SignIn): void {
+  if (record !== undefined) Object.assign(record, { who: userAuthor(name), displayName });
 }
 
 function signatureOf(claims: string, { user, secret }: Holder): string {
