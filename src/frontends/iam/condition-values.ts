@@ -30,7 +30,7 @@ export interface CallerContext extends Arrival {
   /** Undefined: the request is not signed. */
   readonly signer: Signer | undefined;
   readonly nowMs: number;
-  /** Asks whether any request of this caller could be allowed: only conditions on the caller's name are evaluated. */
+  /** Asks whether any request of this caller could be allowed: only conditions on who the caller is are evaluated. */
   readonly isHypothetical?: boolean;
   /** Makes a hypothetical question ask whether every such request is allowed. */
   readonly isWorstCase?: boolean;
@@ -64,6 +64,8 @@ type Reader = (context: ConditionContext, need: RequiredPermission) => string | 
 /** These operations add to an upload, whose object was described and authorized when the upload began. */
 const CONTINUING = ["UploadPart", "UploadPartCopy", "CompleteMultipartUpload"];
 const NAME_KEYS = ["aws:principalarn", "aws:userid", "aws:username"];
+/** Every request without a key has the same values for these. */
+const SIGNER_KEYS = ["aws:principaltype", "aws:principalisawsservice", "s3:authtype", "s3:signatureage", "s3:signatureversion"];
 const CREATING = ["PutObject", "CopyObject", "CompleteMultipartUpload"];
 const DESCRIBING = /^s3:(?:x-amz-(?!copy-source|content-sha256)|object-lock-|requestobjecttag)/;
 
@@ -132,6 +134,10 @@ const READERS: Readonly<Record<ConditionKey, Reader>> = {
 };
 const READER_OF: ReadonlyMap<string, Reader> = new Map(Object.entries(READERS));
 
+function isKnownBeforehand(key: string, { signer, knownKeys = [] }: CallerContext): boolean {
+  return NAME_KEYS.includes(key) || knownKeys.includes(key) || (signer === undefined && SIGNER_KEYS.includes(key));
+}
+
 /** The values of a condition key in this request (see Question.valuesOf). `version`: the object, if a policy needs its tags. */
 export function conditionValues(
   key: string,
@@ -140,7 +146,7 @@ export function conditionValues(
   version: FileVersion | undefined,
 ): readonly string[] | undefined {
   if (!appliesTo(key, need.action)) return [];
-  if (circumstances.isHypothetical && !NAME_KEYS.includes(key) && !circumstances.knownKeys?.includes(key)) return undefined;
+  if (circumstances.isHypothetical && !isKnownBeforehand(key, circumstances)) return undefined;
   if (isCheckedElsewhere(key, circumstances)) return undefined;
   if (key.startsWith(EXISTING_TAG)) return valuesOfTag([...tagsOf(version?.headers[TAGGING] ?? "")], key, EXISTING_TAG);
   if (key.startsWith(REQUEST_TAG)) return valuesOfTag(requestTags(circumstances), key, REQUEST_TAG);

@@ -77,6 +77,7 @@ test.concurrent("mv tells an administrator about tokens, and a writer what it co
     new MoveWarnings().warn(client, output, { from: "/team/office/", to: "/team/old/" }),
   );
   expect(warning).toContain('The token "scanner" will lose the right to read, list, write and delete in some cases.');
+  expect(warning).toContain("Tokens can still read the versions at the old name");
   const writer = await connect({ addresses: [(await tokenFor("editor", "/team")).token], cacheDir: null });
   const lines = await printed((output) =>
     new MoveWarnings().warn(writer, output, { from: "/team/a", to: "/team/press/a" }),
@@ -96,6 +97,17 @@ test.concurrent("writing without a key is a warning until the console's choice o
   expect(await reports()).toEqual([200, "warning", expect.stringContaining("anybody can still write all files")]);
   await root.call("POST change-bucket", { name: "site", public: "read", exclusive: "" });
   expect(await reports()).toEqual([403]);
+});
+
+test.concurrent("a statement that only signed requests can meet is not public", async () => {
+  const onlyFor = (action: string, StringEquals: object) => allow([action], ["signed/*"], { StringEquals });
+  await bucketWith(
+    "signed",
+    onlyFor("PutObject", { "aws:PrincipalType": "User" }),
+    onlyFor("DeleteObject", { "s3:authType": "REST-HEADER" }),
+    onlyFor("GetObject", { "aws:PrincipalType": "Anonymous" }),
+  );
+  expect((await everybodyIn("/signed")).reach).toEqual({ ...NO_REACH, read: "all" });
 });
 
 test.concurrent("a listing of one prefix shows the folders below it, unless it needs a delimiter", async () => {

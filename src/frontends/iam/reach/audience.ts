@@ -20,6 +20,9 @@ const SLICE_MS = 10;
 
 export const UNCHECKED_USERS = "Only public access was checked. Checking that of users and keys needs an administrator's token.";
 
+const TOKENS_KEEP_READING =
+  "Tokens can still read the versions at the old name, until those expire or `qdfs purge` deletes them.";
+
 export interface Move {
   /** Both are paths of files, or both are markers of folders. */
   readonly from: string;
@@ -106,6 +109,7 @@ export async function describeMove(audience: Audience, move: Move, limitedUser?:
   }
   const sentences = [...byEffect].map(([effect, affected]) => `${subjectOf(affected, limitedUser)} ${effect}.`);
   if (!changes.some(({ losses }) => reachesAnything(losses))) return sentences;
+  if (changes.some(({ kind, losses }) => kind === "token" && losses.read !== "none")) sentences.push(TOKENS_KEEP_READING);
   const { audited } = await placeAt(audience.owners, move.from, audience.runtime.clock.wallMs());
   const versions = audited && statusOf(audited.settings.versioned) ? ", and to the versions that the bucket keeps there" : "";
   return [...sentences, `Access stays with the old name. It applies to whatever gets that name later${versions}.`];
