@@ -129,6 +129,8 @@ test.if(LONG)("the logs name each change and its new value", async () => {
   await root.call("POST create-user", { name: "anna" }, { secretKey: "never-logged", path: "vault", level: "read" });
   await root.call("POST bucket-policy", { name: "vault" }, { text: "never-logged" });
   await s3.send("PUT", "/vault/a?legal-hold", "<LegalHold><Status>ON</Status></LegalHold>");
+  await s3.send("PUT", "/vault/b", "", { "x-amz-object-lock-legal-hold": "ON" });
+  await root.call("POST change-user", { name: "anna" }, { "add-policy": "readwrite" });
   for (const forMs of [3_600_000, 0]) await buckets.change("vault", () => ({ keep: { forMs, isOwn: true } }), "test");
   await page.drain();
 
@@ -140,6 +142,8 @@ test.if(LONG)("the logs name each change and its new value", async () => {
     { s3Operation: "PutBucketCors", value: expect.stringContaining("https://example.com") },
     { value: "path=vault level=read" },
     { value: "Status=ON" },
+    { value: "object-lock-legal-hold=ON" },
+    { value: "add-policy=readwrite" },
   ];
   const text = readFileSync(file, "utf8");
   expect(text).not.toContain("never-logged");

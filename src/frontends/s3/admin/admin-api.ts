@@ -123,6 +123,7 @@ export class AdminApi implements AdminEndpoint {
         record,
       );
       const result = await route.handler(call);
+      if (record !== undefined && name === "add-canned-policy") record.value = text;
       if (result === undefined) return { status: route.status ?? 200 };
       const json = JSON.stringify(result);
       if (!isSealed("answer")) return { headers: { "content-type": "application/json" }, body: json };

@@ -1,11 +1,16 @@
 /** Completes the record of a request with what its URL, its headers and its response say. */
 
 import { formatValues } from "../../../core/access/audit-values.ts";
+import { LOCK } from "../../../core/cluster/retention/locks.ts";
+import { TAGGING } from "../../s3-protocol/attributes.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { type S3Request, uriDecoded, withHeadersOfUrl } from "../../s3-protocol/request.ts";
 import { type RequestRecord, targetIn } from "../log/request-record.ts";
-import type { S3Response } from "./call.ts";
+import { BYPASS, type S3Response } from "./call.ts";
 import { operationOf } from "./operations.ts";
+
+/** The headers that decide who can read an object, or whether it can be deleted. */
+const LOGGED_HEADERS = ["x-amz-acl", TAGGING, LOCK.MODE, LOCK.UNTIL, LOCK.HOLD, BYPASS, "x-amz-bucket-object-lock-enabled"];
 
 /** `request` is undefined if it could not be parsed. */
 export function recordExchange(
@@ -26,8 +31,7 @@ export function recordExchange(
   record.bucket ??= request.bucket;
   record.key ??= request.key;
   record.versionId = headers?.["x-amz-version-id"] ?? query.get("versionId");
-  const acl = request.headers.get("x-amz-acl") ?? query.get("x-amz-acl");
-  if (acl !== undefined) record.value = `${formatValues({ acl })} ${record.value ?? ""}`.trim();
+  if (request.method !== "GET" && request.method !== "HEAD") recordHeaders(record, request);
   const source = request.headers.get("x-amz-copy-source") ?? query.get("x-amz-copy-source");
   try {
     // A request with a wrong signature is refused before its operation is looked up.
@@ -35,6 +39,14 @@ export function recordExchange(
     if (source !== undefined) record.source ??= uriDecoded(source.split("?", 1)[0] ?? "").replace(/^\/?/, "/");
   } catch {
     // A malformed request is recorded without these fields.
+  }
+}
+
+function recordHeaders(record: RequestRecord, { headers, query }: S3Request): void {
+  for (const name of LOGGED_HEADERS) {
+    const value = headers.get(name) ?? query.get(name);
+    if (value !== undefined)
+      record.value = `${formatValues({ [name.replace("x-amz-", "")]: value })} ${record.value ?? ""}`.trim();
   }
 }
 
