@@ -40,14 +40,17 @@ function keyOf({ path, version }: TrashEntry): string {
 export function Trash({ path }: { readonly path: string }) {
   const [shown, show] = useState(SHOWN_STEP);
   const [open, setOpen] = useState<"restore" | "purge">();
-  const [search, setSearch] = useState("");
+  const [search, setSearch] = useState<string>();
   const [selection, select] = useState<ReadonlySet<string>>(new Set());
-  const wanted = searchable(search.trim());
+  const wanted = searchable(search?.trim() ?? "");
   const { isOperator } = useSession();
   const [withMoved, setWithMoved] = useState(false);
-  const query = { path, newestFirst: "", ...(withMoved && { withMoved: "" }) };
+  // The server reads the whole trash for each sorted page. A search needs all pages, so it sorts them here.
+  const query = { path, ...(wanted === "" && { newestFirst: "" }), ...(withMoved && { withMoved: "" }) };
   const { listed, failure } = useListing<TrashEntry>({ call: "trash", query }, wanted === "" ? shown : LISTED_MAX);
-  const entries = (listed?.entries ?? []).filter((entry) => searchable(entry.path).includes(wanted));
+  const entries = (listed?.entries ?? [])
+    .filter((entry) => searchable(entry.path).includes(wanted))
+    .sort((a, b) => b.changedAtMs - a.changedAtMs);
   const visible = entries.slice(0, shown);
   const selected = visible.filter((entry) => selection.has(keyOf(entry)));
   const toggle = (entry: TrashEntry): void => {
@@ -56,19 +59,21 @@ export function Trash({ path }: { readonly path: string }) {
     select(changed);
   };
   const rights = useFolderRights(path);
+  // A field that was just cleared keeps its focus while the list is loaded again.
+  const isSearching = search !== undefined && (search !== "" || listed === undefined);
   return (
     <div class="files">
       <header>
         <Above path={markerOf(path)} />
         <div class="row apart">
           <h1>Trash</h1>
-          {(entries.length > 0 || search !== "") && (
+          {(entries.length > 0 || isSearching) && (
             <div class="row tools">
               <input
                 type="search"
                 placeholder="Search the trash"
                 aria-label="Search the trash"
-                value={search}
+                value={search ?? ""}
                 onInput={(event) => setSearch(event.currentTarget.value)}
               />
               {rights.mayWrite && wanted === "" && !withMoved && (
