@@ -85,4 +85,10 @@ test.if(LONG)("a move stays out of the trash, and its record survives a rollback
   expect((await cluster.run(["restore", "-r", "/old"])).stderr).toContain("add --moved");
   await cluster.ok(["restore", "-r", "--moved", "/old"]);
   expect(await textOf(cluster, "/old/b")).toBe("b");
+  // A directory that has nothing else needs no flag, and a restore of other files says what it has skipped.
+  await cluster.ok(["mv", "/new", "/newer"]);
+  expect(await cluster.rows(["restore", "-r", "/new"])).toHaveLength(2);
+  await cluster.ok(["mv", "/new/a", "/new/c"]);
+  await cluster.ok(["rm", "/new/b"]);
+  expect((await cluster.ok(["restore", "-r", "/new"])).stderr).toContain("skipped the old names of moved files (1)");
 });

@@ -2,9 +2,11 @@ import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { ifFound } from "../../../core/base/if-found.ts";
 import { parseDirectoryPath, parseName, parseVersionedPath } from "../../../core/base/path.ts";
 import { directoriesAbove, isMarker } from "../../../core/base/register-name.ts";
-import { formatFiles } from "../../../core/base/units.ts";
+import { formatCount, formatFiles } from "../../../core/base/units.ts";
+import type { ListEntry } from "../../../core/wire/messages.ts";
 import { author } from "../../../host/local/author.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
@@ -130,14 +132,28 @@ async function restoreTrash(
   directory: Path,
   withMoved: boolean,
 ): Promise<void> {
-  const trash = client.trash(directory, { withMoved });
-  await manyAtOnce(output, directory, trash, ({ path }) =>
+  const takesMoved = withMoved || (await hasOnlyOldNames(client, directory));
+  const trash = client.trash(directory, { withMoved: true });
+  let skipped = 0;
+  async function* chosen(): AsyncIterable<ListEntry> {
+    for await (const entry of trash) {
+      if (takesMoved || !entry.moved) yield entry;
+      else skipped += 1;
+    }
+  }
+  await manyAtOnce(output, directory, chosen(), ({ path }) =>
     attemptAny(report, path, () => restoreOne(client, output, { path, version: 0 })),
   );
   sayIncomplete(output, trash);
-  if (!report.isEmpty) return;
-  const hint = !withMoved && (await isDeletedDirectory(client, directory)) && "its files were moved; add --moved to restore them";
-  throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory, ...(hint && { hint }) });
+  if (skipped > 0) output.notice(`skipped the old names of moved files (${formatCount(skipped)}); add --moved to restore them`);
+  if (report.isEmpty) throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory });
+}
+
+/** Whoever names a directory that has neither files nor a trash can only mean what was moved out of it. */
+async function hasOnlyOldNames(client: Client, directory: Path): Promise<boolean> {
+  for (const listing of [client.trash(directory, { limit: 1 }), client.list(directory, { recursive: true, limit: 1 })])
+    if (((await ifFound(Array.fromAsync(listing))) ?? []).length > 0 || listing.incomplete !== "") return false;
+  return true;
 }
 
 async function restoreOne(client: Client, output: Output, file: TypedFile): Promise<void> {
