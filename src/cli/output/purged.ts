@@ -8,7 +8,9 @@ import type { PurgeScope } from "../../core/wire/purge.ts";
 export function formatPurged(purged: Purged, kinds: Pick<PurgeScope, "trash" | "versions" | "uploads">, dryRun: boolean): string {
   const parts = [
     ...(kinds.trash ? [`${formatMany(purged.trashFiles, "deleted file")} (${formatSize(purged.trashBytes)})`] : []),
-    ...(kinds.versions ? [`${formatMany(purged.oldVersions, "old version")} (${formatSize(purged.oldVersionBytes)})`] : []),
+    ...(kinds.versions || purged.oldVersions > 0
+      ? [`${formatMany(purged.oldVersions, "old version")} (${formatSize(purged.oldVersionBytes)})`]
+      : []),
     ...(purged.movedBytes > 0 ? [`the old names of moved files (${formatSize(purged.movedBytes)})`] : []),
     ...(kinds.uploads ? [formatMany(purged.abortedUploads, "unfinished upload")] : []),
   ].join(", ");

@@ -383,7 +383,8 @@ class DirectoryMove {
     const steps = this.#steps;
     let [copy, seen] = [first, plan.marker];
     for (let tries = 1; tries <= RACE_ATTEMPTS_MAX; tries += 1) {
-      if (await steps.remove(this.#from, { source: plan.marker, copy: seen }, { trash: !steps.isRename })) return true;
+      const copied = { source: plan.marker, copy: { ...seen, version: copy.version } };
+      if (await steps.remove(this.#from, copied, { to: this.#to, trash: !steps.isRename })) return true;
       const now = await steps.read(this.#from);
       if (now === undefined || claimIdOf(now) !== claimIdOf(plan.marker)) throw new ClaimLost();
       seen = now;

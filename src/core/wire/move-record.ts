@@ -6,6 +6,8 @@ import type { Path } from "../base/ids.ts";
 import type { Version } from "./messages.ts";
 
 export const MOVED_TO = "qdfs-moved-to";
+/** How many moves in a row are followed. */
+export const MOVES_MAX = 100;
 
 export interface MoveRecord {
   readonly to: Path;

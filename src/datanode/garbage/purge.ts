@@ -20,7 +20,7 @@ import { archivedAt, archivedCount, newestArchived } from "../../core/register/a
 import { isLive } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { Head, Version } from "../../core/wire/messages.ts";
-import { isOldName, moveOf } from "../../core/wire/move-record.ts";
+import { isOldName, MOVES_MAX, moveOf } from "../../core/wire/move-record.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../core/wire/purge.ts";
 import { bucketOf } from "../coordinator/bucket-settings.ts";
 import { pathPages } from "../replica/store-pages.ts";
@@ -73,7 +73,12 @@ export class Purge {
   async #purgeFile(path: Path, head: Head): Promise<void> {
     const { coordinator, release } = this.#parts;
     const { counts } = this;
-    if (!covers(this.#scope, head) || (await this.#skips(path, head))) return;
+    const followsFile = !covers(this.#scope, head) && (await this.#isOldNameOfTrash(head));
+    const scopeFor = ({ current }: Head): PurgeScope =>
+      followsFile && current.operation.random === head.current.operation.random
+        ? { ...this.#scope, versions: true }
+        : this.#scope;
+    if (!covers(scopeFor(head), head) || (await this.#skips(path, head))) return;
     let locked = 0;
     const isInTrash = !isLive(head) && !isMovedAway(head);
     const moved = isMovedAway(head) ? head.history.find(({ tombstone }) => !tombstone) : undefined;
@@ -90,9 +95,9 @@ export class Purge {
         count([version]);
     }
     // The coordinator asks again with the newest head, in which a version may be locked, or current again.
-    const choose = (newest: Head) => dueIn(this.#scope, newest).filter((version) => !this.#isLocked(version));
+    const choose = (newest: Head) => dueIn(scopeFor(newest), newest).filter((version) => !this.#isLocked(version));
     let dropped: readonly Version[] = choose(head);
-    locked += dueIn(this.#scope, head).length - dropped.length;
+    locked += dueIn(scopeFor(head), head).length - dropped.length;
     if (dropped.length > 0 && !this.#scope.dryRun) {
       dropped = await coordinator.dropVersions(path, choose, OPERATION_BUDGET_MS);
       release.announce(path, dropped, this.#isAutomatic ? "replaced" : "purged");
@@ -100,6 +105,24 @@ export class Purge {
     count(dropped);
     counts.lockedVersions += locked;
     if (isInTrash && locked === 0 && !isMarker(path)) counts.trashFiles += 1;
+  }
+
+  /**
+   * Whether the purge empties the trash, and this is the old name of a file that has been deleted since. Such a name would keep
+   * the deleted file's content on disk. @throws QdfsError if a later name cannot be read
+   */
+  async #isOldNameOfTrash(head: Head): Promise<boolean> {
+    const { trash, beforeMs } = this.#scope;
+    if (!trash || !isMovedAway(head) || head.current.writtenAtMs > beforeMs) return false;
+    let move = [head.current, ...head.history].map(moveOf).find((one) => one !== undefined);
+    for (let moves = 0; move !== undefined && moves < MOVES_MAX; moves += 1) {
+      const { to, version: arrival } = move;
+      const { current, history } = await this.#parts.coordinator.settledHead(to, "settle");
+      const end = [current, ...history].findLast(({ tombstone, version }) => tombstone && version > arrival);
+      move = (end && moveOf(end)) ?? moveOf(current);
+      if (move === undefined) return current.tombstone && current.writtenAtMs <= beforeMs;
+    }
+    return false;
   }
 
   /** As `dueIn`, the oldest first. Versions were replaced in order, so the search ends at the first that is too young. */

@@ -6,7 +6,7 @@ import type { FileVersion } from "../../client/types.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
-import { type MoveRecord, moveOf } from "../../core/wire/move-record.ts";
+import { MOVES_MAX, type MoveRecord, moveOf } from "../../core/wire/move-record.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
 import { keptVersions, recentVersions, type WithClient } from "../buckets/versions.ts";
 import { isShownByS3 } from "../s3-protocol/find-version.ts";
@@ -17,8 +17,6 @@ import { contextFor } from "./condition-values.ts";
 
 /** A file may have millions of versions. A move is looked for in this many after a version, and in the newest ones. */
 const LATER_VERSIONS_MAX = 100;
-/** How many moves in a row are followed. */
-const MOVES_MAX = 100;
 
 export const MOVED_AWAY = "This file was moved to a place that you may not read. An administrator can restore it.";
 
@@ -41,8 +39,7 @@ export async function isMovedOutOfReach(authorizer: Authorizer, target: Target, 
   const move = end && moveOf(end);
   if (move === undefined || (await isShownByS3(store, path, await store.buckets.versioned(target.bucket), version))) return false;
   try {
-    const place = await follow(store, move);
-    return place === undefined || !(await mayRead(authorizer, place));
+    return !(await mayFollow(authorizer, move));
   } catch (error) {
     // A gateway that is limited to some buckets cannot look into the others.
     if (codeOf(error) !== "ACCESS_DENIED") throw error;
@@ -56,24 +53,27 @@ function reachesEverything({ context: { signer } }: Authorizer): boolean {
   return signer.caller.rights?.prefixes.includes("/") ?? true;
 }
 
-/** Where a moved file is now, or was last. Undefined if a name on its way keeps no trace of it. */
-async function follow(store: WithClient, first: MoveRecord): Promise<Place | undefined> {
+/** Whether the caller may read a moved file where it is now, or was last. False if a name on its way keeps no trace of it. */
+async function mayFollow(authorizer: Authorizer, first: MoveRecord): Promise<boolean> {
   let move = first;
   for (let moves = 0; moves < MOVES_MAX; moves += 1) {
     const { to: path, fileId } = move;
-    const versions = await versionsFrom(store, path, move.version);
+    const versions = await versionsFrom(authorizer.gateway, path, move.version);
     const isOfFile = (one: FileVersion): boolean => (one.tombstone ? moveOf(one)?.fileId : fileIdOf(one)) === fileId;
     const arrival = versions.findIndex(isOfFile);
-    if (arrival === -1) return undefined;
+    if (arrival === -1) return false;
     const end = versions.slice(arrival).find(({ tombstone }) => tombstone);
     const next = end && moveOf(end);
-    if (next === undefined) {
+    // If an upload has replaced the file here, only that upload has moved on. Then both places count.
+    if (next?.fileId !== fileId) {
       const version = versions.findLast((one) => !one.tombstone && isOfFile(one));
-      return version && { path, version, isCurrent: version === versions.at(-1) };
+      const place = version && { path, version, isCurrent: version === versions.at(-1) };
+      if (place === undefined || !(await mayRead(authorizer, place))) return false;
     }
+    if (next === undefined) return true;
     move = next;
   }
-  return undefined;
+  return false;
 }
 
 /** The kept versions from this number on, oldest first, within LATER_VERSIONS_MAX. The last one is the current version. */

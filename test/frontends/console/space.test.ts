@@ -109,6 +109,36 @@ test("the versions at an old name need the right to read the file where it is no
   expect([await statuses(guest), await statuses(root)]).toEqual([[200, 401, 401], Array(3).fill(200)]);
 });
 
+test("a moved file stays out of reach when its replacement is moved into the shared folder", async () => {
+  const { client } = served.s3;
+  const path = "/team/shared/report";
+  await put(path).then(() => client.move(path, "/team/hr/report"));
+  await put("/team/hr/report").then(() => client.move("/team/hr/report", "/team/shared/redacted"));
+  for (const [user, status] of Object.entries({ guest: 401, writer: 200 }))
+    expect((await (await served.signIn(user)).call("GET content", { path, version: "1" })).status).toBe(status);
+});
+
+test("emptying the trash frees a deleted file at its old names too, and spares those of other files", async () => {
+  const { client } = served.s3;
+  for (const [name, sizeBytes] of Object.entries({ deleted: 100_000, live: 1, restored: 10 })) {
+    await put(`/renames/${name}/0`, sizeBytes);
+    for (const step of [0, 1]) await client.move(`/renames/${name}/${step}`, `/renames/${name}/${step + 1}`);
+  }
+  await client.remove("/renames/restored/2").then(() => client.restore("/renames/restored/2", 0));
+  await client.remove("/renames/deleted/2");
+  const purged = await client.purge("/renames", { trash: true, versions: false });
+  expect(purged).toMatchObject({ trashBytes: 100_000, movedBytes: 200_000, failures: 0 });
+  expect(purged.freedBytes).toBeGreaterThan(0);
+  expect(await Array.fromAsync(client.trash("/renames", { withMoved: true }))).toHaveLength(4);
+});
+
+test("a directory that is moved as a whole leaves no marker in the trash", async () => {
+  const { client } = served.s3;
+  await put("/plain/from/a");
+  await client.moveDirectory("/plain/from", "/plain/to");
+  expect((await trashOf("/plain")).filter(({ path }) => path.startsWith("/plain/from"))).toEqual([]);
+});
+
 test("a version that S3 lists keeps its rights after a move", async () => {
   await put("/ruled/old").then(() => served.s3.client.move("/ruled/old", "/ruled/new"));
   expect((await (await served.signIn("owner")).call("GET content", { path: "/ruled/old", version: "1" })).status).toBe(200);

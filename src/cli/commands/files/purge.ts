@@ -24,7 +24,8 @@ export class PurgeCommand extends ClientCommand {
       The command also works when the disks are full.
 
       --trash, --versions and --uploads choose what is purged. Without any of them, it is the trash and the old versions.
-      What a moved file has left at its old name is purged with the old versions.
+      What a moved file has left at its old name is purged with the old versions, and with the trash once that file
+      is deleted.
       --uploads aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
 
       Locked versions stay. Buckets that have --keep, or have or had versioning, are skipped unless --versioned names them. The
@@ -44,7 +45,7 @@ export class PurgeCommand extends ClientCommand {
   });
 
   readonly trash = Option.Boolean("--trash", false, { description: "empty the trash" });
-  readonly versions = Option.Boolean("--versions", false, { description: "delete the old versions of existing files" });
+  readonly versions = Option.Boolean("--versions", false, { description: "delete the old versions of existing and moved files" });
   readonly uploads = Option.Boolean("--uploads", false, { description: "abort unfinished puts and multipart uploads" });
   readonly older = Option.String("--older", {
     description: "TIME only what was deleted, replaced or begun before then, as in 7d or 2026-12-01",
