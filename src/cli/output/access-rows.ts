@@ -23,10 +23,11 @@ export function printAccess(output: Output, rows: readonly AccessRow[]): void {
   }
 }
 
-function headingOf({ kind, name, user, accessKey, members }: AccessRow): string {
+function headingOf({ kind, name, user, accessKey, members, selection }: AccessRow): string {
   if (kind === "everybody") return "everybody, without a key";
   if (kind === "direct") return "programs that connect to the cluster directly";
   if (kind === "service-account") return `service account ${name} of ${user}`;
+  if (kind === "provider") return `provider ${name}: ${selection}`;
   if (kind === "group") return `group ${name} (${members?.join(", ") || "no members"})`;
   return accessKey === undefined || accessKey === name ? `${kind} ${name}` : `${kind} ${name} (${accessKey})`;
 }

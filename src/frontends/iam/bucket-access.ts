@@ -9,17 +9,21 @@ import { type AnyCaller, type EffectiveGrant, effectiveGrants, hypotheticalConte
 import { listedKeys } from "./listed-keys.ts";
 import { isManager } from "./managing.ts";
 import { Owners } from "./owners.ts";
+import type { StoredPolicy } from "./policy/policies.ts";
+import { ALL_TOKENS, providerRoles, subjectsNamedIn } from "./provider-roles.ts";
 import { type KnownUser, UserDirectory } from "./user-directory.ts";
 import { readUsers } from "./users/administration.ts";
 import type { Group, User, Users } from "./users/model.ts";
 
 export interface Principal {
-  readonly kind: "everybody" | "group" | "user" | "service-account" | "key" | "token" | "direct";
+  readonly kind: "everybody" | "group" | "user" | "service-account" | "key" | "token" | "direct" | "provider";
   readonly name: string;
   /** The user of a service account. */
   readonly user?: string;
   /** The access key of an S3 key. */
   readonly accessKey?: string;
+  /** The tokens of a provider that are meant. */
+  readonly selection?: string;
   /** The members of a group. */
   readonly members?: readonly string[];
 }
@@ -73,24 +77,40 @@ export async function audienceOf(client: Client, runtime: Runtime): Promise<Audi
 
 /** @throws BucketError NoSuchBucket. QdfsError ACCESS_DENIED: the client is not an admin */
 export async function bucketAccess(client: Client, runtime: Runtime, bucket: string): Promise<BucketAccess> {
-  const { owners, subjects, direct } = await audienceOf(client, runtime);
+  const audience = await audienceOf(client, runtime);
+  const { owners, direct } = audience;
   const settings = await owners.gateway.buckets.require(bucket);
   const nowMs = runtime.clock.wallMs();
   const audited = { bucket, settings, policy: await owners.gateway.policies.of(bucket), owners, nowMs };
   const rows: AccessRow[] = [];
   const incomplete: string[] = [];
-  for (const [principal, caller] of subjects) {
+  for (const [principal, caller] of subjectsUnder(audience, [audited.policy])) {
     const { grants, isComplete } = await effectiveGrants(audited, caller);
     if (!isComplete) incomplete.push(principal.name);
-    // A bucket cannot grant anything to a group.
-    for (const grant of grants)
-      if (principal.kind !== "group" || grant.source === "user-policy") rows.push({ ...principal, ...grant });
+    // A bucket cannot grant anything to a group, or to the holders of a claim.
+    const isGroup = principal.kind === "group" || (principal.selection ?? ALL_TOKENS) !== ALL_TOKENS;
+    for (const grant of grants) if (!isGroup || grant.source === "user-policy") rows.push({ ...principal, ...grant });
     if (isManager(hypotheticalContext(caller, nowMs))) rows.push({ ...principal, ...MANAGER });
   }
   return { rows: [...rows, ...direct.flatMap((one) => directRows(one, bucket))], incomplete };
 }
 
-/** The groups, and the users and service accounts that gateways accept. */
+/** The subjects, and also the people of providers whom these bucket policies name. */
+export function subjectsUnder({ subjects }: Audience, policies: readonly (StoredPolicy | undefined)[]): readonly Subject[] {
+  const text = policies.map((policy) => policy?.text).join();
+  const isListed = (name: string): boolean => subjects.some(([one]) => one.name === name && one.selection === ALL_TOKENS);
+  const named = subjects.flatMap(([principal, caller]): Subject[] => {
+    if (principal.selection !== ALL_TOKENS || caller === undefined) return [];
+    const names = subjectsNamedIn(text, principal.name).filter((name) => !isListed(name));
+    return names.map((name) => [
+      { ...principal, name },
+      { ...caller, name, accessKey: name },
+    ]);
+  });
+  return [...subjects, ...named];
+}
+
+/** The groups, the users and service accounts that gateways accept, and the providers through which somebody has signed in. */
 function* userSubjects(all: Users, keys: AccessKeys, nowMs: number): Generator<Subject> {
   for (const group of [...all.groups.values()].sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const member = newMemberOf(all, group, nowMs);
@@ -102,6 +122,7 @@ function* userSubjects(all: Users, keys: AccessKeys, nowMs: number): Generator<S
     if (caller === undefined || keys.hasKeyNamed(caller.name) || keys.get(name) !== undefined) continue;
     yield [caller.serviceAccount ? { kind: "service-account", name, user: caller.name } : { kind: "user", name }, caller];
   }
+  for (const { caller, ...role } of providerRoles(all, all.oidc?.providers ?? [])) yield [{ kind: "provider", ...role }, caller];
 }
 
 /** An imaginary user that has only the policies of this group. */

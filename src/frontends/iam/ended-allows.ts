@@ -8,6 +8,7 @@ import { listedKeys } from "./listed-keys.ts";
 import { allPolicies } from "./policy/authors.ts";
 import { bindsAllKeys } from "./policy/decide.ts";
 import type { StoredPolicy } from "./policy/policies.ts";
+import { isSubjectOf } from "./provider-roles.ts";
 import { readUsers } from "./users/administration.ts";
 import type { User } from "./users/model.ts";
 
@@ -33,11 +34,12 @@ export async function endedAllows(client: Client, runtime: Runtime): Promise<rea
   try {
     const policies = (await allPolicies(client, runtime)).filter(([, policy]) => allowedNames(policy).length > 0);
     if (policies.length === 0) return [];
-    const [{ keys }, { users }] = await Promise.all([listedKeys(client, runtime), readUsers(client, runtime)]);
+    const [{ keys }, all] = await Promise.all([listedKeys(client, runtime), readUsers(client, runtime)]);
     return policies.flatMap(([bucket, policy]) =>
       allowedNames(policy).flatMap((name) => {
-        const user = users.get(name);
-        const isInForce = keys.hasKeyNamed(name) || (user !== undefined && !allowsEarlierUser(policy, user));
+        const user = all.users.get(name);
+        const isInForce =
+          keys.hasKeyNamed(name) || isSubjectOf(all, name) || (user !== undefined && !allowsEarlierUser(policy, user));
         return isInForce ? [] : { bucket, name, isNameReused: user !== undefined };
       }),
     );

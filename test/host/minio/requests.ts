@@ -7,6 +7,7 @@ export interface Access {
   endpoint: string;
   accessKey?: string;
   secretKey?: string;
+  sessionToken?: string;
 }
 
 export function keyOf({ endpoint }: Access, accessKey: string): Access {
@@ -14,7 +15,7 @@ export function keyOf({ endpoint }: Access, accessKey: string): Access {
 }
 
 export async function send(access: Access, method: string, name: string, { query = "", body = undefined, headers = {} } = {}) {
-  const { endpoint, accessKey, secretKey } = access;
+  const { endpoint, accessKey, secretKey, sessionToken } = access;
   const path = `/${uriEncoded(name, "/")}${query && `?${query}`}`;
   const md5 = body === undefined ? {} : { "content-md5": Bun.MD5.hash(body, "base64") };
   const all = { ...md5, ...headers, "X-Amz-Content-Sha256": "UNSIGNED-PAYLOAD" };
@@ -22,7 +23,7 @@ export async function send(access: Access, method: string, name: string, { query
   const signed =
     accessKey === undefined
       ? { ...md5, ...headers }
-      : sign(request, { accessKeyId: accessKey, secretAccessKey: secretKey }).headers;
+      : sign(request, { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken }).headers;
   const answer = await fetch(`${endpoint}${path}`, { method, headers: signed, body, decompress: false });
   const bytes = Buffer.from(await answer.arrayBuffer());
   return { status: answer.status, headers: answer.headers, bytes, text: () => bytes.toString() };
@@ -30,4 +31,14 @@ export async function send(access: Access, method: string, name: string, { query
 
 export async function statusOf(access: Access, method: string, name: string): Promise<number> {
   return (await send(access, method, name, method === "PUT" ? { body: "new" } : {})).status;
+}
+
+/** Trades a token for temporary credentials. Undefined: it is refused. */
+export async function webIdentity({ endpoint }: Access, parameters: Record<string, string>): Promise<Access | undefined> {
+  const body = new URLSearchParams({ Action: "AssumeRoleWithWebIdentity", Version: "2011-06-15", ...parameters });
+  const text = await (await fetch(endpoint, { method: "POST", body })).text();
+  const [accessKey, secretKey, sessionToken] = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(
+    (name) => new RegExp(`<${name}>(.*?)<`).exec(text)?.[1],
+  );
+  return accessKey === undefined ? undefined : { endpoint, accessKey, secretKey, sessionToken };
 }

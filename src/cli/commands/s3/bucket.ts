@@ -203,6 +203,8 @@ class BucketAccessCommand extends BucketCommand {
       the caller's name, which are evaluated. What everybody may do is not repeated for each user. A group shows what a new
       member would get. Sessions and presigned URLs count as the key that made them. With --json, each line is one grant with all
       its actions. The command fails if it cannot make a complete list.
+
+      An OpenID Connect provider is listed once somebody has signed in through it, with each policy that its tokens can select.
     `,
     examples: [["Who can reach this bucket?", "$0 bucket access photos"]],
   });

@@ -50,8 +50,10 @@ export interface PublicAccess {
 
 /** An item of the answer to `GET /api/reach`. */
 export interface ReachRow {
-  readonly kind: "everybody" | "group" | "user" | "service-account" | "key" | "token" | "direct";
+  readonly kind: "everybody" | "group" | "user" | "service-account" | "key" | "token" | "direct" | "provider";
   readonly name: string;
+  /** The tokens of a provider that are meant. */
+  readonly selection?: string;
   /** The user of a service account. */
   readonly user?: string;
   readonly accessKey?: string;

@@ -7,10 +7,10 @@ import { formatCount } from "../../../core/base/units.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { formatReachChange, type Reach, type ReachChange, reachBy, reachesAnything } from "../../../core/views/reach.ts";
 import { statusOf } from "../../buckets/versions.ts";
-import type { Audience, DirectCaller, Principal, Subject } from "../bucket-access.ts";
+import { type Audience, type DirectCaller, type Principal, type Subject, subjectsUnder } from "../bucket-access.ts";
 import { hypotheticalContext } from "../effective-grants.ts";
 import { isManager } from "../managing.ts";
-import { changeBetween, changeOf, placeAt, reachAt } from "./places.ts";
+import { changeBetween, changeOf, type Place, placeAt, reachAt } from "./places.ts";
 import { ownersFor } from "./public.ts";
 
 /** A sentence names at most this many, and counts the others. */
@@ -39,9 +39,11 @@ export async function publicAudience(client: Client, runtime: Runtime, { from, t
   return { owners, subjects: [[{ kind: "everybody", name: "*" }, undefined]], direct: [], runtime };
 }
 
-async function* paced({ subjects, runtime: { clock, timers } }: Audience): AsyncIterable<Subject> {
+async function* paced(audience: Audience, ...places: readonly Place[]): AsyncIterable<Subject> {
+  const { clock, timers } = audience.runtime;
+  const policies = places.map(({ audited }) => audited?.policy);
   let startMs = clock.monotonicMs();
-  for (const subject of subjects) {
+  for (const subject of subjectsUnder(audience, policies)) {
     yield subject;
     if (clock.monotonicMs() - startMs < SLICE_MS) continue;
     await sleep(timers, 0);
@@ -66,7 +68,7 @@ export async function whoCanReach(audience: Audience, name: string): Promise<rea
   const nowMs = audience.runtime.clock.wallMs();
   const place = await placeAt(audience.owners, name, nowMs);
   const rows: PrincipalReach[] = [];
-  for await (const [principal, caller] of paced(audience)) {
+  for await (const [principal, caller] of paced(audience, place)) {
     const row = { ...principal, reach: await reachAt(place, caller), isManager: isManager(hypotheticalContext(caller, nowMs)) };
     const isAsEverybody =
       JSON.stringify(row.reach) === JSON.stringify(rows[0]?.reach) && !Object.values(row.reach).includes("some");
@@ -83,7 +85,7 @@ export async function accessChanges(audience: Audience, { from, to }: Move): Pro
   const nowMs = runtime.clock.wallMs();
   const [source, target] = await Promise.all([placeAt(owners, from, nowMs), placeAt(owners, to, nowMs)]);
   const changes: PrincipalChange[] = [];
-  for await (const [principal, caller] of paced(audience)) {
+  for await (const [principal, caller] of paced(audience, source, target)) {
     // Whoever runs the store expects that its own key reaches all buckets, and nothing outside them.
     const isOfOwner = caller !== undefined && caller.kind !== "user" && (caller.rights?.prefixes.includes("/") ?? true);
     if (isOfOwner && !(source.audited && target.audited)) continue;
@@ -120,7 +122,9 @@ function subjectOf(affected: readonly Principal[], limitedUser: string | undefin
   const named = affected
     .filter(({ kind, name, user }) => limitedUser === undefined || (kind === "user" ? name : user) === limitedUser)
     .slice(0, NAMED_MAX)
-    .map(({ kind, name }) => `the ${kind.replace("-", " ")} ${JSON.stringify(name)}`);
+    .map(
+      ({ kind, name, selection }) => `the ${kind.replace("-", " ")} ${JSON.stringify(name)}${selection ? ` (${selection})` : ""}`,
+    );
   const others = affected.length - named.length;
   const counted =
     others === 0 ? [] : [others === 1 ? "1 other user, group or key" : `${formatCount(others)} other users, groups or keys`];

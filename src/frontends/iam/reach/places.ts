@@ -15,6 +15,7 @@ import type { AnyCaller, AuditedBucket } from "../effective-grants.ts";
 import type { Owners } from "../owners.ts";
 import type { Statement } from "../policy/parse.ts";
 import { type SampleKeys, sampleEndings } from "../policy/sample-keys.ts";
+import { separatesPeople } from "../provider-roles.ts";
 import { Probe } from "./probe.ts";
 
 /** Stands for the files that a search has not reached, so that the result promises neither "all" nor "none". */
@@ -119,7 +120,8 @@ export async function changeBetween(from: Place, to: Place, caller: AnyCaller): 
       (one) =>
         before[one] === "some" &&
         after[one] === "some" &&
-        conditionsOf(source?.statementsAbout(one, oldKey)) !== conditionsOf(target?.statementsAbout(one, newKey)),
+        (conditionsOf(source?.statementsAbout(one, oldKey)) !== conditionsOf(target?.statementsAbout(one, newKey)) ||
+          target?.statementsAbout(one, newKey).some((statement) => separatesPeople(statement, from.name, to.name))),
     );
   }
   return changeOf(pairs, hasOtherConditions);

@@ -51,22 +51,21 @@ export const ENTRIES = {
     ...Credential,
   },
   keyLock: { accessKey: v.string(), user: v.string(), limits: v.array(v.picklist(KEY_LIMITS)) },
+  provider: {
+    name: v.string(),
+    issuer: v.string(),
+    clientId: v.string(),
+    policyClaim: v.optional(v.string()),
+    rolePolicies: Names,
+    grants: v.array(v.looseObject({ claim: v.string(), value: v.string(), policy: v.string() })),
+    isFromMinio: v.boolean(),
+  },
 } as const;
 const Oidc = v.looseObject({
   salt: v.string(),
   epoch: Count,
   revocations: v.array(v.looseObject({ name: v.string(), epoch: Count, atMs: Time })),
-  providers: v.array(
-    v.looseObject({
-      name: v.string(),
-      issuer: v.string(),
-      clientId: v.string(),
-      policyClaim: v.optional(v.string()),
-      rolePolicies: Names,
-      grants: v.array(v.looseObject({ claim: v.string(), value: v.string(), policy: v.string() })),
-      isFromMinio: v.boolean(),
-    }),
-  ),
+  providers: v.array(v.looseObject(ENTRIES.provider)),
 });
 const Listed = v.looseObject({
   serial: Count,

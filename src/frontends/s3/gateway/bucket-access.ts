@@ -10,8 +10,9 @@ import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
 import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, parsePolicy } from "../../iam/policy/parse.ts";
 import { type EditBase, type SentPolicy, type StoredPolicy, shownPolicy } from "../../iam/policy/policies.ts";
 import { policyWarnings } from "../../iam/policy/warnings.ts";
+import { isSubjectOf } from "../../iam/provider-roles.ts";
 import type { Signer } from "../../iam/sessions.ts";
-import type { Users } from "../../iam/users/model.ts";
+import { NO_USERS, type Users } from "../../iam/users/model.ts";
 import { gathered } from "../../s3-protocol/piece-reader.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { noSuchKey } from "../../s3-protocol/secrets.ts";
@@ -60,11 +61,15 @@ export async function checkedPolicy(text: string, bucket: string, known: KnownPr
   // A mistyped name in a Deny would deny nothing.
   const principals = policy.statements.flatMap((statement) => [...statement.principals]);
   const others = principals.filter((name) => name !== EVERYBODY && name !== EVERY_KEY && !known.hasKeyNamed(name));
-  const users = others.length === 0 ? undefined : (await known.users()).users;
-  const unknown = others.find((name) => !users?.has(name));
+  const all = others.length === 0 ? NO_USERS : await known.users();
+  const unknown = others.find((name) => !all.users.has(name) && !isSubjectOf(all, name));
+  if (unknown?.includes("=")) {
+    const form = "PROVIDER=SUBJECT needs a provider through which somebody has signed in, and a percent-encoded subject";
+    throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}. ${form}.`);
+  }
   if (unknown !== undefined)
     throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}, and no user of that name.`);
-  const newestUserMs = Math.max(0, ...others.map((name) => users?.get(name)?.createdAtMs ?? 0));
+  const newestUserMs = Math.max(0, ...others.map((name) => all.users.get(name)?.createdAtMs ?? 0));
   return { ...policy, text, newestUserMs };
 }
 

@@ -12,6 +12,7 @@ import { listedKeys } from "../../iam/listed-keys.ts";
 import type { RequiredPermission } from "../../iam/needs.ts";
 import { Owners } from "../../iam/owners.ts";
 import { ACTIONS, isOfObjects } from "../../iam/policy/actions.ts";
+import { isSubjectOf } from "../../iam/provider-roles.ts";
 import { UserDirectory } from "../../iam/user-directory.ts";
 import { readUsers } from "../../iam/users/administration.ts";
 
@@ -35,6 +36,10 @@ export async function explainAccess(client: Client, runtime: Runtime, question: 
   if (delimiter && !need.action.startsWith("ListBucket"))
     throw new QuestionError("delimiter", `${need.action} is not a listing, so it has no delimiter`);
   const users = await readUsers(client, runtime);
+  if (isSubjectOf(users, accessKey)) {
+    const why = "depend on its token, which is not stored. `qdfs bucket access` shows what each token can select";
+    throw new QuestionError("accessKey", `the rights of ${JSON.stringify(accessKey)} ${why}`);
+  }
   if (!users.users.has(accessKey) && !users.serviceAccounts.has(accessKey))
     throw new QuestionError("accessKey", `there is no user or service account called ${JSON.stringify(accessKey)}`, "NOT_FOUND");
   const nowMs = runtime.clock.wallMs();

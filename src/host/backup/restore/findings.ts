@@ -4,8 +4,10 @@ import { andList } from "../../../core/base/text.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { SecurityMode } from "../../../core/wire/messages.ts";
 import { parsePolicy } from "../../../frontends/iam/policy/parse.ts";
+import { subjectsNamedIn } from "../../../frontends/iam/provider-roles.ts";
+import type { ProviderSummary } from "../../../frontends/iam/users/model.ts";
 import { type Generation, numberOf } from "../format/records.ts";
-import { type IdentityPlan, secretsByName } from "../settings/identities.ts";
+import { type IdentityPlan, providersIn, secretsByName } from "../settings/identities.ts";
 import { newReaders } from "../settings/new-readers.ts";
 import type { Placement } from "../settings/placement.ts";
 import type { BucketPlan, Stores } from "../settings/plan-buckets.ts";
@@ -29,9 +31,8 @@ export function lostProtection(
     losses.push("the saved store was secure, and this one admits clients without a token (see --secure)");
   if (saved.isEncrypted && !present.isEncrypted)
     losses.push("the saved store was encrypted, and this one is not (see --encrypt)");
-  const readers = new Set(
-    (withUsers ? [present, saved] : [present]).flatMap((one) => newReaders(one, placement, client.timeMs())),
-  );
+  const inForce = withUsers ? [present, saved] : [present];
+  const readers = new Set(inForce.flatMap((one) => newReaders(one, inForce.flatMap(providersIn), placement, client.timeMs())));
   if (readers.size > 0)
     losses.push(
       `the rights of ${someOf([...readers])} let them read files in ${JSON.stringify(placement.to)} that they may not read in ${JSON.stringify(placement.from)}`,
@@ -40,7 +41,10 @@ export function lostProtection(
   for (const { name, isNew, policy } of plans) {
     if (!isNew || policy === undefined) continue;
     const favoring = parsePolicy(policy.text, name).statements.filter((one) => (one.effect === "Allow") !== one.isNotPrincipal);
-    const namesakes = strangers.filter((stranger) => favoring.some(({ principals }) => principals.has(stranger)));
+    const subjects = providersOnlyIn(present, saved).flatMap((provider) => subjectsNamedIn(policy.text, provider.name));
+    const namesakes = [...strangers, ...(isSameStore ? [] : subjects)].filter((stranger) =>
+      favoring.some(({ principals }) => principals.has(stranger)),
+    );
     if (namesakes.length > 0)
       losses.push(
         `the policy of the bucket ${JSON.stringify(name)} names ${someOf(namesakes)}, who is somebody else in this store`,
@@ -53,6 +57,13 @@ export function lostProtection(
 function strangersIn({ saved, present }: Stores): readonly string[] {
   const secrets = secretsByName(saved);
   return [...secretsByName(present)].flatMap(([name, secret]) => (secrets.get(name) === secret ? [] : name));
+}
+
+/** With another issuer, a provider of the same name has other people. */
+function providersOnlyIn(one: Stores["saved"], other: Stores["saved"]): readonly ProviderSummary[] {
+  return providersIn(one).filter(
+    ({ name, issuer }) => !providersIn(other).some((its) => its.name === name && its.issuer === issuer),
+  );
 }
 
 export function bucketWarnings(plans: readonly BucketPlan[], { from, to }: Placement): readonly string[] {
@@ -76,6 +87,7 @@ export function identityWarnings(
     .map(({ accessKey }) => accessKey)
     .filter((key) => !present.rootKeys.some((own) => own.accessKey === key));
   const strangers = isSameStore ? [] : strangersIn(stores);
+  const ownProviders = isSameStore ? [] : providersOnlyIn(present, saved).map(({ name }) => name);
   return [
     withUsers &&
       areMissing &&
@@ -88,6 +100,12 @@ export function identityWarnings(
       `the root key ${someOf(roots)} is not in the backup. If programs use it or policies name it, start the server with that key`,
     strangers.length > 0 &&
       `this store has users or keys of its own, whose rights also apply to the restored files: ${someOf(strangers)}`,
+    ownProviders.length > 0 &&
+      `this store has OpenID Connect providers of its own, whose sessions may also reach the restored files: ${someOf(ownProviders)}`,
+    ...(withUsers ? providersOnlyIn(saved, present) : []).map(
+      ({ name, issuer, clientId }) =>
+        `the OpenID Connect provider ${JSON.stringify(name)} and its sessions are not restored. If people still use it, configure it under that name, with the issuer ${JSON.stringify(issuer)} and the client ID ${JSON.stringify(clientId)} (see --oidc)`,
+    ),
   ].filter((text) => text !== false);
 }
 

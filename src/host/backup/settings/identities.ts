@@ -1,11 +1,13 @@
 /** Restores S3 keys and users. Nothing that exists is replaced, and no key gets more rights than it had. */
 import { isDeepStrictEqual } from "node:util";
+import * as v from "valibot";
 import { USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
 import { S3Keys } from "../../../frontends/iam/keys/s3-keys.ts";
 import { UserAdministration } from "../../../frontends/iam/users/administration.ts";
+import { ENTRIES } from "../../../frontends/iam/users/encoding.ts";
 import { parseExportFile } from "../../../frontends/iam/users/export-file.ts";
 import { mergeUsers } from "../../../frontends/iam/users/merge.ts";
-import type { Users } from "../../../frontends/iam/users/model.ts";
+import type { ProviderSummary, Users } from "../../../frontends/iam/users/model.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { statementsOf } from "./bucket-access.ts";
 import type { SavedKey, SavedSettings } from "./saved-settings.ts";
@@ -22,6 +24,13 @@ export interface IdentityPlan {
 /** @throws QdfsError BAD_USAGE: the users have an unknown field */
 export function usersIn({ users }: SavedSettings): Users {
   return parseExportFile(Buffer.from(JSON.stringify(users ?? null)), undefined, 0).users;
+}
+
+const WithProviders = v.object({ providers: v.array(v.object(ENTRIES.provider)) });
+
+/** The providers through which somebody has signed in. They are configuration, so a restore only reports on them. */
+export function providersIn({ users }: SavedSettings): readonly ProviderSummary[] {
+  return v.is(WithProviders, users) ? users.providers : [];
 }
 
 /** The secret of every key, user and service account, by each name that a policy can use for it. */

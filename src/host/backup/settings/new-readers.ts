@@ -7,13 +7,20 @@ import { isAtOrBelow, isMarker } from "../../../core/base/register-name.ts";
 import { OBJECT_READS } from "../../../frontends/iam/policy/actions.ts";
 import type { Statement } from "../../../frontends/iam/policy/parse.ts";
 import { matches, matchesAllBelow, mayMatchBelow, USER_NAME } from "../../../frontends/iam/policy/pattern.ts";
+import { providerRoles, separatesPeople } from "../../../frontends/iam/provider-roles.ts";
 import { type KnownUser, UserDirectory } from "../../../frontends/iam/user-directory.ts";
+import type { ProviderRules } from "../../../frontends/iam/users/model.ts";
 import { usersIn } from "./identities.ts";
 import type { Placement } from "./placement.ts";
 import type { SavedSettings } from "./saved-settings.ts";
 
-/** Returns the names of users, service accounts and S3 keys. */
-export function newReaders(settings: SavedSettings, placement: Placement, nowMs: number): readonly string[] {
+/** Returns the names of users, service accounts, S3 keys and providers. */
+export function newReaders(
+  settings: SavedSettings,
+  providers: readonly ProviderRules[],
+  placement: Placement,
+  nowMs: number,
+): readonly string[] {
   const { from, to } = placement;
   if (from === to) return [];
   const directory = new UserDirectory(usersIn(settings));
@@ -26,13 +33,15 @@ export function newReaders(settings: SavedSettings, placement: Placement, nowMs:
       prefixes.some((prefix) => isAtOrBelow(to, prefix) || (isMarker(to) && prefix.startsWith(to))) &&
       !prefixes.some((prefix) => prefix === "/" || isAtOrBelow(from, prefix)),
   );
-  return [...users, ...keys.map(({ name }) => name)];
+  const roles = providerRoles(directory.users, providers).filter(({ caller }) => gainsReading(caller, placement));
+  return [...users, ...[...keys, ...roles].map(({ name }) => name)];
 }
 
 /** A statement that covers both places changes nothing, whatever its conditions are. */
-function gainsReading({ name, policies: { granting, limiting } }: KnownUser, { from, to }: Placement): boolean {
+function gainsReading({ name, provider, policies: { granting, limiting } }: KnownUser, { from, to }: Placement): boolean {
   const layers = [granting.flatMap(({ statements }) => statements), ...limiting.map(({ statements }) => statements)];
-  const covers = (statement: Statement, path: Path): boolean => reachOf(statement, path, name) === "all";
+  const covers = (statement: Statement, path: Path): boolean =>
+    reachOf(statement, path, name) === "all" && !(provider !== undefined && separatesPeople(statement, from, to));
   const touches = (statement: Statement, path: Path): boolean => reachOf(statement, path, name) !== "none";
   const alwaysCover = (statements: readonly Statement[], path: Path): boolean =>
     statements.some((one) => one.conditions.length === 0 && covers(one, path));

@@ -11,6 +11,7 @@ import { savedPart } from "../../../frontends/buckets/setting-traits.ts";
 import { readOpenKeys } from "../../../frontends/iam/keys/open-keys.ts";
 import { type ListedKey, S3Keys } from "../../../frontends/iam/keys/s3-keys.ts";
 import { isAuthor, Policies, type StoredPolicy } from "../../../frontends/iam/policy/policies.ts";
+import { subjectWithId } from "../../../frontends/iam/provider-roles.ts";
 import { readSnapshot } from "../../../frontends/iam/users/account.ts";
 import { exportFile } from "../../../frontends/iam/users/export-file.ts";
 import type { SavedBucket, SavedKey, SavedPolicy, SavedSettings } from "./saved-settings.ts";
@@ -40,7 +41,8 @@ export async function readStoreSettings(client: Client, runtime: Runtime): Promi
     const key = valid.find((one) => isAuthor(author, isSecure ? one : { ...one, name: one.accessKey }, one.policies === true));
     const withoutKey = !isSecure && isAuthor(author, OPEN_USERS_AUTHOR, false) ? "users" : "revoked";
     const kind = key === undefined ? withoutKey : kindOf(key);
-    return { text, author: { kind, accessKey: author.accessKey }, user: userNames.get(userId), newestUserMs, grantsId };
+    const user = subjectWithId(userId) === undefined ? userNames.get(userId) : userId;
+    return { text, author: { kind, accessKey: author.accessKey }, user, newestUserMs, grantsId };
   };
   const stored = new Buckets(client, runtime);
   const policies = new Policies(client, runtime, stored);
@@ -56,7 +58,8 @@ export async function readStoreSettings(client: Client, runtime: Runtime): Promi
     isEncrypted: canEncrypt(client.map),
     rootKeys: valid.filter((key) => kindOf(key) === "root").map(({ name, accessKey }) => ({ name, accessKey })),
     keys,
-    users: JSON.parse(new TextDecoder().decode(exportFile(users))),
+    // The salt of the providers' sessions is left out, so a backup cannot be used to forge or revive one.
+    users: { ...JSON.parse(new TextDecoder().decode(exportFile(users))), ...(users.oidc && { providers: users.oidc.providers }) },
     buckets: buckets.sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
   return { settings, warnings };

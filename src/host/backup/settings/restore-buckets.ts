@@ -16,6 +16,7 @@ import { unchanged } from "../../../frontends/buckets/unchanged.ts";
 import { Windows } from "../../../frontends/buckets/windows.ts";
 import type { Caller } from "../../../frontends/iam/policy/decide.ts";
 import { Policies } from "../../../frontends/iam/policy/policies.ts";
+import { subjectWithId } from "../../../frontends/iam/provider-roles.ts";
 import { requireUsersAccount } from "../../../frontends/iam/users/account.ts";
 import type { Administrator } from "../../../frontends/s3/provision.ts";
 import { usersIn } from "./identities.ts";
@@ -85,7 +86,9 @@ async function restorePolicies(
     if (author === undefined && !isNew) continue;
     const found = await policies.of(name);
     if (found !== undefined && found.text !== text) throw changedMeanwhile(name);
-    const user = author && users.get(policy.user ?? "");
+    const storedBy = policy.user ?? "";
+    const subject = subjectWithId(storedBy);
+    const user = author && (subject === undefined ? users.get(storedBy) : { id: storedBy, name: subject });
     const metadata = {
       accessKey: (author ?? policy.author).accessKey,
       ...(user && { userId: user.id }),

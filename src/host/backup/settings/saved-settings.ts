@@ -21,7 +21,7 @@ const Policy = v.strictObject({
   text: v.string(),
   /** Whose rights the policy grants. The Allow statements of a revoked author were not in force. */
   author: v.strictObject({ kind: v.picklist(["root", "key", "users", "revoked"]), accessKey: v.string() }),
-  /** The name of the user that stored the policy, if that user still existed. */
+  /** The name of the user that stored the policy, if that user still existed. For a provider's subject, it is the ID. */
   user: v.optional(v.string()),
   newestUserMs: v.number(),
   grantsId: v.optional(v.string()),
@@ -38,7 +38,7 @@ const Settings = v.strictObject({
   /** The keys with which the servers were started. Their secrets are not saved. */
   rootKeys: v.array(v.strictObject(KeyName)),
   keys: v.array(Key),
-  /** The JSON value that `qdfs user export` writes. */
+  /** The JSON value that `qdfs user export` writes, and `providers`, which earlier releases ignore there. */
   users: v.unknown(),
   buckets: v.array(Bucket),
 });

@@ -9,6 +9,7 @@ import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import type { AccessKey } from "../../../../src/frontends/iam/keys/open-keys.ts";
 import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
+import type { ProviderConfig } from "../../../../src/frontends/iam/oidc/config.ts";
 import { UserAdministration } from "../../../../src/frontends/iam/users/administration.ts";
 import type { WebhookOptions } from "../../../../src/frontends/s3/webhooks/webhook.ts";
 import { Backup } from "../../../../src/host/backup/format/backup.ts";
@@ -24,16 +25,17 @@ export const runtime = realRuntime("quiet");
 interface StoreOptions {
   readonly isSecure?: boolean;
   readonly isEncrypted?: boolean;
+  readonly providers?: readonly ProviderConfig[];
   readonly webhooks?: readonly WebhookOptions[];
 }
 
-export async function startStore({ isSecure, isEncrypted, webhooks }: StoreOptions = {}) {
+export async function startStore({ isSecure, isEncrypted, webhooks, providers }: StoreOptions = {}) {
   const addresses: string[] = [];
   const serveSecure = (token: string) => {
     addresses.push(token);
     return serveUpS3(runtime, token, 0);
   };
-  const s3 = await ServedS3.start({ webhooks }, isSecure ? serveSecure : undefined, { isEncrypted });
+  const s3 = await ServedS3.start({ webhooks, providers }, isSecure ? serveSecure : undefined, { isEncrypted });
   const { client } = s3;
   const admin = administratorOf(client, addresses, runtime);
   let backup: Backup | undefined;

@@ -8,11 +8,17 @@ import { ask, useAnswer } from "../common/server.ts";
 const COLUMNS = { read: "Read", list: "List", write: "Write", delete: "Delete" } as const;
 const CELLS = { all: "Yes", some: "Partly", none: "No" } as const;
 
-function titlesOf({ kind, name, user, accessKey, isManager }: ReachRow): readonly [name: string, about: string] {
+function titlesOf({ kind, name, user, accessKey, selection, isManager }: ReachRow): readonly [name: string, about: string] {
   if (kind === "everybody") return ["Everybody", "Without a key"];
   if (kind === "direct") return ["qdfs commands", "The cluster's own ports need no token"];
   if (kind === "key") return [accessKey ?? name, accessKey === name ? "S3 key" : `S3 key ${name}`];
-  const about = { user: "User", group: "Group", token: "Token", "service-account": `Key of ${user}` }[kind];
+  const about = {
+    user: "User",
+    group: "Group",
+    token: "Token",
+    "service-account": `Key of ${user}`,
+    provider: `Single sign-on: ${selection}`,
+  }[kind];
   return [name, isManager ? `${about}, manages access` : about];
 }
 
@@ -37,7 +43,7 @@ export function ReachTable({ marker, revision }: { readonly marker: string; read
           {rows.map((row) => {
             const [name, about] = titlesOf(row);
             return (
-              <tr key={`${row.kind} ${name}`}>
+              <tr key={`${row.kind} ${name} ${about}`}>
                 <td>
                   {name}
                   <small>{about}</small>
