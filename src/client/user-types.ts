@@ -115,6 +115,8 @@ export interface NarrowedRights {
   readonly user?: string;
   readonly accessKey?: string;
   readonly bucket?: string;
+  /** A named policy that the tokens of an OpenID Connect provider can select. */
+  readonly policy?: string;
   /** The missing actions, such as `s3:DeleteObjectVersion`. */
   readonly actions: readonly string[];
   /** The policy statements that restore them. */

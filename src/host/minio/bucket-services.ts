@@ -4,6 +4,7 @@ import type { Client } from "../../client/client.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { EVENTS, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
 import type { Buckets } from "../../frontends/buckets/buckets.ts";
+import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import { type NewRule, presentPosition, requireSupportFor, rulesIn } from "../../frontends/s3/gateway/notification-rules.ts";
 import { XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
 import { S3Error } from "../../frontends/s3-protocol/s3-error.ts";
@@ -14,6 +15,7 @@ const BUCKETS_IN_FLIGHT = 16;
 /** What the target of a move offers. */
 export interface Services {
   readonly webhooks?: readonly { readonly name: string }[] | undefined;
+  readonly providers?: readonly ProviderConfig[] | undefined;
   readonly canEncrypt?: boolean | undefined;
 }
 

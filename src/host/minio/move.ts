@@ -24,7 +24,7 @@ import { policyWarnings } from "../../frontends/iam/policy/warnings.ts";
 import { UserAdministration } from "../../frontends/iam/users/administration.ts";
 import { exportFile } from "../../frontends/iam/users/export-file.ts";
 import { isEmpty } from "../../frontends/iam/users/model.ts";
-import { narrowedByBucketPolicy, narrowedUsers } from "../../frontends/iam/users/narrowed-rights.ts";
+import { narrowedByBucketPolicy, narrowedForProviders, narrowedUsers } from "../../frontends/iam/users/narrowed-rights.ts";
 import { usersPolicyWarnings } from "../../frontends/iam/users/policy-warnings.ts";
 import { copyBucket, type ImportOptions } from "../../frontends/s3/import/copy-bucket.ts";
 import { storeServiceSettings } from "./bucket-services.ts";
@@ -92,7 +92,8 @@ export class Move {
     output.notice(`MinIO's directory ${root} has ${formatContents(survey)}. Verifying and copying take about ${estimate}`);
     if (unfinishedUploads > 0) output.notice(`${formatMany(unfinishedUploads, "unfinished upload")} will not be copied`);
     if (strayFiles > 0) output.notice(`${formatMany(strayFiles, "plain file")} that MinIO does not serve will not be copied`);
-    reportRights(output, { narrowed: narrowedUsers(survey.users), warnings: usersPolicyWarnings(survey.users) });
+    const narrowed = [...narrowedUsers(survey.users), ...narrowedForProviders(survey.users, this.#parts.providers ?? [])];
+    reportRights(output, { narrowed, warnings: usersPolicyWarnings(survey.users) });
     for (const { name, record } of buckets) {
       if (record.policy === undefined) continue;
       const policy = parsePolicy(record.policy, name);

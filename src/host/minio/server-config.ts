@@ -1,6 +1,8 @@
 /** Finds the settings of `mc admin config` that decide who may do what, or that other systems rely on. */
 import * as v from "valibot";
 import { parseJson } from "../../core/base/json.ts";
+import { quoted } from "../../core/base/shell.ts";
+import type { Services } from "./bucket-services.ts";
 import type { OnObstacle } from "./findings.ts";
 import { shaped } from "./message-pack.ts";
 import { unsupported } from "./unreadable.ts";
@@ -21,8 +23,8 @@ interface Feature {
 const FEATURES: readonly Feature[] = [
   {
     subsystem: /^identity_/,
-    keys: ["server_addr", "config_url", "url"],
-    why: "qdfs has no identity providers, so their users cannot sign in",
+    keys: ["server_addr", "url"],
+    why: "qdfs supports only OpenID Connect, so the users of this identity provider cannot sign in",
   },
   { subsystem: /^policy_/, keys: ["url"], why: "a plugin decides what users may do", overridesPolicies: true },
   { subsystem: /^etcd$/, keys: ["endpoints"], why: "the current users are stored in etcd", overridesPolicies: true },
@@ -30,19 +32,44 @@ const FEATURES: readonly Feature[] = [
 ];
 
 /** Returns whether the stored users have the rights that their policies say. @throws QdfsError WRONG_STATE */
-export function checkServerConfig(bytes: Buffer, onObstacle: OnObstacle): boolean {
+export function checkServerConfig(bytes: Buffer, onObstacle: OnObstacle, services: Services): boolean {
   let arePoliciesInForce = true;
   for (const [name, targets] of Object.entries(shaped(Config, jsonIn(bytes))))
-    for (const pairs of Object.values(targets)) {
+    for (const [target, pairs] of Object.entries(targets)) {
       const settings = new Map(pairs.map(({ key, value }) => [key, value]));
       if (name === "api" && settings.get("root_access") === "off")
         onObstacle({ kind: "server", name: "api root_access=off", why: "the root key of qdfs always has all rights" });
+      if (name === "identity_openid") checkProvider(target, settings, services, onObstacle);
       const feature = FEATURES.find(({ subsystem, keys }) => subsystem.test(name) && keys.some((key) => settings.get(key)));
       if (feature === undefined || settings.get("enable") === "off") continue;
       onObstacle({ kind: "server", name, why: feature.why });
       if (feature.overridesPolicies) arePoliciesInForce = false;
     }
   return arePoliciesInForce;
+}
+
+/** The settings of a provider that have an effect in qdfs, and are not secret. */
+const PROVIDER_SETTING =
+  /^(config_url|client_id|claim_(name|prefix|userinfo)|role_policy|scopes|display_name|redirect_uri(_dynamic)?)$/;
+
+/** A provider of `mc idp openid add` is no obstacle if the servers are configured with the same client. */
+function checkProvider(
+  target: string,
+  settings: ReadonlyMap<string, string>,
+  { providers = [] }: Services,
+  onObstacle: OnObstacle,
+): void {
+  if (!settings.get("config_url") || settings.get("enable") === "off") return;
+  if (providers.some(({ clientId }) => clientId === settings.get("client_id"))) return;
+  const variable = (key: string): string => `MINIO_IDENTITY_OPENID_${key.toUpperCase()}${target === "_" ? "" : `_${target}`}`;
+  // MinIO also stores its defaults.
+  const isSet = (key: string, value: string): boolean => !["", key === "claim_name" ? "policy" : "off"].includes(value);
+  const assignments = [...settings].flatMap(([key, value]) =>
+    PROVIDER_SETTING.test(key) && isSet(key, value) ? `${quoted(variable(key))}=${quoted(value)}` : [],
+  );
+  const secret = settings.get("client_secret") ? `, and the client's secret in ${variable("client_secret")}` : "";
+  const why = `qdfs takes providers from its environment or from --oidc. To keep this one, set ${assignments.join(" ")}${secret}`;
+  onObstacle({ kind: "server", name: target === "_" ? "identity_openid" : `identity_openid:${target}`, why });
 }
 
 /** The blocks of a record have been verified, so one that is not JSON is encrypted. @throws QdfsError WRONG_STATE */

@@ -127,7 +127,7 @@ class MetadataPass {
     try {
       if (!hasObject(root, SERVER_CONFIG)) return true;
       const record = await recordIn(readObject(root, SERVER_CONFIG));
-      return checkServerConfig(decryptedRecord(SERVER_CONFIG, record, this.#parts.kmsKey), onObstacle);
+      return checkServerConfig(decryptedRecord(SERVER_CONFIG, record, this.#parts.kmsKey), onObstacle, this.#parts);
     } catch (error) {
       onObstacle({ kind: "server", name: "config.json", why: reasonOf(error) });
       return false;

@@ -432,3 +432,28 @@ test.if(LONG).each([
   await copy(s3, minio);
   expect(most).toBe(count);
 });
+
+test("policies with claims are kept, and a stored OpenID provider is an obstacle until qdfs is configured with it", async () => {
+  const minio = new MinioWriter(newDir());
+  minio.policy("homes", statement("Allow", "DeleteObject", `home/\${jwt:sub}/*`));
+  const stored = {
+    config_url: "https://auth.example.com/c",
+    client_id: "app",
+    client_secret: "hidden",
+    display_name: "Our staff",
+  };
+  minio.record("config.json", { identity_openid: { staff: Object.entries(stored).map(([key, value]) => ({ key, value })) } });
+  const survey = async (clientId: string) => {
+    const [obstacles, warnings] = [[], []];
+    const parts = partsOf(obstacles, { providers: [{ clientId, policyClaim: "policy" }] });
+    const output = { ...parts.output, warning: (text) => warnings.push(text) };
+    const { users } = await new Move({ ...parts, output, root: minio.root, inventory: join(newDir(), "inventory") }).survey();
+    expect([...users.policies.keys()]).toEqual(["homes"]);
+    expect(warnings).toEqual([expect.stringMatching(/session with the policy "homes".*s3:DeleteObjectVersion/)]);
+    return obstacles.join();
+  };
+  const advice = await survey("other");
+  expect(advice).toContain("MINIO_IDENTITY_OPENID_CLIENT_ID_staff=app MINIO_IDENTITY_OPENID_DISPLAY_NAME_staff='Our staff'");
+  expect(advice).not.toContain("hidden");
+  expect(await survey("app")).toBe("");
+});

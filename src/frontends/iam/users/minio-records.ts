@@ -81,7 +81,10 @@ export function fromMinio(
     const { parent, secretKey, status, name } = record;
     const description = record.description.replace(/\p{Cc}+/gu, " "); // MinIO allows line breaks
     const isOfRoot = parent === rootUser && !records.users.has(parent) && !records.users.has(ROOT_USER);
-    const limits = isOfRoot || records.users.has(parent) ? limitsOf(record) : unknownParent(parent, howToNameRoot);
+    const limits =
+      isOfRoot || records.users.has(parent) || isExternal(record.claims)
+        ? limitsOf(record)
+        : unknownParent(parent, howToNameRoot);
     if (typeof limits === "string") {
       leftOut.push(`the service account ${JSON.stringify(accessKey)}: ${limits}`);
       continue;
@@ -121,6 +124,10 @@ function policyText(document: unknown): string {
   });
 }
 
+function isExternal(claims: MinioServiceAccount["claims"]): boolean {
+  return EXTERNAL_CLAIMS.some((claim) => claim in (claims ?? {}));
+}
+
 function isOn(status: string): boolean {
   return status === "enabled" || status === "on";
 }
@@ -135,7 +142,8 @@ function limitsOf({
   sessionPolicy,
   claims,
 }: MinioServiceAccount): Pick<ServiceAccount, "expiresAtMs" | "policy"> | string {
-  if (EXTERNAL_CLAIMS.some((claim) => claim in (claims ?? {}))) return "it belongs to a user of an external identity provider";
+  if (isExternal(claims))
+    return "it belongs to a user of an external identity provider. Create a user for the program that needs it";
   const atMs = expiration ? Date.parse(expiration) : 0;
   if (Number.isNaN(atMs)) return `its expiry ${JSON.stringify(expiration)} is not a time`;
   // MinIO writes "never" as the start of 1970 or of the year 1. Any other time in the past must stay expired.

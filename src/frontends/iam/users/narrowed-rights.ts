@@ -3,13 +3,15 @@
 import type { NarrowedRights } from "../../../client/user-types.ts";
 import { groupBy } from "../../../core/base/group-by.ts";
 import { ACTIONS, POLICY_CHANGES } from "../policy/actions.ts";
+import { FOR_SOME_CLAIMS } from "../policy/claim-binding.ts";
+import { ANY_CLAIMS, type ClaimSource, NO_CLAIMS } from "../policy/claims.ts";
 import { bindsCaller } from "../policy/decide.ts";
 import { stricterConditions } from "../policy/minio-conditions.ts";
 import { type Loss, lossesOf, restoringStatements } from "../policy/minio-rights.ts";
 import { listOf, type Policy, type Statement } from "../policy/parse.ts";
-import { parseUserPolicy } from "../policy/user-dialect.ts";
+import { parseUserPolicy, withClaims } from "../policy/user-dialect.ts";
 import { ROOT_USER } from "./changes.ts";
-import { membershipsOf, type Users } from "./model.ts";
+import { membershipsOf, type ProviderRules, type Users } from "./model.ts";
 import { policyNamed } from "./named-policies.ts";
 
 const quoted = (value: unknown): string => JSON.stringify(value);
@@ -41,6 +43,18 @@ export function narrowedUsers(all: Users): readonly NarrowedRights[] {
   });
 }
 
+/** Compares each policy that a token can select. Which of them a token combines is not known. */
+export function narrowedForProviders(all: Users, providers: readonly ProviderRules[]): readonly NarrowedRights[] {
+  const compare = cachedComparison(all, ANY_CLAIMS);
+  const selectable = providers.flatMap(({ policyClaim, rolePolicies, grants }) =>
+    policyClaim === undefined ? [...rolePolicies, ...grants.map(({ policy }) => policy)] : [...all.policies.keys()],
+  );
+  return distinct(selectable).flatMap((policy) => {
+    const [subject, comparison] = [`a provider's session with the policy ${quoted(policy)}`, compare([policy])];
+    return [...described(subject, comparison), ...adminOfUser(subject, comparison.own)].map((one) => ({ policy, ...one }));
+  });
+}
+
 /** MinIO applies the policy of a bucket only to anonymous requests. */
 export function narrowedByBucketPolicy(bucket: string, policy: Policy): readonly NarrowedRights[] {
   const own = policy.statements.filter((one) => bindsCaller(one, undefined));
@@ -60,9 +74,13 @@ export function narrowedByBucketPolicy(bucket: string, policy: Policy): readonly
 }
 
 /** Many users have the same policies, so each combination is compared once. */
-function cachedComparison(all: Users): (names: readonly string[], ofKey?: string) => Comparison {
+function cachedComparison(all: Users, claims: ClaimSource = NO_CLAIMS): (names: readonly string[], ofKey?: string) => Comparison {
   const known = new Map<string, Comparison>();
-  const parsed = (text: string | undefined) => (text === undefined ? [] : parseUserPolicy(text, true).statements);
+  // An Allow is compared for somebody whose claims meet it.
+  const asMet = (one: Statement): Statement =>
+    one.effect === "Deny" ? one : { ...one, conditions: one.conditions.filter((condition) => condition !== FOR_SOME_CLAIMS) };
+  const parsed = (text: string | undefined) =>
+    text === undefined ? [] : withClaims(parseUserPolicy(text, true).statements, claims).map(asMet);
   // A Deny of `*` is parsed into a second statement for the actions outside S3, which has no resources of its own.
   const isOfS3 = ({ actions }: Statement): boolean => actions.size === 0 || ACTIONS.some((action) => actions.has(action));
   return (names, ofKey) => {

@@ -38,7 +38,12 @@ export async function decisionsOf(root: Access, callers: readonly Caller[]): Pro
         if (caller.only && !(caller.only.test(operation) && /^plain(\/docs)?$/.test(place))) continue;
         const id = idOf(caller, operation, place);
         try {
-          const answer = await send({ endpoint: root.endpoint, accessKey: caller.accessKey, secretKey: SECRET });
+          const answer = await send({
+            endpoint: root.endpoint,
+            accessKey: caller.accessKey,
+            secretKey: SECRET,
+            ...caller.session,
+          });
           const refusal = /<Message>(.*?)</.exec(answer.text())?.[1] ?? "";
           decisions.set(id, { caller, operation, place, refusal, isAllowed: isAllowed(answer) });
         } catch (cause) {

@@ -17,6 +17,8 @@ export interface Caller {
   /** Undefined: the requests are not signed. */
   readonly accessKey?: string;
   readonly user?: string;
+  /** Temporary credentials. With them, `accessKey` only names the caller. */
+  readonly session?: Access;
   /** Limits the caller to these operations in the bucket `plain` and its folder `docs`. */
   readonly only?: RegExp;
   /** The statements of all policies that concern the caller, by where they are attached. */
@@ -104,14 +106,14 @@ export class Generator {
       const user = `user-${String(index).padStart(2, "0")}`;
       const status = index === USERS - 1 ? "disabled" : "enabled";
       await this.#addUser(user);
-      const own = await this.#attach(user, false, () => FIXED[index] ?? this.#statements(buckets));
+      const own = await this.#attach(user, false, () => FIXED[index] ?? this.statements(buckets));
       users.push({ accessKey: user, user, policies: { [`${status} user`]: own } });
     }
     for (let index = 0; index < GROUPS; index += 1) {
       const [group, status] = [`group-${index}`, index === 0 ? "disabled" : "enabled"];
       const members = this.#some(3, () => this.#oneOf(users.slice(FIXED.length)));
       await this.#require("update-group-members", JSON.stringify({ group, members: members.map(({ user }) => user) }));
-      const statements = await this.#attach(group, true, () => this.#statements(buckets));
+      const statements = await this.#attach(group, true, () => this.statements(buckets));
       await this.#require(`set-group-status?group=${group}&status=${status}`);
       for (const { policies } of members) policies[`${status} ${group}`] = statements;
     }
@@ -121,7 +123,7 @@ export class Generator {
       const { user, policies } = index === 0 ? { user: this.#root.accessKey, policies: {} } : this.#oneOf(users);
       const account = (policy?: object) => this.#sealed({ accessKey, secretKey: SECRET, targetUser: user, policy });
       const add = async (text: string) => (await this.#admin("add-service-account", await account(JSON.parse(text)))).ok;
-      const limit = index % 4 === 3 ? undefined : await this.#firstAccepted(() => this.#statements(buckets), add);
+      const limit = index % 4 === 3 ? undefined : await this.#firstAccepted(() => this.statements(buckets), add);
       if (limit === undefined) await this.#require("add-service-account", await account());
       keys.push({ accessKey, user, policies: { ...policies, ...(limit && { key: limit }) } });
     }
@@ -147,15 +149,19 @@ export class Generator {
     return callers;
   }
 
+  addPolicy(name: string, make: () => readonly Statement[]): Promise<readonly Statement[]> {
+    return this.#firstAccepted(make, async (body) => (await this.#admin(`add-canned-policy?name=${name}`, body)).ok);
+  }
+
   addBucketPolicy(bucket: string): Promise<readonly Statement[]> {
     return this.#firstAccepted(
-      () => this.#statements([bucket]).map((one) => ({ ...one, Principal: this.#oneOf(["*", { AWS: ["*"] }]) })),
+      () => this.statements([bucket]).map((one) => ({ ...one, Principal: this.#oneOf(["*", { AWS: ["*"] }]) })),
       async (body) => (await send(this.#root, "PUT", bucket, { query: "policy", body })).status < 300,
     );
   }
 
   /** A Deny shows its effect only beside a wide Allow. */
-  #statements(buckets: readonly string[]): Statement[] {
+  statements(buckets: readonly string[]): Statement[] {
     const some = (effect: string) => this.#some(2, () => this.#statement(effect, this.#oneOf(buckets)));
     const wide = statement("Allow", "*", `${this.#oneOf(buckets)}*`);
     if (this.#chance(0.35)) return [wide, ...some("Deny")];
@@ -183,10 +189,7 @@ export class Generator {
   }
 
   async #attach(name: string, isGroup: boolean, make: () => readonly Statement[]): Promise<readonly Statement[]> {
-    const statements = await this.#firstAccepted(
-      make,
-      async (body) => (await this.#admin(`add-canned-policy?name=of-${name}`, body)).ok,
-    );
+    const statements = await this.addPolicy(`of-${name}`, make);
     await this.#require(`set-user-or-group-policy?policyName=of-${name}&userOrGroup=${name}&isGroup=${isGroup}`);
     return statements;
   }
