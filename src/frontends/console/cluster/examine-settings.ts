@@ -2,6 +2,7 @@
 import type { Client } from "../../../client/client.ts";
 import { ignoreFailure } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
+import { outcomeOf } from "../../../core/doctor/exposure.ts";
 import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
 import type { Runtime } from "../../../core/ports.ts";
@@ -27,7 +28,13 @@ export async function examineSettings(
   runtime: Runtime,
   observations: Observations,
 ): Promise<Partial<Observations> | undefined> {
-  if (ledStatus(observations) === undefined || answering(observations).size < observations.nodes.size) return undefined;
+  if (ledStatus(observations) === undefined) return undefined;
+  const live = answering(observations);
+  if (live.size < observations.nodes.size) {
+    // Each check may wait for the silent DataNode, so only the one runs whose finding cannot wait for the repair.
+    const isReadable = outcomeOf(observations.map, live).unreadable.length === 0;
+    return isReadable ? { publicWrites: await publicWrites(client, runtime) } : undefined;
+  }
   return {
     publicWrites: await publicWrites(client, runtime),
     purgeableBytes: mayNeedAutoPurge(observations) ? await purgeableBytes(client, runtime) : undefined,
