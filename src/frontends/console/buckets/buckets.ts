@@ -2,22 +2,29 @@
 
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
+import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
 import { applyOptions, optionsOf, parseOptions } from "../../buckets/bucket-options.ts";
 import type { Bucket as StoredBucket } from "../../buckets/buckets.ts";
 import { openedByAcls } from "../../buckets/public-acls.ts";
+import { usageOf } from "../../buckets/usage.ts";
 import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
 import { type BucketSize, SETTING_ACTIONS } from "../models/admin-model.ts";
 import type { Bucket, MeasuredBucket } from "../models/model.ts";
 import { type ConsoleRequest, notManager, type UncheckedRequest } from "../requests/call.ts";
 import { asConsoleError } from "../requests/failures.ts";
 import { atField, parseField } from "../requests/fields.ts";
-import { onBucket } from "../requests/needs.ts";
+import { onBucket, onFolder } from "../requests/needs.ts";
 import { removeLoneMarkers } from "./delete-markers.ts";
 import { publicReach } from "./public-reach.ts";
 import { maySeeKeptSpace, spaceOf, toCount } from "./space.ts";
 
 /** Counting a bucket involves all servers. */
 const COUNTED_AT_ONCE = 4;
+
+const KEEPS_MOVED =
+  "Versioning still keeps moved files at their old names in this bucket. " +
+  "An administrator can delete those versions with “Free space” on the bucket's page. The files stay at their new names.";
 
 export async function listBuckets(request: UncheckedRequest): Promise<readonly Bucket[]> {
   return await Promise.all((await request.rights.visibleBuckets()).map((bucket) => shownBucket(request, bucket)));
@@ -86,9 +93,24 @@ export async function removeBucket(request: ConsoleRequest, name: string): Promi
     requireMayRemove(authorizer.context, policy);
   }
   await removeLoneMarkers(request, name);
-  await request.buckets.remove(name, request.by);
+  await request.buckets.remove(name, request.by).catch(async (error: unknown) => {
+    const isNotEmpty = error instanceof BucketError && error.code === "BucketNotEmpty";
+    throw isNotEmpty && (await keepsOnlyMoved(request, name).catch(ignoreFailure))
+      ? new QdfsError("WRONG_STATE", KEEPS_MOVED)
+      : error;
+  });
   await request.settingsChanged();
   return {};
+}
+
+/** Whether the old names of moved files are why a bucket is not empty, although it shows neither files nor a trash. */
+async function keepsOnlyMoved({ client, buckets, rights }: ConsoleRequest, name: string): Promise<boolean> {
+  const path = `/${name}`;
+  const { versioned, keep } = await buckets.requireCurrent(name);
+  if (versioned.length === 0 || isKeeping(keep, client.timeMs())) return false;
+  if (!(await rights.allows(onFolder("ListBucketVersions", path, { isRecursive: true })))) return false;
+  const { reply, sizes } = await usageOf(client, path);
+  return reply.files === 0 && sizes.trashBytes === 0 && sizes.movedBytes > 0;
 }
 
 /** @throws QdfsError BAD_USAGE */

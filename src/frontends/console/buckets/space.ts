@@ -97,6 +97,7 @@ export async function freeSpace(request: ConsoleRequest, name: string): Promise<
   return {
     sizeBytes: purged.trashBytes + purged.oldVersionBytes,
     lockedVersions,
+    ...(purged.movedBytes ? { movedBytes: purged.movedBytes } : {}),
     ...(kinds.uploads && { abortedUploads: purged.abortedUploads }),
   };
 }

@@ -44,6 +44,8 @@ export interface StoreSpace {
 export interface FreedSpace {
   readonly sizeBytes: number;
   readonly lockedVersions: number;
+  /** Only if the old names of moved files had content. `sizeBytes` does not include it. */
+  readonly movedBytes?: number;
   /** Only if uploads were chosen. `sizeBytes` does not include them. */
   readonly abortedUploads?: number;
 }

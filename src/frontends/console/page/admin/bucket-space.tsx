@@ -1,5 +1,6 @@
 /** The space that a bucket or the whole store takes, and the dialog that frees it. */
 import { useState } from "preact/hooks";
+import { andList } from "../../../../core/base/text.ts";
 import { formatMany, formatSize } from "../../../../core/base/units.ts";
 import type { FreedSpace, KeptSizes, Space, StoreSpace } from "../../models/admin-model.ts";
 import type { MeasuredBucket } from "../../models/model.ts";
@@ -18,11 +19,15 @@ export function SpaceSection({ bucket, onChange }: { readonly bucket: MeasuredBu
   const { count, kept } = answer ?? {};
   const free = async (kinds: readonly string[]): Promise<void> => {
     const query = { name, ...Object.fromEntries(kinds.map((kind) => [kind, ""])) };
-    const { sizeBytes, lockedVersions, abortedUploads } = await post<FreedSpace>("free-space", query).finally(again);
+    const { sizeBytes, movedBytes, lockedVersions, abortedUploads } = await post<FreedSpace>("free-space", query).finally(again);
     onChange();
-    const aborted = abortedUploads ? ` and ${formatMany(abortedUploads, "unfinished upload")}` : "";
+    const deleted = [
+      ...(sizeBytes > 0 || !(movedBytes || abortedUploads) ? [formatSize(sizeBytes)] : []),
+      ...(movedBytes ? [`the old names of moved files (${formatSize(movedBytes)})`] : []),
+      ...(abortedUploads ? [formatMany(abortedUploads, "unfinished upload")] : []),
+    ];
     const locked = lockedVersions > 0 ? ` Object lock protects ${formatMany(lockedVersions, "version")}.` : "";
-    say(`Deleted ${formatSize(sizeBytes)}${aborted}.${locked}`);
+    say(`Deleted ${andList(deleted)}.${locked}`);
   };
   return (
     <section class="space" aria-label="Space">
